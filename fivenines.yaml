@@ -262,6 +262,8 @@ collector:
   scrape: []
   # Request counters of your own services; derived from `services` (docs/reference/servers.md).
   service_counters: []
+  # Access logs of your own services; derived from `services` (docs/guide/logs.md).
+  logs: []
   # This collector's share of a scrape list that several collectors use, e.g. {of: 2, mine: 0}; null: all of it.
   scrape_share: null
   scrape_interval_seconds: 2.0

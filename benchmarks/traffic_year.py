@@ -13,10 +13,10 @@ from benchmarks.counted_year import BEGIN, RATES, SERIES, Stack
 from cfa.config import CfaConfig
 from cfa.detectors.traffic import standing
 from cfa.detectors.traffic.history import DAY_SECONDS
-from cfa.detectors.traffic.paging_rule import WINDOWS, serious_share
 from cfa.engine import handover
 from cfa.engine.evaluator import Evaluator
 from cfa.statistics.count_policy import TICK_SECONDS
+from cfa.statistics.paging_limits import WINDOWS, serious_share
 from fivenines_core.model.inventory import Inventory, MonitoredService
 from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
 from fivenines_core.wire.series import FeedEntry, PartReadings

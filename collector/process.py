@@ -15,6 +15,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import aiohttp
+from aiohttp import web
 from prometheus_client import CollectorRegistry
 
 from collector.api.confirmations import ConfirmationApi
@@ -26,10 +27,12 @@ from collector.clients.receivers import ClientReceivers
 from collector.config import CollectorConfig
 from collector.ingest.metrics import Metrics
 from collector.ingest.scrape_troubles import clear_removed_targets
+from collector.ledger.bookmarks import Bookmarks
 from collector.ledger.housekeeping import Housekeeper
 from collector.ledger.ledger import Ledger
 from collector.ledger.upkeep import FileUpkeep
 from collector.ledger.writer import LedgerWriter
+from collector.past.reading import LedgerAccess
 from collector.queries.ledger import LedgerReader
 from fivenines_core.io import disk_watch
 from fivenines_core.io.http_client import http_session
@@ -59,6 +62,7 @@ class Collector:
     confirmations: ConfirmationApi
     clients: ClientReceivers
     counters: BulkCounters
+    bookmarks: Bookmarks
     api: CollectorApi
     tasks: tuple[Task, ...]
 
@@ -100,6 +104,7 @@ async def run(config: CollectorConfig, ready: asyncio.Event | None = None, ports
         if collector.history is not None:  # load it before the first query can arrive
             await asyncio.to_thread(collector.history.load_from_index)
         await collector.counters.start()
+        await collector.bookmarks.start()
         async with ports.listen(collector), asyncio.TaskGroup() as group:
             for task in collector.tasks:
                 group.create_task(task())
@@ -128,7 +133,21 @@ def build(config: CollectorConfig, ports: Ports) -> Collector:
     if totals_collector is not None:
         totals_collector.totals.set_published_parts(config.published_parts)
         writer.status.on_stored.append(totals_collector.record)
-    targets, tasks = _build_scraping(config, ports, writer, metrics, ledger=ledger.name, reader=reader)
+    bookmarks = Bookmarks(writer, ledger.read_bookmarks(), _bookmark_owners(config), renames)
+    shared = LedgerAccess(config, writer, reader, bookmarks, clock)
+    scraped_states, tasks = _build_scraping(shared, ports, metrics, ledger.name)
+    list_states = [scraped_states]
+    optional_routes: list[Callable[[web.UrlDispatcher], None]] = [
+        partial(counters.add_routes, may_write=access.may_write),
+        clients.add_routes,
+    ]
+    if config.own_logs:
+        from collector.logs.wiring import AccessLogs
+
+        logs = AccessLogs(shared, access.may_write)
+        tasks.append(logs.run)
+        list_states.append(logs.states)
+        optional_routes.append(logs.add_routes)
     tasks += [counters.run, clients.run, reader.keep_parts_rolled_up]
     tasks += _build_maintenance(config, ports, ledger, writer, history=history, metrics=metrics)
     if config.jetstream is not None:
@@ -144,9 +163,9 @@ def build(config: CollectorConfig, ports: Ports) -> Collector:
         reader=reader,
         metrics=metrics,
         registry=registry,
-        optional_routes=(partial(counters.add_routes, may_write=access.may_write), clients.add_routes),
+        optional_routes=optional_routes,
         confirmations=confirmations,
-        targets=targets,
+        targets=lambda: [state for states in list_states for state in states()],
         access=access,
         totals_collector=totals_collector,
         late_seconds=config.late_seconds,
@@ -154,8 +173,14 @@ def build(config: CollectorConfig, ports: Ports) -> Collector:
         clock=clock,
     )
     return Collector(
-        config, metrics, ledger, writer, history, reader, confirmations, clients, counters, api, tuple(tasks)
+        config, metrics, ledger, writer, history, reader, confirmations, clients, counters, bookmarks, api, tuple(tasks)
     )
+
+
+def _bookmark_owners(config: CollectorConfig) -> set[str]:
+    targets = (target for counters in config.service_counters for target in counters.targets)
+    scraped = {target.name for target in targets if config.should_scrape(target)}
+    return scraped | {log.name for log in config.own_logs} | set(config.services_with_a_past)
 
 
 def _build_maintenance(
@@ -191,9 +216,11 @@ def _open_history_if_enabled(config: CollectorConfig) -> "History | None":
 
 
 def _build_scraping(
-    config: CollectorConfig, ports: Ports, writer: LedgerWriter, metrics: Metrics, *, ledger: str, reader: LedgerReader
+    shared: LedgerAccess, ports: Ports, metrics: Metrics, ledger: str
 ) -> tuple[Callable[[], list[ScrapeState]], list[Task]]:
     """Return a function that lists the states of the scraped servers, and the tasks that query them."""
+    config = shared.config
+    writer = shared.writer
     clear_removed_targets(config)
     if not (config.scrape or config.service_counters):
         writer.status.on_stored.append(metrics.count_unknown_routers)
@@ -204,10 +231,10 @@ def _build_scraping(
     from collector.scrape.server_outcomes import ServerOutcomeJoiner
 
     checkpoints = CheckpointFiles(
-        config.data_dir / "scraped", ledger, lambda: writer.status.newest, reader.feed, Renames(config.renamed)
+        config.data_dir / "scraped", ledger, lambda: writer.status.newest, shared.reader.feed, Renames(config.renamed)
     )
     network = Network(config.scrape_timeout_seconds, ports.session)
-    scraper = Scraper(config, writer, metrics, network, clock=ports.clock, checkpoints=checkpoints)
+    scraper = Scraper(config, writer, metrics, network, clock=ports.clock, checkpoints=checkpoints, ledger=shared)
     joiner = ServerOutcomeJoiner(config, writer, metrics, session=ports.session)
     writer.status.on_stored.append(joiner.on_stored)
     return scraper.states, [scraper.run, joiner.run]

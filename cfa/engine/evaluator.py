@@ -99,6 +99,8 @@ class Evaluator(EvaluatorState):
         is_of_counters = entry.vantage is not Vantage.CANARY and (entry.readings or entry.by_part or entry.targets)
         if self.traffic or (is_of_counters and self.config.inventory.services):
             run("traffic", handover.ingest_traffic, self, entry, self.feed_at)
+        if entry.traffic_times:
+            run(f"service {entry.traffic_times.service}", self.recorder.record_times, entry.traffic_times, self.feed_at)
         if entry.vantage is Vantage.CANARY:
             run("statistics", self._ingest_canary_entry, entry)
         elif entry.vantage is Vantage.SERVER:
@@ -125,7 +127,7 @@ class Evaluator(EvaluatorState):
         the tables whose request counts that detector ignores because probes already cover them.
         """
         if entry.vantage is not Vantage.CANARY:
-            if entry.readings or entry.by_part:
+            if entry.readings or entry.by_part or entry.traffic_times:
                 self.require_counters()
             return
         for reading in entry.readings:

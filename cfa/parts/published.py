@@ -1,6 +1,6 @@
 """Keep the last 90 days of counts of the parts that status pages show (shell).
 
-All but the last day is *settled*. It is read once a day, and again if an exclusion changes.
+All but the last day is *settled*. It is read once a day, and again if an exclusion changes or old counts arrive.
 """
 
 import asyncio
@@ -35,6 +35,7 @@ class _Settled(NamedTuple):
     until: float
     exclusions: list[LedgerExclusion]
     counts: PartCounts
+    read_at: float
 
 
 class PublishedCounts:
@@ -83,10 +84,12 @@ class PublishedCounts:
         exclusions = await ledger.excluded_times()
         book = self._uptime.book()
         until = (book.at - LOOK_BACK_SECONDS) // DAY_SECONDS * DAY_SECONDS
+        if self._settled and self._uptime.counts_valid_until(self._settled.read_at) < until:
+            self._settled = None
         if self._settled is None or self._settled.until != until or self._settled.exclusions != exclusions:
             settled = PartCounts(set(map(owner_of, self._parts)), book.inventory.renames, only=self._parts)
             await add_part_counts(settled, ledger, book, book.record.since, until)
-            self._settled = _Settled(until, exclusions, settled)
+            self._settled = _Settled(until, exclusions, settled, book.at)
 
         started_at = time.monotonic()
         counts = self._settled.counts.copy()

@@ -69,6 +69,7 @@ class LiveUptime:
         """The times whose counts have been read, and will not change."""
         self._basis: _Basis | None = None
         self._counted_at = -inf
+        self._book_read_at = -inf
         self._looked_back_at = -inf
         self._refresh = BackgroundRefresh(WAIT_SECONDS)
 
@@ -109,6 +110,10 @@ class LiveUptime:
         if self._ledgers is None or self._shares is None:
             raise FeedUnavailable("the ledger has not been read")
         return self._ledgers
+
+    def counts_valid_until(self, read_at: float) -> float:
+        """Return the time up to which counts that were read for a book of ``read_at`` still hold."""
+        return self._engine.evaluator.recorder.counts_valid_until(read_at)
 
     async def close(self) -> None:
         """Cancel a read that is in progress."""
@@ -164,6 +169,7 @@ class LiveUptime:
             for since, until in spans:
                 if until > read_until:
                     already_read = clip(already_read, start, max(interval_of(since), end - LOOK_BACK_SECONDS))
+        already_read = clip(already_read, start, self.counts_valid_until(self._book_read_at))
         needed: list[Span] = []
         if basis.has_counted_services:
             needed = [(start, end)]
@@ -183,6 +189,7 @@ class LiveUptime:
 
         self._read = clip(union([*already_read, *needed]), start, end - UNSEALED_SECONDS)
         self._basis = basis
+        self._book_read_at = book.at
         self._counted_at = time.monotonic()
         if looks_back:
             self._looked_back_at = self._counted_at

@@ -20,6 +20,7 @@ from cfa.uptime.evidence import UptimeEvidence
 from cfa.uptime.ledger.estimate import CHECKS, CLIENTS, TABLE_PROBES, TRAFFIC_SOURCES, LedgerShares
 from cfa.uptime.ledger.interval_shares import NO_SHARES, IntervalShares
 from cfa.uptime.planned import PlannedWork, excluded_spans, planned_work
+from cfa.uptime.read_back import limits_of_service
 from cfa.uptime.record import RecordedOutage, WatchedTime
 from cfa.uptime.run_tally import RunTally
 from cfa.uptime.timeline import Timeline
@@ -170,6 +171,7 @@ class UptimeBook:
         )
         if not self._has_traffic(service, sources):
             return evidence
+        settings = self.inventory.services.get(service)
         counted = self.shares.services.get(service, {})
         requests = {source: counts for source, counts in counted.items() if TRAFFIC_SOURCES.get(source) in sources}
         intervals_with_counts = union(span for counts in requests.values() for span in counts.watched)
@@ -180,6 +182,8 @@ class UptimeBook:
             excluded_time=excluded_spans(self._exclusions, self.inventory.renames, service),
             all_outages=self._outages(service),
             late_time=union(span for name in names for span in self.record.watched.late.get(name, ())),
+            read_back_time=union(span for name in names for span in self.record.watched.read_back.get(name, ())),
+            outage_limits=list(limits_of_service(settings.objective)) if settings else (),
             revised_at=self.revised_at,
             repeated_time=self.record.watched.repeated,
             lone_client_time=self._lone_client_times(service),

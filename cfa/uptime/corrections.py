@@ -10,6 +10,8 @@ from collections.abc import Sequence
 from math import inf
 from typing import Literal, NamedTuple
 
+import numpy as np
+
 from cfa.uptime.beside_outages import flagged_outside, standing_errors, uncounted, without_counted
 from cfa.uptime.charged_once import SHORT_BLIP_SECONDS, Measurement, charged_once
 from cfa.uptime.counted_downtime import SAME_FAULT_FACTOR
@@ -17,9 +19,10 @@ from cfa.uptime.evidence import UptimeEvidence
 from cfa.uptime.excluded_parts import with_excluded_parts_apart
 from cfa.uptime.late_counts import LATE_SUMMARY, as_counted, split_off_late
 from cfa.uptime.ledger.estimate import CLIENTS, TRAFFIC_SOURCES
-from cfa.uptime.ledger.interval_shares import IntervalShares, at_most, worst_shares
+from cfa.uptime.ledger.interval_shares import START, IntervalShares, at_most, worst_shares
 from cfa.uptime.older_releases import with_earlier_figures
 from cfa.uptime.pieces import Piece, split_at_planned_work, worst_at_each_moment
+from cfa.uptime.read_back import READ_BACK_SUMMARY, outage_intervals
 from cfa.uptime.record import RecordedOutage
 from cfa.uptime.scattered import as_first_dated, less_charged, without_excluded, without_explained, without_lone_client
 from fivenines_core.model.spans import Span, Stretch, clip, seconds_between, subtract
@@ -163,12 +166,24 @@ def _charge_scattered(
     #     Nothing could be read in 0–600, and then all requests turn out to have failed. That is one row of 600 s.
     timely, late = split_off_late(failures, evidence.late_time)
 
-    # 18. Planned work excuses these failures in proportion to its time.
+    # 18. So are those that were read back from a log or Prometheus, if they would have paged.
+    #     Half of 600 requests failed in 0–300, before fivenines was set up. That is one row of 150 s.
+    listed: set[float] = set()
+    for counts in evidence.requests.values():
+        listed |= outage_intervals(counts, evidence.read_back_time, evidence.outage_limits)
+    is_listed = np.isin(timely[START], list(listed))
+    read_back = timely[:, is_listed]
+    timely = timely[:, ~is_listed]
+
+    # 19. Planned work excuses these failures in proportion to its time.
     #     0–300 has 30 s, and work was planned for 0–60. Then 24 s count.
     unplanned = subtract(watched, planned_time)
     return [
         LedgerDowntime("counted", IntervalShares(watched, timely), IntervalShares(unplanned, timely)),
         LedgerDowntime("estimated", IntervalShares(watched, late), IntervalShares(unplanned, late), LATE_SUMMARY),
+        LedgerDowntime(
+            "estimated", IntervalShares(watched, read_back), IntervalShares(unplanned, read_back), READ_BACK_SUMMARY
+        ),
     ]
 
 

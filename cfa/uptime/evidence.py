@@ -7,6 +7,7 @@ from cfa.config.policy import LONE_CLIENT_SHARE
 from cfa.uptime.ledger.estimate import SourceCounts
 from cfa.uptime.ledger.interval_shares import NO_SHARES, IntervalShares
 from cfa.uptime.planned import PlannedWork
+from cfa.uptime.read_back import Limit
 from cfa.uptime.record import RecordedOutage
 from fivenines_core.model.spans import Span, union
 from fivenines_core.wire.marks import NEVER
@@ -39,6 +40,9 @@ class UptimeEvidence:
     """The times that passed twice, because the clock was set back."""
     late_time: Sequence[Span] = ()
     """The times whose failed requests were counted only afterwards."""
+    read_back_time: Sequence[Span] = ()
+    outage_limits: Sequence[Limit] = ()
+    """The times that were read afterwards from a log or Prometheus, and what is an outage in them."""
     revised_at: float = NEVER
     """Before this upgrade, neither standing errors beside an outage nor dead parts were charged."""
     lone_client_time: Sequence[Span] = ()

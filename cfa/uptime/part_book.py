@@ -18,6 +18,7 @@ from cfa.uptime.ledger.estimate import TRAFFIC_SOURCES
 from cfa.uptime.ledger.part_counts import PartCounts, PartRequests
 from cfa.uptime.part_outages import TrafficOutages
 from cfa.uptime.planned import PlannedWork
+from cfa.uptime.read_back import limits_of_part
 from cfa.uptime.record import RecordedOutage
 from cfa.uptime.scattered import MAX_UNREAD_SECONDS
 from cfa.uptime.timeline import Timeline, Uptime
@@ -67,7 +68,11 @@ class PartBook:
         until = period[1] + MAX_UNREAD_SECONDS
         near = [outage for outage in evidence.outages if since <= outage.ended_at and outage.started_at <= until]
         self._of_traffic = TrafficOutages([each for each in near if each.source != "checks"], evidence.requests)
-        self._shared = replace(evidence, outages=[each for each in near if each.source == "checks"])
+        self._shared = replace(
+            evidence,
+            outages=[each for each in near if each.source == "checks"],
+            outage_limits=list(limits_of_part(self._settings.objective)),
+        )
         self._unexplained = list(unexplained_outages(book, service, period))
         self._needs_requests = period[1] > book.revised_at and not self._have_checks_failed()
         """True if a part without requests has no uptime. Periods before the upgrade keep that of the checks."""

@@ -13,8 +13,12 @@ from fivenines_core.model.spans import Span, Stretch, clip, insert, length, subt
 from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of, whole_intervals
 from fivenines_core.wire.marks import NEVER
 from fivenines_core.wire.observation import Outcome
-from fivenines_core.wire.series import CutOff, Reading
+from fivenines_core.wire.series import CutOff, Reading, TrafficTimes
 from fivenines_core.wire.traffic import ALL_SOURCES
+
+DAY_SECONDS = 86_400
+RESEAL_SECONDS = 180.0
+"""The ledger's queries show a count for a finished interval within this time."""
 
 
 class UptimeRecorder:
@@ -32,6 +36,8 @@ class UptimeRecorder:
         self.watched = WatchedTime()
         self.outages: dict[str, dict[str, RecordedOutage]] = {}
         self._unsaved: list[RecordedOutage] = []
+        self._changed_at: dict[float, float] = {}
+        """By the start of a day, when the ledger last got old counts from that day on."""
 
     # --- Watched time ---
 
@@ -67,6 +73,20 @@ class UptimeRecorder:
         """Count a service as watched in a time in which its servers or clients could be read."""
         self._note_revision(until)
         insert(self.watched.traffic.setdefault(service, []), since, until, max_gap=BLIND_SECONDS)
+
+    def record_times(self, times: TrafficTimes, at: float) -> None:
+        """Take in the times that a log or the history in Prometheus has shown."""
+        self._note_revision(at)
+        for since, until in times.watched:
+            self.record_traffic(times.service, since, until)
+        for since, until in times.read_back:
+            insert(self.watched.read_back.setdefault(times.service, []), since, until, max_gap=BLIND_SECONDS)
+        if times.changed_since is not None:
+            self._changed_at[times.changed_since // DAY_SECONDS * DAY_SECONDS] = at
+
+    def counts_valid_until(self, read_at: float) -> float:
+        """Return the time before which no old counts have been added, since the ledger was read at ``read_at``."""
+        return min((day for day, at in self._changed_at.items() if read_at < at + RESEAL_SECONDS), default=inf)
 
     def _note_revision(self, at: float) -> None:
         watched = self.watched

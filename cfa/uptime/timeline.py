@@ -81,7 +81,7 @@ class Timeline:
         self.service = evidence.service
         self.watched = evidence.watched_time
         self.planned = evidence.wholly_planned_time
-        self._estimated_time = evidence.estimated.watched
+        self._estimated_times = (evidence.estimated.watched, evidence.read_back_time)
         self._late_time = evidence.late_time
         self._charges = charge(evidence)
 
@@ -137,7 +137,7 @@ class Timeline:
         )
 
     def _is_estimated(self, start: float, end: float) -> bool:
-        if self._estimated_time and clip(self._estimated_time, start, end):
+        if any(times and clip(times, start, end) for times in self._estimated_times):
             return True
         estimates = (shares.unplanned for shares in self._charges.from_ledger if shares.kind == "estimated")
         if any(shares.seconds_in([(start, end)]) for shares in estimates):

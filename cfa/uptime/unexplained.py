@@ -40,7 +40,7 @@ def _outages_without_parts(book: UptimeBook, service: str, period: Span) -> list
     evidence = book.evidence(service, book.sources_of(service))
     outages = list(evidence.outages)
     for source, label in book.inventory.services[service].part_labels.items():
-        if evidence.late_time and not label and source in book.sources_of(service):
+        if (evidence.late_time or evidence.read_back_time) and not label and source in book.sources_of(service):
             outages += _counted_late(_before_exclusions(book, service, source), source, period)
     return [each for each in outages if not each.knows_parts and start < each.ended_at and each.started_at < end]
 

@@ -18,6 +18,7 @@ from pydantic.json_schema import SkipJsonSchema
 
 from collector.config.customers import CustomersConfig
 from collector.config.jetstream import JetStreamIntakeConfig
+from collector.config.logs import LoggedRequests
 from collector.config.remote_write import RemoteWriteConfig
 from collector.config.scrape import ScrapeShare, ScrapeTarget, ServiceCounters
 from fivenines_core.model.input_kinds import Duration
@@ -63,6 +64,15 @@ class HistoryConfig(BaseModel):
     )
 
 
+class VerdictRule(BaseModel):
+    """A service's objective, and the time zone of its weeks and months."""
+
+    model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
+
+    objective: float = 1.0
+    time_zone: Public = "UTC"
+
+
 class CollectorConfig(BaseModel):
     """Settings of the collector: its listening address, the servers that it scrapes, and its storage."""
 
@@ -78,6 +88,8 @@ class CollectorConfig(BaseModel):
     """Maps each former name of a service to its current name. It is derived from ``was``."""
     published_parts: SkipJsonSchema[tuple[str, ...]] = ()
     """The parts that a status page or a report names, such as ``api/acme``. No limit moves them to ``other``."""
+    verdicts: SkipJsonSchema[dict[str, VerdictRule]] = {}
+    """For each service with a ``past``, what tells the finished periods that it must not change. It is derived."""
     token_file: TokenFile | None = Field(
         None,
         description="The file with the bearer token that clients must present to write or read. If unset, only "
@@ -104,6 +116,10 @@ class CollectorConfig(BaseModel):
         (),
         description="The request counters to scrape from the servers of your own services. This is filled in from "
         "the top-level `services` section.",
+    )
+    logs: Annotated[tuple[LoggedRequests, ...], NeededBy.SCRAPES] = Field(
+        (),
+        description="The access logs to count requests from. This is filled in from the top-level `services` section.",
     )
     scrape_share: ScrapeShare | None = Field(
         None,
@@ -199,7 +215,18 @@ class CollectorConfig(BaseModel):
         """The bundled store's servers that this collector scrapes."""
         return tuple(filter(self.should_scrape, self.scrape))
 
-    def should_scrape(self, target: ScrapeTarget) -> bool:
+    @property
+    def own_logs(self) -> list[LoggedRequests]:
+        """The logs that this collector counts. Lines may be pushed to any collector."""
+        return [log for log in self.logs if not log.files or self.should_scrape(log)]
+
+    @property
+    def services_with_a_past(self) -> list[str]:
+        """The services that have the setting ``past``."""
+        sources: list[ServiceCounters | LoggedRequests] = [*self.service_counters, *self.logs]
+        return sorted({source.service for source in sources if source.past_seconds})
+
+    def should_scrape(self, target: ScrapeTarget | LoggedRequests) -> bool:
         """Return whether this collector, rather than another one, scrapes ``target``."""
         return self.scrape_share is None or self.scrape_share.includes(target.name)
 
@@ -212,6 +239,7 @@ class CollectorConfig(BaseModel):
                 *(service_target for counters in self.service_counters for service_target in counters.targets),
             )
         ]
+        names += [log.name for log in self.logs]
         if duplicates := sorted({name for name in names if names.count(name) > 1}):
             raise ValueError(
                 f"scrape: {', '.join(duplicates)} is listed twice, and would be counted twice: leave one out"

@@ -190,6 +190,9 @@ class ServiceCounters(CountedRequests):
         "Prometheus servers to query.",
     )
     targets: tuple[ScrapeTarget, ...] = ()
+    past_seconds: float = Field(
+        0.0, ge=0, description="How much to read from Prometheus of the time before counting began."
+    )
     asked: tuple[str, ...] = Field((), description="Has no effect: the parts that checks probe are counted too.")
 
     @model_validator(mode="after")

@@ -13,7 +13,7 @@ def server_component(target: ScrapeTarget) -> str:
 
 def clear_removed_targets(config: CollectorConfig) -> None:
     """End the troubles of the servers and services that this collector no longer scrapes."""
-    scraped: set[str] = set()
+    scraped = {service_component(log.service, log.counted_by) for log in config.own_logs}
     for counters in config.service_counters:
         for target in filter(config.should_scrape, counters.targets):
             scraped |= {server_component(target), service_component(counters.service, counters.counted_by)}

@@ -5,14 +5,35 @@ feed is the ordered log of accepted submissions that the alarm engine reads.
 """
 
 from dataclasses import dataclass, field
+from typing import NamedTuple
 
 from collector.ingest.batch import Duplicate, RejectedError
 from fivenines_core.wire.codec import Batch
 from fivenines_core.wire.observation import Vantage
-from fivenines_core.wire.series import CutOff, FeedEntry, PartReadings, Reading, RequestFate, ScrapeState, Unobserved
+from fivenines_core.wire.series import (
+    CutOff,
+    FeedEntry,
+    PartReadings,
+    Reading,
+    RequestFate,
+    ScrapeState,
+    TrafficTimes,
+    Unobserved,
+)
 
 COLLECTOR = "collector"
 """The host name recorded for data that the collector gathered itself."""
+
+
+class Bookmark(NamedTuple):
+    """A note on how far a log or a Prometheus, its ``owner``, has been counted. It is stored together with the counts.
+
+    A ``body`` of None deletes it.
+    """
+
+    owner: str
+    name: str
+    body: bytes | None
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -36,6 +57,8 @@ class ScrapeSubmission:
     unobserved: tuple[Unobserved, ...] = ()
     fates: tuple[RequestFate, ...] = ()
     cut_off: CutOff | None = None
+    traffic_times: TrafficTimes | None = None
+    bookmarks: tuple[Bookmark, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)
@@ -96,6 +119,7 @@ def build_feed_entry(
             targets=submission.targets,
             fates=submission.fates,
             cut_off=submission.cut_off,
+            traffic_times=submission.traffic_times,
             excluded=excluded,
         )
     return FeedEntry(

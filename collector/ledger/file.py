@@ -16,6 +16,7 @@ from fivenines_core.wire.series import Series
 FILE_NAME = "ledger.db"
 _STAND_IN_ROWS = {
     **dict.fromkeys(("identity", "senders", "health_spans", "exclusions", "streams", "series", "sqlite_sequence"), ""),
+    "bookmarks": "",
     "running": "WHERE series IN (SELECT id FROM main.series)",
     "feed": "ORDER BY cursor DESC LIMIT 100",
 }

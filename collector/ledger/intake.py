@@ -80,7 +80,8 @@ class Intake:
             entry, body = self._next_entry(
                 submission, at, select_excluded_readings(self.exclusions, submission.readings)
             )
-            admitted.append((Record(entry.cursor, at, body, unobserved=submission.unobserved), entry))
+            record = Record(entry.cursor, at, body, unobserved=submission.unobserved, bookmarks=submission.bookmarks)
+            admitted.append((record, entry))
             return Stored(entry.cursor)
         batch, points = (submission, ()) if isinstance(submission, Batch) else (submission.batch, submission.streams)
         sender = (batch.host, batch.boot)

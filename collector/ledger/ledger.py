@@ -22,7 +22,7 @@ import numpy as np
 
 from collector.ingest.downtime import LastActivity
 from collector.ingest.server_outcome import ServerOutcome
-from collector.ingest.submission import LastPoint, LedgerInput, WriteResult
+from collector.ingest.submission import Bookmark, LastPoint, LedgerInput, ScrapeSubmission, WriteResult
 from collector.ledger import columns, rebuild, tables
 from collector.ledger.columns import Table
 from collector.ledger.exclusion import Exclusion
@@ -38,6 +38,7 @@ from collector.ledger.file import (
     read_ledger_name,
 )
 from collector.ledger.journal import UNSYNCED_SECONDS, Journal
+from collector.ledger.past_counts import PastCounts
 from collector.ledger.pending import Admitted, FeedTail, Pending, has_failing_part, has_failure
 from collector.ledger.rebuild import Rebuilt
 from collector.ledger.sealing import RESTORED, Sealer
@@ -107,6 +108,7 @@ class Ledger:
         self._intake = tables.load_intake(database, self.sealer.exclusions)
         self._intake.uplink_filter = restore_uplink_filter(database, self.received_at)
         self.read_last_points(-1)  # damage must show now: the receivers cannot start without these
+        self._read_stored_bookmarks()
 
     def _use(self, database: sqlite3.Connection) -> None:
         # The old connection is closed last, or SQLite would recover the WAL and might revive a commit that had failed.
@@ -326,6 +328,13 @@ class Ledger:
         rows = self._database.execute(query, (limit,)).fetchall()
         return [LastPoint(stream, at, start, tuple(json.loads(counts))) for stream, at, start, counts in reversed(rows)]
 
+    def read_bookmarks(self) -> list[Bookmark]:
+        """Return the stored bookmarks, followed by the pending changes to them."""
+        return [*self._read_stored_bookmarks(), *self._pending.bookmarks.values()]
+
+    def _read_stored_bookmarks(self) -> list[Bookmark]:
+        return [Bookmark(*row) for row in self._database.execute("SELECT * FROM bookmarks")]
+
     def read_last_activity(self, outlet: str) -> LastActivity:
         """Return the time of the ledger's last write, and of each customer's last batch through one receiver.
 
@@ -352,6 +361,17 @@ class Ledger:
             with self._publishing():
                 self._publish_exclusion_changes(self.sealer.seal(start, version, at, cause), at)
         return [(start, version) for start, version, _ in due]
+
+    def add_past(self, counts: PastCounts, submission: ScrapeSubmission, *, at: float, after_seconds: float) -> None:
+        """Add counts to their intervals, in one transaction with the submission that announces them."""
+        with self._publishing():
+            series_ids = np.array(self.series_registry.intern_all(counts.series), dtype=np.int64)
+            for start, table in counts.tables():
+                changes = self.sealer.add_past(start, renumber(table, series_ids), at, sealed_until=at - after_seconds)
+                self._publish_exclusion_changes(changes, at)
+            admitted: list[Admitted] = []
+            self._intake.admit(submission, at, admitted, in_order=True)
+            tables.store_pending(self._database, self.series_registry, Pending(0, admitted))
 
     def fill_gaps(self, *, since: int, at: float, limit: int = 500) -> int:
         """Seal as empty the intervals from ``since`` on that lie between others and got no data; return how many."""

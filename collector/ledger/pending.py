@@ -10,7 +10,7 @@ from typing import NamedTuple
 import msgspec
 
 from collector.ingest.sequence import Ranges
-from collector.ingest.submission import LastPoint
+from collector.ingest.submission import Bookmark, LastPoint
 from collector.ingest.uplink import NO_UPLINK
 from collector.ledger.health_spans import HealthSpanRow
 from collector.ledger.part_sums import PartSums
@@ -93,6 +93,7 @@ class Record(msgspec.Struct, frozen=True, array_like=True):
     unobserved: tuple[Unobserved, ...] = ()
     points: tuple[LastPoint, ...] = ()
     retracted: tuple[Reading, ...] = ()
+    bookmarks: tuple[Bookmark, ...] = ()
 
 
 Admitted = tuple[Record, FeedEntry]
@@ -126,6 +127,7 @@ class Pending:
         self.spans: dict[SpanKey, float] = {}
         self.failures: list[FailureRow] = []
         self.points: dict[bytes, LastPoint] = {}
+        self.bookmarks: dict[tuple[str, str], Bookmark] = {}
         self.cut_offs: list[CutOff] = []
         self._failure_bytes = self._count_rows = 0
         for record, entry in admitted:
@@ -161,6 +163,8 @@ class Pending:
         for point in record.points:
             if point.stream not in self.points or point.at_ns > self.points[point.stream].at_ns:
                 self.points[point.stream] = point
+        for bookmark in record.bookmarks:
+            self.bookmarks[bookmark.owner, bookmark.name] = bookmark
         if entry.cut_off is not None:
             self._retract(entry.cut_off, record.retracted)
         self.feed_bytes += len(record.body) + _ROW_OVERHEAD_BYTES

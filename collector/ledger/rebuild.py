@@ -31,6 +31,7 @@ _DETAILS = {
     "health_spans": "canaries' health reports",
     "senders": "numbers of received batches",
     "streams": "last points of customers' metrics",
+    "bookmarks": "positions in access logs and in Prometheus",
     "reopened": "notes on intervals to seal again",
     "exports": "records of exported intervals",
     "manifests": "records of the history's files",

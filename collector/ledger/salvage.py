@@ -71,6 +71,8 @@ def copy_rows(path: Path, database: sqlite3.Connection, name: str, tables: Colle
     database.execute("BEGIN")
     incomplete = salvage_tables(path, database, unread) if unread else set()
     incomplete |= make_consistent(database)
+    if "bookmarks" in incomplete:  # a file that has lost its position would look new, and be counted again
+        database.execute("DELETE FROM bookmarks")
     if not database.execute("SELECT 1 FROM series UNION ALL SELECT 1 FROM identity").fetchone():
         with path.open("rb") as file:
             if not name and file.read(len(MAGIC)) != MAGIC:

@@ -11,6 +11,7 @@ The ledger stores request counts by series and five-minute interval. Its main ta
 * ``failures``: the details of each failed attempt.
 * ``unobserved``: probes that were due but gave no usable result.
 * ``health_spans``: the health that canary hosts reported for themselves.
+* ``bookmarks``: how far each access log and each Prometheus has been counted.
 * ``probe``: a scratch table for testing that the disk is writable.
 """
 
@@ -19,7 +20,7 @@ import dataclasses
 from fivenines_core.wire.counts import WIDTH
 from fivenines_core.wire.series import Series
 
-VERSION = 6
+VERSION = 7
 """``PRAGMA user_version`` of a file of this schema."""
 
 SERIES_COLUMNS: tuple[str, ...] = tuple(
@@ -75,6 +76,10 @@ SINCE_5: tuple[str, ...] = (
     "CREATE INDEX streams_at ON streams (at_ns)",
 )
 
+SINCE_7: tuple[str, ...] = (
+    "CREATE TABLE bookmarks (owner TEXT, name TEXT, body BLOB NOT NULL, PRIMARY KEY (owner, name)) WITHOUT ROWID",
+)
+
 TABLES: tuple[str, ...] = (
     f"CREATE TABLE series (id INTEGER PRIMARY KEY, {', '.join(f'[{c}] TEXT' for c in SERIES_COLUMNS)})",  # one is a keyword
     "CREATE TABLE senders (host TEXT, boot TEXT, seen TEXT NOT NULL, last_at REAL NOT NULL, PRIMARY KEY (host, boot)) WITHOUT ROWID",
@@ -105,6 +110,7 @@ TABLES: tuple[str, ...] = (
     *SINCE_3,
     *SINCE_4,
     *SINCE_5,
+    *SINCE_7,
 )
 
 UPGRADES: dict[int, tuple[str, ...]] = {
@@ -113,6 +119,7 @@ UPGRADES: dict[int, tuple[str, ...]] = {
     3: SINCE_4,
     4: SINCE_5,
     5: (),  # entries in the feed and the journal may have ``by_part``, whose counts an older collector would drop
+    6: SINCE_7,
 }
 """The statements that upgrade a file to the next schema version, keyed by its current version."""
 

@@ -14,7 +14,7 @@ from collections.abc import Iterable, Sequence
 
 import numpy as np
 
-from collector.ledger import columns
+from collector.ledger import columns, schema
 from collector.ledger.columns import RECUSED, Table
 from collector.ledger.exclusion import (
     Exclusion,
@@ -84,20 +84,30 @@ class Sealer:
         """Return the interval's newest version in the file or the history; 0 if there is none."""
         return max((version for _, version in self._execute(_SELECT_VERSIONS, (start,))), default=0)
 
-    def seal(self, start: int, version: int, at: float, cause: str) -> list[Reading]:
-        """Write ``version``: the previous version plus the counts received since, with excluded rows flagged.
+    def seal(self, start: int, version: int, at: float, cause: str, *added: Table) -> list[Reading]:
+        """Write ``version``: the previous version plus the counts received since and any ``added``, with excluded rows flagged.
 
         Returns the counts of the previous version that became excluded (positive) or are no longer excluded (negative),
         for the alarm engine. Newly received counts are not included: the alarm engine was notified of their exclusion
         when they arrived.
         """
         before = columns.sum_tables([columns.unpack_table(body) for body in self._read_bodies(start, version - 1)])
-        table = columns.sum_tables([_clear_excluded_flags(before), self._read_running(start)])
+        table = columns.sum_tables([_clear_excluded_flags(before), self._read_running(start), *added])
         ids = self._find_excluded_ids(start, table, self.exclusions)
         self.insert_version(start, version, at, cause, flag_excluded(table, ids))
         for sql_table in ("running", "reopened"):
             self._execute(f"DELETE FROM {sql_table} WHERE start = ?", (start,))  # noqa: S608
         return list(diff_excluded(start, before, ids, self._series_registry.get))
+
+    def add_past(self, start: int, table: Table, at: float, sealed_until: float) -> list[Reading]:
+        """Add counts to an interval, and seal it at once if that is possible. Returns the same as :meth:`seal`."""
+        version = self.newest_version(start)
+        is_in_history = version and not self._is_stored_locally(start, version)
+        if start + INTERVAL_SECONDS <= sealed_until and not is_in_history:
+            return self.seal(start, version + 1, at, LATE if version else FIRST, table)
+        for row in table.T.tolist():
+            self._execute(schema.ADD_RUNNING, (start, *row))
+        return []
 
     def _find_excluded_ids(self, start: int, table: Table, exclusions: Sequence[Exclusion]) -> list[int]:
         return find_excluded_ids(exclusions, start, self._series_registry.select(np.unique(table[0]).tolist()))

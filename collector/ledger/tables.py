@@ -69,6 +69,11 @@ def store_pending(database: sqlite3.Connection, registry: SeriesRegistry, pendin
         if not database.execute(_EXTEND_SPAN, row).rowcount:
             database.execute("INSERT INTO health_spans VALUES (NULL, ?, ?, ?, ?, ?, ?)", row)
     store_points(database, list(pending.points.values()))
+    for bookmark in pending.bookmarks.values():
+        if bookmark.body is None:
+            database.execute("DELETE FROM bookmarks WHERE owner = ? AND name = ?", (bookmark.owner, bookmark.name))
+        else:
+            database.execute("INSERT OR REPLACE INTO bookmarks VALUES (?, ?, ?)", bookmark)
 
 
 def store_points(database: sqlite3.Connection, points: list[LastPoint]) -> None:

@@ -27,7 +27,7 @@ def find_files(patterns: Iterable[str]) -> list[Path]:
     found: dict[Path, Path] = {}
     for pattern in patterns:
         path = Path(pattern).expanduser()
-        with _explaining_errors(path):
+        with explaining_errors(path):
             if path.is_dir():
                 raise LogFileError(f"{pattern} is a folder; name its logs, as in '{path / 'access.log*'}'")
             names = [str(path)] if path.exists() else glob.glob(str(path), recursive=True)  # noqa: PTH207 -- it may be absolute
@@ -45,7 +45,7 @@ def find_files(patterns: Iterable[str]) -> list[Path]:
 
 def read_blocks(path: Path) -> Iterator[tuple[str, int]]:
     """Yield a file's blocks of lines, each with the number of the file's bytes that have been read."""
-    with _explaining_errors(path), path.open("rb") as file, _unpacked(file, path) as content:
+    with explaining_errors(path), path.open("rb") as file, unpacked(file, path) as content:
         data = content.read(BLOCK_BYTES)
         blocks = Blocks(data)
         position = 0
@@ -56,7 +56,8 @@ def read_blocks(path: Path) -> Iterator[tuple[str, int]]:
         yield blocks.finish(), position
 
 
-def _unpacked(file: BufferedReader, path: Path) -> BufferedIOBase:
+def unpacked(file: BufferedReader, path: Path) -> BufferedIOBase:
+    """Return the content of a file, which is the file itself unless it is compressed."""
     start = file.peek()[:4]
     if start in _OTHER_ARCHIVES:
         raise LogFileError(f"{path} is not compressed with gzip, bzip2 or xz; unpack it with {_OTHER_ARCHIVES[start]}")
@@ -68,7 +69,8 @@ def _unpacked(file: BufferedReader, path: Path) -> BufferedIOBase:
 
 
 @contextmanager
-def _explaining_errors(path: Path) -> Iterator[None]:
+def explaining_errors(path: Path) -> Iterator[None]:
+    """Turn an error about this file into a :class:`LogFileError`."""
     try:
         yield
     except PermissionError as error:

@@ -1,7 +1,7 @@
 """Sum requests by five-minute interval and part, in whatever order they come (pure)."""
 
 from collections import defaultdict
-from math import inf
+from math import floor, inf
 from typing import NamedTuple
 
 import numpy as np
@@ -9,6 +9,7 @@ from numpy.typing import NDArray
 
 from collector.logs.judging import Requests
 from collector.logs.verdicts import COUNTED, Verdict
+from fivenines_core.model.spans import Span, clip, union
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 
 DAY_SECONDS = 86_400
@@ -63,14 +64,15 @@ class IntervalSums:
         cells, good, failed = table[:, (start <= starts) & (starts < end)]
         return Sums(_start_of(cells), cells % _PART_NUMBERS, good, failed)
 
-    def starts(self, least_failures: int = 0) -> list[int]:
-        """Return the start of each interval that has a request, and at least so many failed ones, in order."""
+    def starts(self) -> list[int]:
+        """Return the start of each interval that has a request, in order."""
         self._settle()
-        found = []
-        for cells, good, failed in self._by_day.values():
-            starts, _, failures = _summed([np.array([_start_of(cells), good, failed])])
-            found += starts[failures >= least_failures].tolist()
-        return sorted(found)
+        return sorted(start for cells, _, _ in self._by_day.values() for start in np.unique(_start_of(cells)).tolist())
+
+    def watched(self) -> list[Span]:
+        """Return the watched times. A dead server logs nothing, so an interval without a request is not among them."""
+        intervals = union((start, start + INTERVAL_SECONDS) for start in self.starts())
+        return clip(intervals, floor(self.first_at), floor(self.last_at) + 1) if intervals else []
 
     def _settle(self) -> None:
         if not self._pending:

@@ -1,5 +1,6 @@
 """Parse logs that have a JSON object on each line, and list the usual names of their fields (pure)."""
 
+from collector.logs.log_format import DURATION
 import re
 from collections.abc import Mapping, Sequence
 from itertools import compress
@@ -81,6 +82,13 @@ def _as_text(value: object) -> str:
     if isinstance(value, list) and value:  # Caddy has a list for each header
         value = value[0]
     return str(value) if isinstance(value, str | int | float) else ""
+
+
+def custom_json_format(keys: Mapping[str, str]) -> JsonFormat:
+    """Return the format for a mapping from fields to keys. A duration is in seconds, unless it is ``duration_ms``."""
+    if "duration_ms" in keys:
+        return JsonFormat(Conventions("the given format", 0.001), {**keys, DURATION: keys["duration_ms"]})
+    return JsonFormat(Conventions("the given format"), keys)
 
 
 JSON_FORMATS = (

@@ -1,5 +1,14 @@
 """Give each request in a log its time, its part and its verdict (pure)."""
 
+from fivenines_core.wire.traffic import UNSPLIT
+from collector.logs.verdicts import NO_RESPONSE
+from collector.logs.part_places import PartPlaces
+from collector.config.logs import LoggedRequests
+from itertools import count
+from http import HTTPStatus
+from contextlib import AbstractContextManager, nullcontext
+from collections.abc import Iterable, Mapping
+from collections import defaultdict
 import re
 from collections.abc import Callable, Hashable, Sequence
 from datetime import tzinfo
@@ -31,7 +40,7 @@ from collector.logs.verdicts import COUNTED, PATIENCE_SECONDS, Verdict, common_s
 from fivenines_core.wire.traffic import OTHER
 
 OWN_USER_AGENT = "fivenines-canary"
-REMEMBERED_VALUES = 10_000
+REMEMBERED_VALUES = 30_000
 VALUE_LENGTH_MAX = 1024
 DURATION_MAX_SECONDS = 30 * 86_400
 _PORT = re.compile(r"\.?(:[0-9]*)?$")
@@ -41,37 +50,61 @@ _ORIGIN = re.compile(r"^[a-z]+://[^/]*")
 Value = TypeVar("Value", bound=Hashable)
 
 
+class PatternTooSlowError(Exception):
+    """A pattern in the settings has used up its time on one value."""
+
+
+TimeLimit = AbstractContextManager[None]
+"""It ends the code within it by raising :class:`PatternTooSlowError`."""
+NO_TIME_LIMIT = nullcontext()
+
+
 class Requests(NamedTuple):
-    """The requests of some lines. ``part`` is an index into :attr:`Judge.parts`, and is valid for those that count."""
+    """The requests of some lines. ``part`` is an index into :attr:`Judge.parts`, and unknown ``seconds`` are NaN."""
 
     ended_at: NDArray[np.float64]
     verdict: NDArray[np.int64]
     part: NDArray[np.int64]
+    status: NDArray[np.int64]
+    seconds: NDArray[np.float64]
+
+    def where(self, is_kept: NDArray[np.bool_]) -> "Requests":
+        """Return the marked requests."""
+        return Requests._make(column[is_kept] for column in self)
 
 
 class Judge:
-    """Applies the settings of one service to the columns of its log."""
+    """Applies the settings of one service to the columns of its log. See :class:`LineTimes` for the ``zone``."""
 
-    def __init__(self, service: str, settings: SortedRequests, zone: tzinfo) -> None:
+    def __init__(
+        self,
+        settings: LoggedRequests,
+        zone: tzinfo | None,
+        places: PartPlaces | None = None,
+        time_limit: TimeLimit = NO_TIME_LIMIT,
+    ) -> None:
+        self._settings = settings
+        self._total = parse_alternatives(settings.total)
+        self._bad = parse_alternatives(settings.bad)
         self._excluded = parse_alternatives(settings.excluded)
-        self._part_field = settings.part
-        self._deciding = tuple(
-            dict.fromkeys([STATUS, FLAGS, METHOD, *(each.label for each in matchers_in(settings.excluded))])
-        )
-        self._named = NamedParts(service, settings)
-        self._remembered_part = lru_cache(maxsize=REMEMBERED_VALUES)(self._number_of_part)
+        tested = [each.label for each in matchers_in(settings.total, settings.bad, settings.excluded)]
+        self._deciding = tuple(dict.fromkeys([STATUS, FLAGS, METHOD, *tested]))
+        self._named = NamedParts(settings.service, settings)
+        self._time_limit = time_limit
+        self._remembered_name = lru_cache(maxsize=REMEMBERED_VALUES)(self._name_of)
+        self.places = PartPlaces(settings.parts_max) if places is None else places
         self.times = LineTimes(zone)
         self.parts: dict[str, int] = {}
-        self.has_overflowed = False
-        self.absent_fields = {each.label for each in matchers_in(settings.excluded)} | set(
-            filter(None, [settings.part])
-        )
-        """The fields in the settings that no line has had so far."""
+        self.has_slow_pattern = False
+        self.absent_fields = {*tested, *filter(None, [settings.part])}
+        """The fields that the settings need, and that no line has had so far."""
+        if settings.fails_after_seconds:
+            self.absent_fields.add(DURATION)
         self.fields = tuple(dict.fromkeys([TIME, DURATION, USER_AGENT, *self._deciding, *sorted(self.absent_fields)]))
         """The fields that it needs."""
 
-    def judge(self, conventions: Conventions, columns: Columns, now: float) -> Requests:
-        """Judge lines of one format. Those that are dated after ``now`` are unreadable."""
+    def judge(self, conventions: Conventions, columns: Columns, now: float, oldest: float = 1.0) -> Requests:
+        """Judge lines of one format. Those that are dated after ``now``, or before ``oldest``, are unreadable."""
         self.absent_fields = {field for field in self.absent_fields if not any(columns[field])}
         seconds = _converted(_duration, columns[DURATION]) * conventions.duration_unit_seconds
         seconds[(seconds < 0) | (seconds > DURATION_MAX_SECONDS)] = nan
@@ -79,47 +112,89 @@ class Judge:
         if conventions.is_time_of_start:
             ended_at += np.nan_to_num(seconds)
 
-        deciding = list(zip(*(columns[field] for field in self._deciding), strict=True))
-        verdict = _converted(self._verdict, deciding).astype(np.int64)
+        deciding = zip(*(columns[field] for field in self._deciding), strict=True)
+        verdict, status = _converted(self._verdict_and_status, deciding).astype(np.int64).T
         gave_up = verdict == Verdict.GAVE_UP
         verdict[gave_up & np.isnan(seconds)] = Verdict.GAVE_UP_UNTIMED
         verdict[gave_up & (seconds < PATIENCE_SECONDS)] = Verdict.LEFT_AT_ONCE
+        if limit := self._settings.fails_after_seconds:
+            is_open_ended = status == HTTPStatus.SWITCHING_PROTOCOLS  # a WebSocket lasts as long as its user stays
+            verdict[(verdict == Verdict.GOOD) & (seconds >= limit) & ~is_open_ended] = Verdict.TOO_SLOW
         if OWN_USER_AGENT in columns[USER_AGENT]:
             verdict[[agent == OWN_USER_AGENT for agent in columns[USER_AGENT]]] = Verdict.OWN_PROBE
-        verdict[~((ended_at > 0) & (ended_at <= now))] = Verdict.UNREADABLE
-        return Requests(ended_at, verdict, self._parts_of(columns, np.isin(verdict, COUNTED)))
+        verdict[~((oldest <= ended_at) & (ended_at <= now))] = Verdict.UNREADABLE
+        return Requests(ended_at, verdict, self._parts_of(columns, np.isin(verdict, COUNTED), now), status, seconds)
 
-    def _verdict(self, values: tuple[str, ...]) -> int:
+    def _verdict_and_status(self, values: tuple[str, ...]) -> tuple[int, int]:
+        logged_status, flags, method, *_ = values
+        if method == "-" and logged_status in ("0", "-"):
+            return Verdict.NO_REQUEST, 0
+        status = common_status(logged_status, flags)
+        verdict = verdict_of(status)
+        if verdict is Verdict.UNREADABLE:
+            return verdict, 0
         labels = {field: _as_label(field, value) for field, value in zip(self._deciding, values, strict=True)}
-        status, flags, method, *_ = values
-        if method == "-" and status in ("0", "-"):
-            return Verdict.NO_REQUEST
-        labels[STATUS] = common_status(status, flags)
-        return Verdict.EXCLUDED if match_any(self._excluded, labels) else verdict_of(labels[STATUS])
+        labels[STATUS] = status
+        try:
+            with self._time_limit:
+                verdict = self._by_settings(labels, verdict)
+        except PatternTooSlowError:
+            self.has_slow_pattern = True
+        return verdict, int(status)
 
-    def _parts_of(self, columns: Columns, is_counted: NDArray[np.bool_]) -> NDArray[np.int64]:
+    def _by_settings(self, labels: Mapping[str, str], by_status: Verdict) -> Verdict:
+        if self._total and not match_any(self._total, labels):
+            return Verdict.OTHER_SERVICE
+        if match_any(self._excluded, labels):
+            return Verdict.EXCLUDED
+        # With a misspelt field, either no request would fail or all would.
+        bad = tuple(each for each in self._bad if self.absent_fields.isdisjoint(matcher.label for matcher in each))
+        if not bad or labels[STATUS] == NO_RESPONSE:
+            return by_status
+        if match_any(bad, labels):
+            return Verdict.FAILED
+        return Verdict.GOOD if by_status is Verdict.FAILED else by_status
+
+    def _parts_of(self, columns: Columns, is_counted: NDArray[np.bool_], now: float) -> NDArray[np.int64]:
         """Return each line's part. Only a request that counts can name one, so a scanner's 404s take no room."""
-        parts = np.zeros(len(is_counted), np.int64)
-        if self._part_field is None:
-            return parts + self._remembered_part("")
-        values = list(compress(columns[self._part_field], is_counted.tolist()))
-        parts[is_counted] = _converted(lambda value: self._remembered_part(value[:VALUE_LENGTH_MAX]), values)
-        return parts
+        field = self._settings.part
+        if field is None:
+            return np.full(len(is_counted), self.parts.setdefault(UNSPLIT, 0))
+        values, indexes = _distinct(columns[field])
+        names = list(map(self._name_within_time, values))
+        counts = np.bincount(indexes[is_counted], minlength=len(names)).tolist()
+        requests: defaultdict[str, int] = defaultdict(int)
+        for name, requests_of_value in zip(names, counts, strict=True):
+            if requests_of_value:
+                requests[name] += requests_of_value
+        self.places.admit(requests, now)
+        numbers = [self.parts.setdefault(part, len(self.parts)) for part in map(self.places.counted_as, names)]
+        return np.array(numbers)[indexes]
 
-    def _number_of_part(self, value: str) -> int:
-        field = self._part_field or ""
-        part = self._named.name_in({field: _as_label(field, value)})
-        if not self._named.admit(part):
-            self.has_overflowed = True
-            part = OTHER
-        return self.parts.setdefault(part, len(self.parts))
+    def _name_within_time(self, value: str) -> str:
+        try:
+            return self._remembered_name(value[:VALUE_LENGTH_MAX])
+        except PatternTooSlowError:
+            self.has_slow_pattern = True
+            return OTHER
+
+    def _name_of(self, value: str) -> str:
+        field = self._settings.part or ""
+        with self._time_limit:
+            return self._named.name_in({field: _as_label(field, value)})
 
 
-def _converted(convert: Callable[[Value], float], column: Sequence[Value]) -> NDArray[np.float64]:
+def _distinct(column: Iterable[Value]) -> tuple[list[Value], NDArray[np.int64]]:
+    """Return a column's distinct values, and for each line the index of its own."""
+    index_of: defaultdict[Value, int] = defaultdict(count().__next__)
+    indexes = np.fromiter(map(index_of.__getitem__, column), np.int64)
+    return list(index_of), indexes
+
+
+def _converted(convert: Callable[[Value], object], column: Iterable[Value]) -> NDArray[np.float64]:
     """Convert a column, but each distinct value only once."""
-    distinct = dict.fromkeys(column)
-    results = dict(zip(distinct, map(convert, distinct), strict=True))
-    return np.fromiter(map(results.__getitem__, column), np.float64, len(column))
+    values, indexes = _distinct(column)
+    return np.array(list(map(convert, values)), np.float64)[indexes]
 
 
 def _duration(text: str) -> float:

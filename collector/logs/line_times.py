@@ -15,12 +15,23 @@ _SECONDS_MAX = 1e11
 
 
 class LineTimes:
-    """Reads ``30/Dec/2026:23:45:11 +0100``, ISO 8601 and epoch times. One without an offset is in ``zone``."""
+    """Reads ``30/Dec/2026:23:45:11 +0100``, ISO 8601 and epoch times. One without an offset is in ``zone``.
 
-    def __init__(self, zone: tzinfo) -> None:
+    A ``zone`` of None is that of this machine.
+    """
+
+    def __init__(self, zone: tzinfo | None) -> None:
         self._zone = zone
         self._start_of_minute = lru_cache(maxsize=1024)(self._parse_minute)
         self.has_assumed_zone = False
+        self._fold = 0
+
+    def follow_clock(self, now: float) -> None:
+        """In the hour that repeats at the end of summer time, take a time without an offset for the second one."""
+        fold = datetime.fromtimestamp(now, self._zone).fold
+        if fold != self._fold:
+            self._fold = fold
+            self._start_of_minute.cache_clear()
 
     def parse(self, text: str) -> float:
         """Return the time, or NaN if it is none."""
@@ -42,7 +53,7 @@ class LineTimes:
         moment = datetime.fromisoformat(text)
         if moment.tzinfo is None:
             self.has_assumed_zone = True
-            moment = moment.replace(tzinfo=self._zone)
+            moment = moment.replace(tzinfo=self._zone, fold=self._fold)
         return moment.timestamp()
 
 

@@ -3,6 +3,9 @@
 The format may change in the middle of a file, as when someone adds the host to it.
 """
 
+from collector.logs.text_formats import custom_format
+from collector.logs.json_formats import custom_json_format
+from collections.abc import Mapping
 from collections.abc import Iterator, Sequence
 
 from collector.logs.json_formats import JSON_FORMATS
@@ -10,6 +13,21 @@ from collector.logs.log_format import Columns, Conventions, LogFormat
 from collector.logs.text_formats import TEXT_FORMATS
 
 KNOWN_FORMATS: tuple[LogFormat, ...] = (*TEXT_FORMATS, *JSON_FORMATS)
+UNREADABLE_SHARE_MAX = 0.2
+STRAY_LINES = 3
+"""So many unreadable lines, such as a heading or a torn last line, are accepted in a log of any size."""
+
+
+def formats_for(setting: str | Mapping[str, str] | None) -> Sequence[LogFormat]:
+    """Return the formats to try with a ``format`` setting."""
+    if setting is None:
+        return KNOWN_FORMATS
+    return [custom_format(setting) if isinstance(setting, str) else custom_json_format(setting)]
+
+
+def are_too_many_unreadable(unreadable: float, lines: float) -> bool:
+    """Return whether a log cannot be trusted, because its unreadable lines may be its failed requests."""
+    return unreadable > max(STRAY_LINES, UNREADABLE_SHARE_MAX * lines)
 
 
 class LogParser:

@@ -108,18 +108,12 @@ def _compiled(pattern: str, fields: tuple[str, ...]) -> re.Pattern[str]:
 
 
 def custom_format(text: str) -> TextFormat:
-    """Return the format for a template, or for a whole ``log_format`` directive. Raises ``ValueError``."""
+    """Return the format for a template, or for a whole ``log_format`` directive."""
     template = text.strip()
     if template.startswith(("log_format", "'")):
         strings = re.findall(r"'([^']*)'|(?<!\\)\"((?:[^\"\\]|\\.)*)\"", template)
         template = "".join(single or double.replace('\\"', '"') for single, double in strings)
-    log_format = TextFormat(Conventions("the given format"), pattern_of(template.replace("\\t", "\t")))
-    if TIME not in log_format.fields or STATUS not in log_format.fields:
-        raise ValueError(
-            "a log format needs $status, and one of $time_local, $time_iso8601 and $msec; "
-            "in a shell, put it in single quotes"
-        )
-    return log_format
+    return TextFormat(Conventions("the given format"), pattern_of(template.replace("\\t", "\t")))
 
 
 _COMMON = rf"(?!- )(?:[^ ,\n]++, )*+{_WORD} {_WORD} " + pattern_of('$remote_user [$time_local] "$request" $status ')

@@ -5,7 +5,7 @@ from enum import IntEnum
 PATIENCE_SECONDS = 1.0
 """A caller that leaves sooner than this has changed its mind, and has not given up on a slow service."""
 _GAVE_UP = "499"
-_NO_RESPONSE = "0"
+NO_RESPONSE = "0"
 
 
 class Verdict(IntEnum):
@@ -23,10 +23,15 @@ class Verdict(IntEnum):
     NO_REQUEST = 8
     """Envoy and AWS log plain TCP connections in the same format."""
     UNREADABLE = 9
+    TOO_SLOW = 10
+    OTHER_SERVICE = 11
+    """The setting ``total`` does not select it."""
 
 
-FAILURES = (Verdict.FAILED, Verdict.GAVE_UP, Verdict.GAVE_UP_UNTIMED)
+FAILURES = (Verdict.FAILED, Verdict.GAVE_UP, Verdict.GAVE_UP_UNTIMED, Verdict.TOO_SLOW)
 COUNTED = (Verdict.GOOD, *FAILURES)
+LEFT_OUT = (Verdict.LEFT_AT_ONCE, Verdict.CALLERS_FAULT, Verdict.EXCLUDED)
+"""These are requests of the service's customers too, but neither good nor failed."""
 
 
 def common_status(status: str, flags: str) -> str:
@@ -40,14 +45,14 @@ def common_status(status: str, flags: str) -> str:
     if status not in ("0", "000", "-", "-1"):
         return status
     # Caddy has no flags, and logs 0 if the caller has left. Envoy adds DC then.
-    return _GAVE_UP if (status == "0" and not flags) or "DC" in flags.split(",") else _NO_RESPONSE
+    return _GAVE_UP if (status == "0" and not flags) or "DC" in flags.split(",") else NO_RESPONSE
 
 
 def verdict_of(status: str) -> Verdict:
     """Return how a :func:`common_status` counts."""
     if status == _GAVE_UP:
         return Verdict.GAVE_UP
-    if status == _NO_RESPONSE:
+    if status == NO_RESPONSE:
         return Verdict.FAILED
     if len(status) != 3 or not (status.isascii() and status.isdecimal()):
         return Verdict.UNREADABLE

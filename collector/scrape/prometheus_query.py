@@ -6,7 +6,7 @@ selector names one metric, because Google's managed Prometheus refuses patterns 
 """
 
 import re
-from collections.abc import Collection, Iterable
+from collections.abc import Collection, Iterable, Mapping
 from urllib.parse import quote, urlencode, urlsplit
 
 from collector.config.scrape import CountedRequests
@@ -33,9 +33,19 @@ def query_url(server: str, query: str, at: int | None = None) -> str:
 
     Without ``nocache``, VictoriaMetrics would move a recent time back by its ``-search.latencyOffset``.
     """
+    return _url(server, PATH, {"query": query, "nocache": 1} | ({} if at is None else {"time": at}))
+
+
+def range_url(server: str, query: str, times: range) -> str:
+    """Return the URL that evaluates ``query`` at each of these times. Without ``nocache``, VictoriaMetrics moves them."""
+    steps = {"start": times[0], "end": times[-1], "step": times.step}
+    return _url(server, f"{PATH}_range", {"query": query, "nocache": 1, **steps})
+
+
+def _url(server: str, route: str, values: Mapping[str, object]) -> str:
     parts = urlsplit(server)
-    parameters = urlencode({"query": query, "nocache": 1} | ({} if at is None else {"time": at}), quote_via=quote)
-    path = parts.path.rstrip("/").removesuffix(PATH) + PATH
+    parameters = urlencode(values, quote_via=quote)
+    path = parts.path.rstrip("/").removesuffix(PATH) + route
     return parts._replace(path=path, query="&".join(filter(None, (parts.query, parameters))), fragment="").geturl()
 
 
@@ -45,9 +55,22 @@ def samples_query(selector: str, metric: str) -> str:
     return f"{_selector(metric, matchers)}[{LOOKBACK}]"
 
 
+def counter_selectors(config: CountedRequests, instances: Collection[str] = ()) -> list[str]:
+    """Return a selector for each name that ``total`` and ``errors`` may have, at some ``instances`` or at all."""
+    selectors = []
+    for name, matchers in map(parse_selector, filter(None, (config.total, config.errors))):
+        narrowed = (*matchers, _any_instance_of(instances)) if instances else matchers
+        selectors += [_selector(each, narrowed) for each in counter_names(name)]
+    return selectors
+
+
+def _any_instance_of(instances: Iterable[str]) -> Matcher:
+    return Matcher("instance", "=~", "|".join(map(re.escape, instances)))
+
+
 def up_query(instances: Iterable[str]) -> str:
     """Return the query for whether Prometheus' last scrape of these instances has succeeded."""
-    return _selector("up", (Matcher("instance", "=~", "|".join(map(re.escape, instances))),))
+    return _selector("up", (_any_instance_of(instances),))
 
 
 def lost_instances_query(selector: str) -> str:

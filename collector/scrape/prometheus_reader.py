@@ -51,6 +51,8 @@ BACKLOG_MAX_SECONDS = 300
 """Durations that could not be read for this long are skipped, since they would be recorded as current."""
 LATE_SECONDS_MAX = 60
 """Prometheus scrapes at least this often. If even its newest sample is older, its clock is taken to be behind."""
+RESUME_SECONDS = 60
+"""A longer gap in which the collector was off is read as the past is, and pages nobody."""
 
 _LIMITS = FetchLimits(bytes_max=32 * 1024 * 1024, timeout_seconds=30.0)
 _HEADERS = {"Accept": "application/json", "Accept-Encoding": "gzip"}
@@ -83,6 +85,8 @@ class PrometheusReader:
         self._found_name: str | None = None
         """The counter's name in the last response, with or without ``_total``."""
         self._reads_buckets = False  # until the first response shows that the service is small
+        self.counted_before: float | None = None
+        """The newest sample that an earlier run of the collector has counted."""
         self.durations = SummedDurations(counters, self._service, self._tracker, replica_labels)
 
     @property
@@ -118,6 +122,7 @@ class PrometheusReader:
         builds = _builds(response.named(self._config.build_info or ""), self._config.version_label or "version")
         errors = [QuerySeries({**series.metric, ERRORS_LABEL: series.name}, series.values) for series in errors]
         tracks = _with_known_build([*counter_tracks(counters + errors), *histogram_tracks(buckets)], builds)
+        self._resume(tracks)
         progress = self._tracker.advance(tracks, is_complete=not response.warning)
         if tracks and (behind := self._tracker.newest - progress.newest) > prometheus_query.LOOKBACK_SECONDS:
             return ScrapeResult(problem="stale_page", detail=f"the samples' clock was set back by {behind:.0f} s")
@@ -157,7 +162,16 @@ class PrometheusReader:
             commit=partial(commit, unmatched),
             survey=partial(self._survey, counted + errors),
             instances=instances,
+            counted=(min(self._tracker.began_at, progress.newest), progress.newest) if tracks else None,
         )
+
+    def _resume(self, tracks: Iterable[Track]) -> None:
+        """Go on from the collector's last run, if the first response reaches back that far."""
+        if self.counted_before is None or self._tracker.began_at < inf:
+            return
+        newest = max((track.samples[-1][0] for track in tracks), default=inf)
+        if abs(newest - self.counted_before) <= RESUME_SECONDS:
+            self._tracker.began_at = self.counted_before
 
     def _survey(self, all_series: Iterable[QuerySeries]) -> Survey:
         return survey(self._config, ((series.metric, series.values[-1][1]) for series in all_series))

@@ -6,6 +6,7 @@ from typing import Protocol
 
 from collector.config.scrape import ScrapeTarget
 from collector.scrape.survey import Survey
+from fivenines_core.model.spans import Span
 from fivenines_core.wire.series import Instances, PartReadings, Reading
 
 
@@ -29,6 +30,8 @@ class ScrapeResult:
     by_part: tuple[PartReadings, ...] = ()
     gauges: Mapping[str, float] = field(default_factory=dict)
     instances: Instances | None = None
+    counted: Span | None = None
+    """For Prometheus, the time of the samples that have been counted since the collector's start, with this result."""
     skipped: int = 0
     problem: str = ""
     detail: str = ""

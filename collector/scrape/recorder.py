@@ -12,7 +12,7 @@ from collections.abc import Callable, Iterator, Mapping
 from collector.config.scrape import ScrapeTarget
 from collector.ingest.metrics import Metrics
 from collector.ingest.scrape_troubles import server_component
-from collector.ingest.submission import ScrapeSubmission
+from collector.ingest.submission import Bookmark, ScrapeSubmission
 from collector.ledger.writer import BusyError, LedgerWriter, StorageUnavailableError
 from collector.scrape.clock_step import ClockStep
 from collector.scrape.deltas import ScrapeGaps
@@ -65,7 +65,12 @@ class ScrapeRecorder:
             self._unreadable.record(target.name, "internal_error", asyncio.get_running_loop().time())
 
     async def record(
-        self, target: ScrapeTarget, result: ScrapeResult, at: float, server: Server = _WHOLE_TARGET
+        self,
+        target: ScrapeTarget,
+        result: ScrapeResult,
+        at: float,
+        server: Server = _WHOLE_TARGET,
+        bookmarks: tuple[Bookmark, ...] = (),
     ) -> None:
         """Store a scrape's counts and any change of its target's state, and make it the baseline of the next."""
         now = asyncio.get_running_loop().time()
@@ -79,8 +84,10 @@ class ScrapeRecorder:
         self._clock_step.follow(self._clock(), now)
         by_part = tuple(map(self._clock_step.taken_off, result.by_part))
         with contextlib.suppress(StorageUnavailableError, BusyError):
-            if result.readings or by_part:
-                await self._writer.submit(ScrapeSubmission(zone=target.zone, readings=result.readings, by_part=by_part))
+            if result.readings or by_part or bookmarks:
+                await self._writer.submit(
+                    ScrapeSubmission(zone=target.zone, readings=result.readings, by_part=by_part, bookmarks=bookmarks)
+                )
             result.commit()
             if survey := state.survey_if_due(server, result, now):
                 self._good_errors.record(target.name, survey.good_errors, now)

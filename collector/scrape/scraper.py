@@ -6,16 +6,19 @@ The ledger is the collector's database. It holds the servers' own counts beside 
 import asyncio
 import time
 from collections.abc import Callable
+from dataclasses import replace
 
 import aiohttp
 
 from collector.config import CollectorConfig
 from collector.ingest.metrics import Metrics
 from collector.ledger.writer import LedgerWriter
+from collector.past.reading import LedgerAccess
 from collector.scrape.checkpoint_files import CheckpointFiles
 from collector.scrape.network import Network
 from collector.scrape.page_target import PageTarget, Scraping
 from collector.scrape.parts import ServiceParts
+from collector.scrape.prometheus_past import PrometheusPast
 from collector.scrape.prometheus_reader import PrometheusReader
 from collector.scrape.reader import ScrapeReader
 from collector.scrape.reading import Poller
@@ -40,6 +43,7 @@ class Scraper:
         *,
         clock: Callable[[], float] = time.time,
         checkpoints: CheckpointFiles | None = None,
+        ledger: LedgerAccess | None = None,
     ) -> None:
         sources = {
             target.name: service_component(counters.service, counters.counted_by)
@@ -50,18 +54,26 @@ class Scraper:
         self._scraping = Scraping(network, self._recorder, checkpoints, clock, config.scrape_interval_seconds)
         parts_per_service = [ServiceParts(counters, config.published_parts) for counters in config.service_counters]
         metrics.parts_overflowed.set_function(lambda: sum(parts.overflowed for parts in parts_per_service))
+        self._pasts: dict[str, PrometheusPast] = {}
         self._targets: list[ScrapeReader | PageTarget] = [*map(StoreReader, config.scraped)]
         for counters, parts in zip(config.service_counters, parts_per_service, strict=True):
             for target in filter(config.should_scrape, counters.targets):
                 if counters.source == "prometheus":
                     reader = PrometheusReader(counters, target, parts, config.customers.replica_labels)
                     self._targets += [reader, reader.durations]
+                    if ledger:
+                        self._pasts[target.name] = PrometheusPast(counters, target, network, ledger)
+                        reader.counted_before = self._pasts[target.name].counted_until
                 else:
                     self._targets.append(PageTarget(counters, target, parts, self._scraping))
 
     def states(self) -> list[ScrapeState]:
         """Return each target's latest state, in configuration order. Targets not yet scraped are left out."""
-        return [state for each in self._targets if (state := self._recorder.state_of(each.target))]
+        return [self._with_progress(state) for each in self._targets if (state := self._recorder.state_of(each.target))]
+
+    def _with_progress(self, state: ScrapeState) -> ScrapeState:
+        past = self._pasts.get(state.target)
+        return replace(state, warnings=(*past.reading.notes, *state.warnings)) if past else state
 
     async def run(self) -> None:
         """Scrape until cancelled."""
@@ -75,6 +87,8 @@ class Scraper:
                     group.create_task(target.run(phase))
                 else:
                     group.create_task(self._scrape_periodically(target, session, phase))
+            for past in self._pasts.values():
+                group.create_task(past.run())
             group.create_task(self._report_periodically())
 
     async def _resume_pages(self) -> None:
@@ -86,12 +100,14 @@ class Scraper:
 
     async def _scrape_periodically(self, reader: ScrapeReader, session: aiohttp.ClientSession, phase: float) -> None:
         poller = Poller(reader, session, self._scraping.clock, phase)
+        past = self._pasts.get(reader.target.name)
         while True:
             await poller.wait(self._scraping.interval_seconds)
             with self._recorder.surviving_errors(reader.target):
                 if reader.urls:
                     result, at = await poller.read()
-                    await self._recorder.record(reader.target, result, at)
+                    bookmarks = await past.bookmarks_for(result) if past else ()
+                    await self._recorder.record(reader.target, result, at, bookmarks=bookmarks)
 
     async def _report_periodically(self) -> None:
         while True:

@@ -107,8 +107,8 @@ class SeriesTracker:
         """``replica_labels`` only distinguish the servers of a high-availability pair, whose series count once."""
         self._ignored_labels = frozenset(("__name__", *replica_labels))
         self._baselines: dict[str, _Baseline] = {}
-        self._began_at = inf
-        """The newest sample of the first response. Requests up to then are history."""
+        self.began_at = inf
+        """Requests up to this time are history. Unless it is set before, it is the first response's newest sample."""
         self._was_complete = False
         self._resumed: dict[_Scrape, float] = {}
         self.newest = 0.0
@@ -117,7 +117,7 @@ class SeriesTracker:
         """Return the increases since the last commit. An incomplete response cannot prove that a series is new."""
         newest = max((track.samples[-1][0] for track in tracks), default=0.0)
         progress = Progress(newest, is_complete, dict(self._resumed))
-        began_at = newest if self._began_at == inf else self._began_at
+        began_at = newest if self.began_at == inf else self.began_at
         unproven: dict[str, Track] = {}
         restarts = cache(lambda: _restarts(tracks))  # this reads every sample, and is seldom needed
         for track in tracks:
@@ -140,8 +140,8 @@ class SeriesTracker:
         """Adopt the baselines of a response whose increases are stored."""
         if not progress.baselines:
             return
-        if self._began_at == inf:
-            self._began_at = progress.newest
+        if self.began_at == inf:
+            self.began_at = progress.newest
         self.newest, self._was_complete = progress.newest, progress.is_complete
         cutoff = progress.newest - FORGET_AFTER_SECONDS
         self._resumed = {scrape: since for scrape, since in progress.resumed.items() if scrape[1] > cutoff}

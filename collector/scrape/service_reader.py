@@ -30,15 +30,15 @@ from collector.scrape.roster import Server, server_name
 from collector.scrape.sample_times import Period, periods_by_sample
 from collector.scrape.statuses import commonest
 from collector.scrape.survey import Survey, survey
-from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
+from fivenines_core.wire.observation import OperationClass, Outcome
 from fivenines_core.wire.series import COVERED_SECONDS_MAX, PartReadings, Series, seconds_covered
+from fivenines_core.wire.traffic import VANTAGE_OF
 from fivenines_core.wire.versions import VersionLimiter
 
 PARTS_PER_SECOND = 1000
 """For this many parts, a page may take a second and have a further MiB."""
 TIMEOUT_SECONDS = 10.0
 """An overloaded server is slow to write its page too, and that is when its counts matter most."""
-_VANTAGES = {"servers": Vantage.SERVER, "clients": Vantage.CUSTOMER}
 
 
 class Sampling(NamedTuple):
@@ -296,7 +296,7 @@ class ServiceReader:
 
     def _series(self, observer: Observer, version: str | None) -> Series:
         return Series(
-            vantage=_VANTAGES[self._config.counted_by],
+            vantage=VANTAGE_OF[self._config.counted_by],
             host=observer.host,
             zone=observer.zone,
             operation=OperationClass.CHECK,

@@ -19,7 +19,7 @@ from canary.kinds.registry import KINDS, CanarySection
 from cfa.config import CfaConfig
 from cfa.config.slow import check_latency_limit
 from cluster.config import ClusterConfig
-from collector.config import CollectorConfig
+from collector.config import CollectorConfig, VerdictRule
 from collector.config.gateway import GatewayConfig
 from collector.gateway.declared import declared_names
 from collector.gateway.folder import GatewayFolder
@@ -152,7 +152,13 @@ class Config(Watched):
         update = {"inventory": replace(inventory, digests={name: shares.digest(name) for name in locations})}
         sections = {"canary": self.canary.model_copy(update=update), "cfa": self.cfa.model_copy(update=update)}
         console = self.console.model_copy(update={"proxy_url": self._console_proxy_url()})
-        return self.model_copy(update={**sections, "console": console}).with_status_pages(inventory.renames)
+        verdicts = {
+            name: VerdictRule(objective=inventory.services[name].objective, time_zone=self.cfa.report_zone)
+            for name in self.collector.services_with_a_past
+        }
+        collector = self.collector.model_copy(update={"verdicts": verdicts})
+        config = self.model_copy(update={**sections, "console": console, "collector": collector})
+        return config.with_status_pages(inventory.renames)
 
     def _console_proxy_url(self) -> str | None:
         """Return ``cfa.console_url`` unless it is a default. On a visitor's machine, loopback is some other site."""
@@ -366,6 +372,7 @@ def _latency_errors(config: Config) -> Iterator[dict[str, Any]]:
     """Yield the latency limits that must be standard bounds, because more than checks is measured against them."""
     probed = {name for name, service in config.cfa.inventory.services.items() if service.checks}
     probed -= {counters.service for counters in config.collector.service_counters if counters.duration}
+    probed -= {log.service for log in config.collector.logs}
     probed -= {source.service for source in config.collector.customers.pushed_sources}
     for table, objective in config.cfa.objectives.slow.items():
         try:

@@ -1,10 +1,12 @@
 """Parse a service's ``counters`` and ``clients``, and expand them into the collector's configuration (pure).
 
 ``counters`` names the Prometheus metrics in which the service's own servers count requests and failures. ``clients``
-names those of its callers, or of a load balancer in front of it.
+names those of its callers, or of a load balancer in front of it. Either may name an access log instead.
 """
 
 from collections.abc import Iterator, Mapping
+from contextlib import suppress
+from pathlib import Path
 from typing import Annotated, Any, ClassVar, Self
 from urllib.parse import urlsplit
 
@@ -12,13 +14,22 @@ from pydantic import AfterValidator, BeforeValidator, Field, model_validator
 
 from canary.config.names import host_and_port
 from collector.config.customers import CalledHost, CustomersConfig
-from collector.config.scrape import CountedRequests, Selector, SortedRequests, check_failure_settings
+from collector.config.logs import FORMAT_DESCRIPTION, LineFormat, LogPath
+from collector.config.scrape import CountedRequests, SortedRequests, check_failure_settings
 from collector.config.scrape_access import ScrapeAccess
+from collector.config.selector import parse_matchers, parse_selector
 from fivenines.config.by_zone import NOT_EMPTY, as_zone_mapping, require_unique_addresses
-from fivenines_core.model.input_kinds import ListOf
+from fivenines.config.defaults import PositiveSeconds
+from fivenines_core.model.input_kinds import Duration, ListOf
 from fivenines_core.model.masking import path_fingerprint, without_secrets
-from fivenines_core.model.settings import Public
+from fivenines_core.model.settings import Holds, Public
 from fivenines_core.wire.traffic import TrafficSource
+
+PUSHED_LOG = Path("pushed")
+"""The value of ``log`` for lines that a shipper sends."""
+PAST_SECONDS_RANGE = (3_600, 366 * 86_400)
+_ONLY_OF_LOGS = ("format", "fails_after")
+_OF_LOGS = ("log", *_ONLY_OF_LOGS, "total", "bad", "past")
 
 
 def server_url(value: Any) -> str:
@@ -51,6 +62,22 @@ _MetricsUrls = Annotated[
 ]
 
 
+def _validate_total(text: str) -> str:
+    """Accept a counter, or the conditions on the lines of a log."""
+    with suppress(ValueError):
+        if parse_matchers(text):
+            return text
+    parse_selector(text)
+    return text
+
+
+def _validate_past(seconds: float) -> float:
+    shortest, longest = PAST_SECONDS_RANGE
+    if not shortest <= seconds <= longest:
+        raise ValueError("write a duration between 1h and 366d, such as 30d")
+    return seconds
+
+
 class TrafficSettings(ScrapeAccess, CountedRequests):
     """The settings that ``counters`` and ``clients`` share."""
 
@@ -58,9 +85,10 @@ class TrafficSettings(ScrapeAccess, CountedRequests):
     """The setting that selects OpenTelemetry's pushed metrics, in place of a counter."""
     pushed_example: ClassVar[str]
 
-    total: Selector | None = Field(  # type: ignore[assignment]  # pushed metrics need none
+    total: Annotated[str, AfterValidator(_validate_total)] | None = Field(  # type: ignore[assignment]  # only counters need it
         None,
-        description='The counter of all requests, such as shop_requests_total or shop_requests_total{method!="OPTIONS"}.',
+        description='The counter of all requests, such as shop_requests_total or shop_requests_total{method!="OPTIONS"}. '
+        'For a log, the lines that belong to the service, such as host="shop.example".',
     )
     scrape: Annotated[
         dict[str, _MetricsUrls],
@@ -74,6 +102,19 @@ class TrafficSettings(ScrapeAccess, CountedRequests):
     prometheus: Annotated[str, BeforeValidator(server_url, json_schema_input_type=str)] | None = Field(
         None, description="A Prometheus server to read the counters from, instead of scraping each server."
     )
+    log: Annotated[tuple[LogPath, ...], ListOf.NAMES, NOT_EMPTY] | None = Field(
+        None,
+        description="The access log to count requests from: a file, a glob pattern or a list of them. With `pushed`, a "
+        "shipper sends the lines to the collector.",
+    )
+    format: LineFormat | None = Field(None, description=FORMAT_DESCRIPTION)
+    fails_after: Annotated[PositiveSeconds | None, Duration.TIMEOUT, Holds.PUBLIC] = Field(
+        None, description="In a log, a success that takes this long has failed, such as 30s."
+    )
+    past: Annotated[PositiveSeconds, AfterValidator(_validate_past), Duration.MINUTES, Holds.PUBLIC] | None = Field(
+        None,
+        description="How much to read from log files or Prometheus of the time before counting began, such as 30d.",
+    )
 
     @property
     def is_pushed(self) -> bool:
@@ -85,33 +126,58 @@ class TrafficSettings(ScrapeAccess, CountedRequests):
     def _require_a_counter(cls, value: Any) -> Any:
         written = value if isinstance(value, dict) else {}
         if written.get(cls.pushed_by) is not None:
-            cls._refuse_settings_of_counters(written)
+            cls._refuse_other_settings(written, (cls.pushed_by,), "OpenTelemetry's metrics")
+        elif written.get("log") is not None:
+            cls._refuse_other_settings(written, _OF_LOGS, "an access log")
         elif not written.get("total") or (written.get("bad") is None and written.get("errors") is None):
             raise ValueError(
                 "name the counter of all requests, and the labels of the failed ones: "
                 "{scrape: http://10.0.1.5:9090/metrics, total: shop_requests_total, bad: 'code=~\"5..\"'}"
-                f"; for OpenTelemetry, write {cls.pushed_example}"
+                f"; for OpenTelemetry, write {cls.pushed_example}; for an access log, {{log: /var/log/nginx/access.log}}"
             )
         return value
 
     @classmethod
-    def _refuse_settings_of_counters(cls, written: Mapping[str, Any]) -> None:
-        for key, given in written.items():
-            is_default = key in cls.model_fields and given == cls.model_fields[key].default
-            if given and not is_default and key not in (cls.pushed_by, *SortedRequests.model_fields):
-                raise ValueError(
-                    f"{key} does not apply to OpenTelemetry's metrics; remove it, or remove {cls.pushed_by}"
-                )
+    def _refuse_other_settings(cls, written: Mapping[str, Any], own: tuple[str, ...], kind: str) -> None:
+        """Refuse what a kind of source does not use. The first of its ``own`` settings selects it."""
+        for key, field in cls.model_fields.items():
+            is_set = written.get(key) and written[key] != field.default
+            if is_set and key not in (*own, *SortedRequests.model_fields):
+                raise ValueError(f"{key} does not apply to {kind}; remove it, or remove {own[0]}")
 
     @model_validator(mode="after")
-    def _require_one_source(self) -> Self:
+    def _check_source(self) -> Self:
+        if self.log:
+            self._check_log(self.log)
+        else:
+            self._check_metrics()
+        return self
+
+    def _check_log(self, paths: tuple[Path, ...]) -> None:
+        if PUSHED_LOG in paths and len(paths) > 1:
+            raise ValueError("a log is either pushed or read from files; for a file named pushed, write its whole path")
+        if PUSHED_LOG in paths and self.past:
+            raise ValueError("past needs the log's files, which a pushed log lacks; remove it")
+        try:
+            parse_matchers(self.total or "")
+        except ValueError:
+            raise ValueError(
+                """a log has no counter; in total, select lines, as with 'host="shop.example"'"""
+            ) from None
+
+    def _check_metrics(self) -> None:
+        for key in _ONLY_OF_LOGS:
+            if getattr(self, key):
+                raise ValueError(f"{key} applies only to an access log; remove it")
+        if self.past and not self.prometheus:
+            raise ValueError("past needs prometheus or log, because a metrics page has no history; remove it")
         if sum(map(bool, (self.scrape, self.prometheus, self.is_pushed))) != 1:
             raise ValueError(
                 "name one source of the counters: {scrape: http://10.0.1.5:9090/metrics, …} or {prometheus: http://prometheus:9090, …}"
             )
         if self.total:
+            parse_selector(self.total)
             check_failure_settings(self.total, self.bad, self.errors)
-        return self
 
 
 class Counters(TrafficSettings):
@@ -147,6 +213,18 @@ def pushed_settings(service: str, source: TrafficSettings) -> dict[str, Any]:
     return {"service": service, **source.model_dump(include={"service_name", *SortedRequests.model_fields})}
 
 
+def log_settings(service: str, counted_by: TrafficSource, source: TrafficSettings) -> dict[str, Any]:
+    """Build an entry of ``collector.logs``."""
+    return {
+        "service": service,
+        "counted_by": counted_by,
+        "files": [str(path) for path in source.log or () if path != PUSHED_LOG],
+        "fails_after_seconds": source.fails_after,
+        "past_seconds": source.past or 0.0,
+        **source.model_dump(include={"format", "total", "bad", *SortedRequests.model_fields}),
+    }
+
+
 def counter_settings(
     service: str, counted_by: TrafficSource, counters: TrafficSettings, zone_of: Mapping[str, str]
 ) -> dict[str, Any]:
@@ -168,6 +246,7 @@ def counter_settings(
     ]
     source = "prometheus" if counters.prometheus else "page"
     counter_fields = counters.model_dump(include=set(CountedRequests.model_fields))
+    counter_fields["past_seconds"] = counters.past or 0.0
     return {"service": service, "counted_by": counted_by, "source": source, "targets": targets, **counter_fields}
 
 

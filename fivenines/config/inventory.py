@@ -94,6 +94,10 @@ def _part_labels(collector: CollectorConfig) -> dict[str, dict[TrafficSource, st
     labels: dict[str, dict[TrafficSource, str]] = {}
     for counters in collector.service_counters:
         labels.setdefault(counters.service, {})[counters.counted_by] = counters.part or ""
+    for log in collector.logs:
+        # People know Caddy's request.headers.X_Tenant and nginx's http_x_tenant as the tenant.
+        label = (log.part or "").rpartition(".")[2].lower().removeprefix("http_").removeprefix("x_")
+        labels.setdefault(log.service, {})[log.counted_by] = label
     for source in collector.customers.pushed_sources:
         # People know the attribute http.route as the route.
         label = (source.part or "").removesuffix(".id").removesuffix(".name").rpartition(".")[2]

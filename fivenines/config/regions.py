@@ -20,7 +20,7 @@ CSM_PORT = 31000
 
 FIRST_REGION_ONLY = {
     "canary": "region signing_region endpoints checks path_hops ca_file peers collectors jetstream",
-    "collector": "scrape service_counters jetstream remote_write history.url",
+    "collector": "scrape service_counters logs jetstream remote_write history.url",
     "cfa": "region collector feeds more_ledgers counters_feed pair heartbeat console_url mitigation.hooks",
     "console": "cfa region",
     "traffic": "routers collector csm_port",

@@ -27,7 +27,7 @@ from canary.kinds.short_checks import (
 )
 from cfa.config.alerts import Line, UptimeSources
 from fivenines.config.by_zone import NOT_EMPTY, as_nonempty_list, as_zone_mapping, require_unique_addresses
-from fivenines.config.counters import Clients, Counters, counter_settings, pushed_settings
+from fivenines.config.counters import Clients, Counters, counter_settings, log_settings, pushed_settings
 from fivenines.config.defaults import SHARED_OPTIONS, Defaults, Objective
 from fivenines.config.heartbeats import JobHeartbeat
 from fivenines.config.notify import Notices
@@ -327,18 +327,23 @@ def _traffic_settings(services: Mapping[str, Service]) -> dict[str, Any]:
     """Return the collector's settings for the requests that the services' servers and clients count."""
     counters = []
     pushed = []
+    logs = []
     hosts = {}
     for name, service in services.items():
-        if service.counters and service.counters.is_pushed:
+        if service.counters and service.counters.log:
+            logs.append(log_settings(name, "servers", service.counters))
+        elif service.counters and service.counters.is_pushed:
             pushed.append(pushed_settings(name, service.counters))
         elif service.counters:
             counters.append(counter_settings(name, "servers", service.counters, service.zone_of))
-        if service.clients and service.clients.is_pushed:
+        if service.clients and service.clients.log:
+            logs.append(log_settings(name, "clients", service.clients))
+        elif service.clients and service.clients.is_pushed:
             pushed.append(pushed_settings(name, service.clients))
             hosts[name] = service.clients.hosts
         elif service.clients:
             counters.append(counter_settings(name, "clients", service.clients, zone_of={}))
-    return {"service_counters": counters, "customers": {"service_hosts": hosts, "pushed": pushed}}
+    return {"service_counters": counters, "logs": logs, "customers": {"service_hosts": hosts, "pushed": pushed}}
 
 
 def check_name(service: str, check: AnyCheck) -> str:

@@ -19,7 +19,7 @@ Saved = Mapping[str, Any]
 """A resolved configuration as JSON values. It may be empty, or come from an earlier version."""
 _SECTIONS: dict[str, Any] = {
     "canary": {"checks", "endpoints"},
-    "collector": {"service_counters", "customers"},
+    "collector": {"service_counters", "logs", "customers"},
     "cfa": {"destinations", "jobs"},
 }
 
@@ -117,6 +117,8 @@ def _monitored(saved: Saved) -> dict[str, frozenset[Hashable]]:
         targets[probe.get("service") or probe["name"]].add(repr([probe.get(key) for key in REQUEST_KEYS]))
     for counters in _entries(saved, "collector", "service_counters"):
         targets[counters["service"]] |= {(counters["total"], target["url"]) for target in counters["targets"]}
+    for log in _entries(saved, "collector", "logs"):
+        targets[log["service"]] |= {(repr(log.get("total")), str(file)) for file in log.get("files", ())}
     for name, hosts in saved.get("collector", {}).get("customers", {}).get("service_hosts", {}).items():
         targets[name].update(hosts)
     for source in saved.get("collector", {}).get("customers", {}).get("pushed", ()):

@@ -2,7 +2,6 @@
 
 from collections.abc import Iterable
 from dataclasses import replace
-from math import floor
 
 import numpy as np
 
@@ -15,18 +14,14 @@ from cfa.uptime.record import WatchedTime
 from collector.logs.interval_sums import DAY_SECONDS, IntervalSums
 from fivenines.log_report.wording import ACCOUNTING, limits_of_figures, outage_summary
 from fivenines_core.model.part_detail import PartDetail
-from fivenines_core.model.spans import clip, union
 from fivenines_core.wire.codec import UnobservedRow
 from fivenines_core.wire.counts import OUTCOMES
 from fivenines_core.wire.exclusion import LedgerExclusion
-from fivenines_core.wire.interval import INTERVAL_SECONDS
 from fivenines_core.wire.marks import NEVER
 from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
 from fivenines_core.wire.series import Series
 from fivenines_core.wire.totals import KINDS, Totals, key_of, merge_totals
 
-LISTED_FAILURES = 10
-"""Fewer failed requests in five minutes would not have paged, so they are not listed as an outage."""
 DAYS_MAX = 366
 """Unless a period is given, older lines are left out. A single wrong date would otherwise make a report of decades."""
 
@@ -75,12 +70,10 @@ async def build_report(
 ) -> Report:
     """Compute the report of the configuration's only service."""
     (service,) = config.inventory.services
-    # A dead server logs nothing, so five minutes without a request are unwatched.
-    with_requests = union((start, start + INTERVAL_SECONDS) for start in sums.starts())
-    watched = clip(with_requests, floor(sums.first_at), floor(sums.last_at) + 1)
-    # As with counts that come late, no outage is on record, and that of these times is listed as an estimate.
-    failing = union((start, start + INTERVAL_SECONDS) for start in sums.starts(least_failures=LISTED_FAILURES))
-    record = UptimeRecord(watched=WatchedTime(traffic={service: watched}, late={service: failing}, revised_at=NEVER))
+    watched = sums.watched()
+    record = UptimeRecord(
+        watched=WatchedTime(traffic={service: watched}, read_back={service: watched}, revised_at=NEVER)
+    )
     # It is computed as on the next day, because nothing in a log expires as the alarm engine's records do.
     order = Order(config, config.default_report, period, min(now, period.end + DAY_SECONDS), record=record)
     report = await order.compute(LogLedger(service, parts, sums))
@@ -90,7 +83,5 @@ async def build_report(
         from_logs=True,
         accounting=ACCOUNTING,
         missing=tuple(limits_of_figures(report, watched)),
-        uptime=tuple(replace(line, uptime_estimated=True) for line in report.uptime),
-        parts=tuple(replace(line, uptime_estimated=True) for line in report.parts),
         downtime=tuple(replace(row, summary=outage_summary(row)) for row in report.downtime),
     )

@@ -20,12 +20,13 @@ _LEFT_OUT = {
 def account_of_lines(reading: LogReading) -> list[str]:
     """Return how many lines were read, and how they count."""
     files = "1 file" if reading.files == 1 else f"{reading.files:,} files"
+    lines = "1 line" if reading.lines == 1 else f"{reading.lines:,} lines"
     failures = {
         "5xx or no response": reading.lines_with(Verdict.FAILED),
         "the caller gave up": reading.lines_with(Verdict.GAVE_UP, Verdict.GAVE_UP_UNTIMED),
     }
     return [
-        f"Read {reading.lines:,} lines from {files}, in {join_names(each.name for each in reading.parser.seen)}",
+        f"Read {lines} from {files}, in {join_names(each.name for each in reading.parser.seen)}",
         f"  good        {reading.lines_with(Verdict.GOOD):,}",
         f"  failed      {_with_reasons(failures)}",
         f"  left out    {_with_reasons({text: reading.lines_with(each) for each, text in _LEFT_OUT.items()})}",
@@ -47,7 +48,7 @@ def caveats(reading: LogReading, period: Period, now: float) -> Iterator[str]:
         )
     if reading.judge.times.has_assumed_zone:
         yield f"The log's times have no offset, and are taken to be in {period.zone}. --time-zone sets that."
-    if reading.judge.has_overflowed:
+    if reading.judge.places.has_overflowed:
         yield f"Parts beyond the first {HIGHEST_PARTS_MAX:,} count as other. Use --part-pattern to match only real ones."
     if reading.sums.first_at < period.start or reading.sums.last_at >= min(period.end, now):
         inside = reading.sums.between(period.start, min(period.end, now))

@@ -1,5 +1,6 @@
 """Read whole log files, and refuse those from which a report would mislead (shell)."""
 
+from collector.logs.parsing import are_too_many_unreadable
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -12,10 +13,6 @@ from collector.logs.parsing import LogParser
 from collector.logs.verdicts import COUNTED, Verdict
 from fivenines_core.wire.traffic import OTHER
 
-UNREADABLE_SHARE_MAX = 0.2
-"""A file with more unreadable lines is refused, because they may be its failed requests."""
-STRAY_LINES = 3
-"""So many unreadable lines, such as a heading or a torn last line, are accepted in a file of any size."""
 EARLY_VERDICT_LINES = 50_000
 """A large file that cannot be read is refused after this many lines."""
 AHEAD_SECONDS = 86_400
@@ -74,7 +71,7 @@ class LogReading:
                 break
         lines = self.lines - lines_before
         unreadable = self.unreadable_lines - unreadable_before
-        if unreadable <= max(STRAY_LINES, UNREADABLE_SHARE_MAX * lines):
+        if not are_too_many_unreadable(unreadable, lines):
             return
         if 2 * (self.parser.unreadable_lines - unparsed_before) < unreadable:
             raise LogFileError(

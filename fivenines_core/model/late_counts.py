@@ -12,6 +12,8 @@ from typing import NamedTuple
 from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of, intervals_between
 from fivenines_core.wire.series import Reading
 
+FRESH_SECONDS = 90.0
+"""A count that ended longer ago than this is no evidence, so that a past failure pages nobody."""
 GAP_SECONDS = 70.0
 """A count that covers more than this follows missed samples."""
 

@@ -9,7 +9,7 @@ from dataclasses import dataclass, field, replace
 
 from fivenines_core.model.subject import owner_of, service_of, with_owner
 from fivenines_core.wire.observation import Observation
-from fivenines_core.wire.series import FeedEntry, Reading, Series
+from fivenines_core.wire.series import FeedEntry, PartReadings, Reading, Series
 
 
 @dataclass(frozen=True, slots=True)
@@ -51,8 +51,15 @@ class Renames:
         if not self.current:
             return entry
         readings, excluded = (tuple(map(self._reading, group)) for group in (entry.readings, entry.excluded))
-        by_part = tuple(replace(parts, series=self.series(parts.series)) for parts in entry.by_part)
-        return replace(entry, readings=readings, excluded=excluded, by_part=by_part)
+        times = entry.traffic_times
+        if times:
+            times = replace(times, service=self.name(times.service), past=self._parts(times.past))
+        return replace(
+            entry, readings=readings, excluded=excluded, by_part=self._parts(entry.by_part), traffic_times=times
+        )
+
+    def _parts(self, by_part: tuple[PartReadings, ...]) -> tuple[PartReadings, ...]:
+        return tuple(replace(parts, series=self.series(parts.series)) for parts in by_part)
 
     def _reading(self, reading: Reading) -> Reading:
         if (series := self.series(reading.series)) is reading.series:

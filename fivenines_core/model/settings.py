@@ -76,7 +76,7 @@ class File(Mark):
     MENTIONED = auto()
     """The setting is a text, such as a command, and those of its words that name a file count."""
     NONE = auto()
-    """The path is a folder or a socket."""
+    """The path is a folder, a socket or a log, and so no part of the configuration."""
 
 
 class Form(Mark):

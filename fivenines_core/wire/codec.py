@@ -137,8 +137,8 @@ def encode_batch(batch: Batch) -> bytes:
 
 
 def encode_readings(message: Batch | FeedEntry) -> bytes:
-    """Encode a message without the defaults of ``statuses``, ``covered_seconds`` and ``by_part``, which no canary uses."""
-    encoded = encode(message).replace(b',"statuses":{}', b"")
+    """Encode a message without the defaults of the fields for services' traffic, which no canary uses."""
+    encoded = encode(message).replace(b',"statuses":{}', b"").replace(b',"traffic_times":null', b"")
     return encoded.replace(b',"covered_seconds":1}', b"}").replace(b',"by_part":[]}', b"}")
 
 

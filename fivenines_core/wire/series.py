@@ -116,6 +116,21 @@ class PartReadings:
         )
 
 
+@dataclass(frozen=True, slots=True, kw_only=True)
+class TrafficTimes:
+    """The times of a service's traffic that a log or the history in Prometheus has shown.
+
+    ``read_back`` are those of the ``watched`` times that were read too late to page. ``changed_since`` is the time of the
+    oldest such count. The counts of the past go straight into the ledger's intervals, and ``past`` has their hourly sums.
+    """
+
+    service: str
+    watched: tuple[tuple[float, float], ...] = ()
+    read_back: tuple[tuple[float, float], ...] = ()
+    changed_since: float | None = None
+    past: tuple[PartReadings, ...] = ()
+
+
 def seconds_covered(since: float, at: float) -> int:
     """Return ``covered_seconds`` for a counter's increase between its samples of ``since`` and ``at``."""
     return max(1, min(int(at) - int(since), COVERED_SECONDS_MAX))
@@ -186,6 +201,8 @@ class ScrapeState:
     instances: Instances | None = None
     statuses: StatusCounts | None = None
     warnings: tuple[str, ...] = ()
+    is_log: bool = False
+    """A log stays readable when its server dies, so only its :class:`TrafficTimes` are watched."""
 
     @property
     def is_read_by_host(self) -> dict[str, bool]:
@@ -247,6 +264,7 @@ class FeedEntry:
     fates: tuple[RequestFate, ...] = ()
     excluded: tuple[Reading, ...] = ()
     cut_off: CutOff | None = None
+    traffic_times: TrafficTimes | None = None
     by_part: tuple[PartReadings, ...] = ()
 
     def expanded(self) -> "FeedEntry":

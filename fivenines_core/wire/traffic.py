@@ -7,10 +7,12 @@ from dataclasses import dataclass
 from typing import Literal
 
 from fivenines_core.wire.marks import Timestamp
+from fivenines_core.wire.observation import Vantage
 
 TrafficSource = Literal["servers", "clients"]
 EvidenceSource = Literal["checks", "servers", "clients"]
 ALL_SOURCES: tuple[EvidenceSource, ...] = ("checks", "servers", "clients")
+VANTAGE_OF: dict[TrafficSource, Vantage] = {"servers": Vantage.SERVER, "clients": Vantage.CUSTOMER}
 
 UNSPLIT = "requests"
 """The only part of a service that has no ``part`` setting."""

@@ -134,7 +134,8 @@ class RequestFailureDetector:
         """Count a feed entry from a client or server."""
         if entry.vantage is Vantage.CANARY:
             return
-        for parts in entry.by_part:
+        past = entry.traffic_times.past if entry.traffic_times else ()
+        for parts in (*entry.by_part, *past):
             self._count_parts(parts, entry.received_at)
         for reading in entry.readings:
             series, (good, bad, excluded) = reading.series, sum_by_kind(reading.counts)

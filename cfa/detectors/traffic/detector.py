@@ -21,7 +21,7 @@ from cfa.detectors.traffic.usual import UsualShares
 from cfa.statistics.count_policy import TICK_SECONDS
 from cfa.uptime.record import RecordedOutage
 from fivenines_core.model.fault_barrier import FaultBarrier
-from fivenines_core.model.late_counts import GAP_SECONDS
+from fivenines_core.model.late_counts import FRESH_SECONDS, GAP_SECONDS
 from fivenines_core.model.spans import Span
 from fivenines_core.model.subject import counted_name, owner_of, part_of, service_of, subject_of
 from fivenines_core.wire.marks import NEVER, ServiceName, Timestamp
@@ -29,8 +29,6 @@ from fivenines_core.wire.observation import Level, Outcome, Vantage
 from fivenines_core.wire.series import FeedEntry, PartReadings, Reading, ScrapeState
 from fivenines_core.wire.traffic import TrafficSource
 
-FRESH_SECONDS = 90.0
-"""A count that ended longer ago than this is no evidence, so that a past failure pages nobody."""
 OVERFLOW_SECONDS = 120.0
 """A source that has overflowed says so with each count, until the collector starts anew, as with a new limit."""
 _SOURCE_OF_ROLE: dict[str, TrafficSource] = {"server": "servers", "client": "clients"}
@@ -162,7 +160,7 @@ class TrafficDetector:
             return None
         hosts.record_unscraped(target.instances.unreadable if target.instances else (), at)
         hosts.record_departures(self._host_name(target.target, service), servers, at)
-        return ReadTime(service, float(int(at)), float(int(at) + 1))
+        return None if target.is_log else ReadTime(service, float(int(at)), float(int(at) + 1))
 
     def _record_probes(self, reading: Reading) -> None:
         traffic = self._state.services.get(reading.series.table)

@@ -9,12 +9,12 @@ from typing import Any
 import msgspec
 
 from cfa.detectors.traffic.failure import Failure
-from cfa.detectors.traffic.paging_rule import SHORTEST, WINDOWS, serious_share
 from cfa.detectors.traffic.recording import Recording
 from cfa.detectors.traffic.report import WHOLE
 from cfa.detectors.traffic.source_outages import EndedOutage, SourceOutages
 from cfa.detectors.traffic.subjects import Subjects
 from cfa.detectors.traffic.tally import Tally
+from cfa.statistics.paging_limits import SHORTEST, WINDOWS, serious_share
 
 Stored = dict[str, Any]
 _FAILURE, _REQUESTED_AT, _FAILED_AT = 3, 4, 5

@@ -4,11 +4,11 @@ from typing import Literal
 
 from cfa.detectors.traffic.failure import Failure
 from cfa.detectors.traffic.hosts import UNREAD_SECONDS
-from cfa.detectors.traffic.paging_rule import DEAD_FAILURES, DOWN_SHARE
 from cfa.detectors.traffic.report import WHOLE
 from cfa.detectors.traffic.service import ServiceTraffic
 from cfa.detectors.traffic.source import SourceTraffic
 from cfa.statistics.count_policy import VANISHED_SECONDS
+from cfa.statistics.paging_limits import DEAD_FAILURES, DOWN_SHARE
 
 PartFault = Literal["failing", "degraded", "unknown"]
 """``failing`` deserves a page, or is down. ``degraded`` is milder, has only just begun, or is not proven for this part."""

@@ -6,7 +6,7 @@ import msgspec
 
 from cfa.detectors.traffic.count_table import CountTable
 from cfa.detectors.traffic.history import CountHistory
-from cfa.detectors.traffic.paging_rule import DEAD_FAILURES
+from cfa.statistics.paging_limits import DEAD_FAILURES
 from fivenines_core.wire.marks import Timestamp
 
 

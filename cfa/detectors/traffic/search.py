@@ -10,12 +10,13 @@ from cfa.config.policy import TRAFFIC_WAIT_SECONDS
 from cfa.detectors.traffic.count_table import Array, CountTable, Sums
 from cfa.detectors.traffic.dating import date, trace_back
 from cfa.detectors.traffic.failure import MISSING_TO_END, MISSING_TO_SEEM_WELL, Failure
-from cfa.detectors.traffic.paging_rule import HOUR, LEAST_FAILURES, SHORTEST, WINDOWS, PagingRule, Policy, Verdicts
+from cfa.detectors.traffic.paging_rule import LEAST_FAILURES, PagingRule, Policy, Verdicts
 from cfa.detectors.traffic.report import WHOLE
 from cfa.detectors.traffic.standing_out import Candidates
 from cfa.detectors.traffic.subjects import Subjects
 from cfa.detectors.traffic.tally import Tally, total
 from cfa.statistics.count_policy import TICK_SECONDS
+from cfa.statistics.paging_limits import HOUR, SHORTEST, WINDOWS
 from cfa.statistics.shares import evidence_of_difference
 from fivenines_core.model.late_counts import GAP_SECONDS
 from fivenines_core.wire.marks import NEVER

@@ -11,10 +11,11 @@ from cfa.config.policy import SECONDS_PER_YEAR
 from cfa.detectors.traffic.count_table import CountTable, Sums
 from cfa.detectors.traffic.failure import Failure
 from cfa.detectors.traffic.history import DAY_SECONDS
-from cfa.detectors.traffic.paging_rule import DEAD_FAILURES, DEAD_SHARE, NEVER_USUAL_SHARE, Policy
+from cfa.detectors.traffic.paging_rule import Policy
 from cfa.detectors.traffic.report import MAX_WORST_PARTS, WHOLE, StandingReport
 from cfa.detectors.traffic.source import SourceTraffic
 from cfa.detectors.traffic.subjects import Subjects
+from cfa.statistics.paging_limits import DEAD_FAILURES, DEAD_SHARE, NEVER_USUAL_SHARE
 from cfa.statistics.shares import is_clearly_worse
 from fivenines_core.wire.marks import NEVER, Timestamp
 from fivenines_core.wire.traffic import UNSPLIT, FailedShare, FailingTraffic, TrafficSource

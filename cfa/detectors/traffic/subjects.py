@@ -9,10 +9,10 @@ import numpy as np
 from cfa.detectors.traffic.count_table import Array, CountTable
 from cfa.detectors.traffic.failure import Failure
 from cfa.detectors.traffic.history import DAY_SECONDS, CountHistory
-from cfa.detectors.traffic.paging_rule import DEAD_FAILURES, DEAD_SHARE, NEVER_USUAL_SHARE
 from cfa.detectors.traffic.report import WHOLE
 from cfa.detectors.traffic.runs import FailedRuns
 from cfa.detectors.traffic.usual import HALF_HOUR_SECONDS, KEPT_HALF_HOURS, UsualShares
+from cfa.statistics.paging_limits import DEAD_FAILURES, DEAD_SHARE, NEVER_USUAL_SHARE
 from fivenines_core.model.spans import Span, clip, union
 from fivenines_core.wire.marks import NEVER, Timestamp
 from fivenines_core.wire.traffic import HIGHEST_PARTS_MAX

@@ -1,5 +1,6 @@
 """The option ``--log`` of ``fivenines report``: read access logs, say what they hold, and return their report (shell)."""
 
+from collector.logs.parsing import formats_for
 import asyncio
 import json
 import re
@@ -50,9 +51,10 @@ def report_of_logs(options: LogOptions, period_in: Callable[[str], Period | None
 
 
 def _as_config(options: LogOptions) -> Config:
-    """Return a configuration with one service, whose clients' counts are given rather than scraped."""
+    """Return a configuration with one service, to which this command gives the lines."""
     clients = {
-        "hosts": "log.invalid",
+        "log": "pushed",
+        "format": options.log_format,
         "part": options.part and options.part.replace("-", "_"),
         "part_pattern": options.part_pattern,
         "parts_max": HIGHEST_PARTS_MAX,
@@ -67,10 +69,9 @@ def _as_config(options: LogOptions) -> Config:
 
 
 def _read(options: LogOptions, config: Config, now: float) -> LogReading:
-    (source,) = config.collector.customers.pushed
-    judge = Judge(source.service, source, ZoneInfo(config.cfa.report_zone))
-    formats = KNOWN_FORMATS if options.log_format is None else [custom_format(options.log_format)]
-    reading = LogReading(LogParser(judge.fields, formats), judge)
+    (log,) = config.collector.logs
+    judge = Judge(log, ZoneInfo(config.cfa.report_zone))
+    reading = LogReading(LogParser(judge.fields, formats_for(log.format)), judge)
     try:
         with progress_bar("Reading the logs") as show_progress:
             reading.read(find_files(options.files), now, show_progress)

@@ -1,5 +1,6 @@
 """One request as each server logs it, and a way to judge lines."""
 
+from collector.config.logs import LoggedRequests
 from datetime import UTC, datetime
 from string import Template
 from typing import NamedTuple
@@ -83,12 +84,12 @@ def good(part):
 
 def judged(*blocks, part="host", formats=KNOWN_FORMATS, zone=UTC, **settings):
     """Return a request for each line. Only those that count have a part and a time."""
-    judge = Judge("shop", SortedRequests(part=part, **settings), zone)
+    judge = Judge(LoggedRequests(service="shop", part=part, **settings), zone)
     parser = LogParser(judge.fields, formats)
     requests = []
     for block in blocks:
         for conventions, columns in parser.parse(block):
-            for ended_at, verdict, number in zip(*judge.judge(conventions, columns, NOW), strict=True):
+            for ended_at, verdict, number, *_ in zip(*judge.judge(conventions, columns, NOW), strict=True):
                 if verdict in COUNTED:
                     requests.append(Request(Verdict(verdict), list(judge.parts)[number], ended_at))
                 else:

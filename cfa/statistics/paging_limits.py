@@ -1,0 +1,45 @@
+"""The limits at which the failed requests of a service, or of one of its parts, call for a page (pure)."""
+
+from typing import NamedTuple
+
+import numpy as np
+
+from cfa.config.policy import BUDGET_PERIOD_SECONDS, PAGE_BUDGET_FRACTION
+from cfa.statistics.impact import RESPONSE_SECONDS
+from cfa.statistics.shares import Numbers
+
+
+class Window(NamedTuple):
+    """The last so many ``seconds``, and what it takes to fail in them."""
+
+    seconds: int
+    failures: int
+    """The least number of failed requests."""
+    least_part_share: float
+    """A part's lower limit is the service's share, but at least this."""
+
+
+WINDOWS = (
+    Window(seconds=30, failures=20, least_part_share=0.1),
+    Window(seconds=120, failures=10, least_part_share=0.1),
+    Window(seconds=300, failures=10, least_part_share=0.1),
+    Window(seconds=900, failures=10, least_part_share=0.1),
+    Window(seconds=3_600, failures=100, least_part_share=0.0),
+)
+SHORTEST, HOUR = 0, len(WINDOWS) - 1
+"""The indexes of the first and the last window."""
+DOWN_SHARE = 0.5
+"""A part fails at this share, and no objective lets the service's share be higher."""
+LOWER_LIMIT_FACTOR = 5
+"""With so many times the failed requests, a part fails at its lower limit."""
+DEAD_SHARE, DEAD_FAILURES = 0.9, 10
+"""These are enough within the hour, so that a quiet service pages too."""
+UNUSUAL_FACTOR = 5
+NEVER_USUAL_SHARE = 0.1
+"""A failure has so many times the usual share. For the service, that never requires more than a tenth."""
+
+
+def serious_share(allowed: float, seconds: Numbers) -> Numbers:
+    """Return the share that spends 2 % of the budget within a window and the five minutes that a person needs."""
+    budget_seconds = PAGE_BUDGET_FRACTION * allowed * BUDGET_PERIOD_SECONDS
+    return np.minimum(DOWN_SHARE, budget_seconds / (seconds + RESPONSE_SECONDS))

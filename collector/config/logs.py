@@ -1,0 +1,71 @@
+"""Settings for the access logs whose requests the collector counts."""
+
+import re
+from pathlib import Path
+from typing import Annotated, Any
+
+from pydantic import AfterValidator, BeforeValidator, Field
+
+from collector.config.scrape import Matching, SortedRequests
+from fivenines_core.model.settings import File, Holds, Public, Unset
+from fivenines_core.wire.traffic import TrafficSource
+
+_TIME_VARIABLES = ("time_local", "time_iso8601", "msec")
+_EXAMPLE = "{time: ts, status: response.code, host: vhost}"
+
+
+def _require_text_or_mapping(setting: Any) -> Any:
+    texts = setting.values() if isinstance(setting, dict) else [setting]
+    if not all(isinstance(text, str) and text.strip() for text in texts):
+        raise ValueError(f"write the text of nginx's log_format in quotes, or the keys of JSON lines, as in {_EXAMPLE}")
+    return setting
+
+
+def _require_time_and_status(setting: str | dict[str, str]) -> str | dict[str, str]:
+    if isinstance(setting, dict):
+        if not setting.keys() >= {"time", "status"}:
+            raise ValueError(f"name at least the keys of time and status, as in {_EXAMPLE}")
+        return setting
+    variables = set(re.findall(r"\$\{?(\w+)", setting))
+    if "status" not in variables or variables.isdisjoint(_TIME_VARIABLES):
+        raise ValueError(
+            "a log format needs $status, and one of $time_local, $time_iso8601 and $msec; "
+            "in a shell, put it in single quotes"
+        )
+    return setting
+
+
+LineFormat = Annotated[
+    str | dict[str, str],
+    BeforeValidator(_require_text_or_mapping),
+    AfterValidator(_require_time_and_status),
+    Holds.PUBLIC,
+    Unset.STAYS,
+]
+LogPath = Annotated[Path, File.NONE]
+FORMAT_DESCRIPTION = (
+    "The format of a log that is not recognised: the text of nginx's log_format, or a mapping from fields to the keys "
+    "of JSON lines."
+)
+
+
+class LoggedRequests(SortedRequests):
+    """The access log of one service's servers or of its load balancer, and the meaning of its lines."""
+
+    service: Public = Field(min_length=1, max_length=64)
+    counted_by: TrafficSource = Field("clients", description="Who writes the log: the servers, or their callers.")
+    files: tuple[LogPath, ...] = Field(
+        (), description="File names or glob patterns. Without any, the lines are pushed."
+    )
+    format: LineFormat | None = Field(None, description=FORMAT_DESCRIPTION)
+    total: Matching | None = Field(None, description="The fields of the lines that belong to the service.")
+    bad: Matching | None = Field(
+        None, description="The fields of failed requests. By default, those with a 5xx status."
+    )
+    fails_after_seconds: float | None = Field(None, gt=0, description="A success that takes this long has failed.")
+    past_seconds: float = Field(0.0, ge=0, description="How much to read of the time before counting began.")
+
+    @property
+    def name(self) -> str:
+        """The name of the log among the collector's targets."""
+        return f"{self.service}/log" if self.counted_by == "servers" else f"{self.service}/clients/log"

@@ -1,0 +1,68 @@
+"""Hold the five-minute counts that one source has read back from log files or from Prometheus (pure)."""
+
+from collections import Counter, defaultdict
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, replace
+
+import numpy as np
+from numpy.typing import NDArray
+
+from collector.ledger.columns import COLUMNS, Table
+from fivenines_core.model.spans import Span, clip
+from fivenines_core.model.subject import owner_of, part_of
+from fivenines_core.wire.counts import OUTCOMES, WIDTH
+from fivenines_core.wire.interval import interval_of
+from fivenines_core.wire.observation import Outcome
+from fivenines_core.wire.series import PartReadings, Series
+
+START, SERIES, GOOD, FAILED = range(4)
+_OUTCOMES = {GOOD: Outcome.SUCCESS, FAILED: Outcome.SERVER_FAULT}
+_HOUR_SECONDS = 3_600
+
+
+@dataclass(frozen=True, slots=True)
+class PastCounts:
+    """All that is known of the time ``span``, of which the source had ``watched`` some.
+
+    Each of the ``rows`` has an interval's ``START``, an index into ``series``, and the ``GOOD`` and ``FAILED`` requests.
+    """
+
+    span: Span
+    watched: Sequence[Span]
+    series: Sequence[Series]
+    rows: NDArray[np.int64]
+
+    def pieces(self, rows_max: int) -> Iterator["PastCounts"]:
+        """Divide the time into pieces of about so many rows, the newest first."""
+        since, until = self.span
+        newest_first = np.sort(self.rows[:, START])[::-1]
+        cuts = {float(start) for start in newest_first[rows_max::rows_max] if start > since}
+        for cut in sorted({since, *cuts}, reverse=True):
+            is_inside = (interval_of(cut) <= self.rows[:, START]) & (self.rows[:, START] < until)
+            yield PastCounts((cut, until), clip(self.watched, cut, until), self.series, self.rows[is_inside])
+            until = cut
+
+    def tables(self) -> Iterator[tuple[int, Table]]:
+        """Yield each interval's start and counts. In place of a series' id, the table has its index."""
+        for start in np.unique(self.rows[:, START]).tolist():
+            rows = self.rows[self.rows[:, START] == start]
+            table = np.zeros((COLUMNS, len(rows)), np.int64)
+            table[0] = rows[:, SERIES]
+            count_columns = table[-WIDTH:]
+            for column, outcome in _OUTCOMES.items():
+                count_columns[OUTCOMES.index(outcome)] = rows[:, column]
+            yield start, table
+
+    def hourly_sums(self) -> Iterator[PartReadings]:
+        """Yield the counts of each hour by part, dated at its first interval."""
+        parts = [part_of(series.table) for series in self.series]
+        hours = self.rows[:, START] // _HOUR_SECONDS
+        for hour in np.unique(hours):
+            rows = self.rows[hours == hour]
+            counts: defaultdict[Outcome, Counter[str]] = defaultdict(Counter)
+            for column, outcome in _OUTCOMES.items():
+                sums = np.bincount(rows[:, SERIES], rows[:, column])
+                for index in np.flatnonzero(sums).tolist():
+                    counts[outcome][parts[index]] += int(sums[index])
+            series = replace(self.series[0], table=owner_of(self.series[0].table))
+            yield PartReadings(series=series, at=int(rows[:, START].min()), counts=dict(counts))

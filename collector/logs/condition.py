@@ -1,0 +1,92 @@
+"""Judge from a log's latest lines whether it can be trusted, and which times it has watched (pure)."""
+
+from collections.abc import Sequence
+from typing import NamedTuple
+
+import msgspec
+
+from collector.logs.parsing import are_too_many_unreadable
+from fivenines_core.model.formatting import duration, failed_percent
+from fivenines_core.model.late_counts import FRESH_SECONDS
+from fivenines_core.model.spans import Span, insert, subtract
+
+RECENT_LINES = 100
+"""Earlier lines weigh at most as much as this many, beside those that have just been read."""
+SILENT_SECONDS = 300
+"""A dead server logs nothing, so this long without a line is unwatched."""
+BUSY_LINES = 300
+BUSY_PAUSE_SECONDS = 60
+"""A log is *busy* if it has had so many lines without such a pause, for at least ``SILENT_SECONDS``."""
+LATE_SECONDS = 30
+"""Lines may all be too old to page for this long, as while a shipper catches up."""
+KEPT_SPANS = 20
+UNREADABLE_FILE = "unreadable_file"
+
+
+class Problem(NamedTuple):
+    """The reason why a log says nothing about the present, as a short ``code`` and for people."""
+
+    code: str
+    detail: str
+
+
+class Condition(msgspec.Struct):
+    """The state of a log. It is saved with the counts, so that a restart is no all-clear."""
+
+    lines: float = 0.0
+    unreadable: float = 0.0
+    watched: list[Span] = []
+    """The latest watched times."""
+    arrived_at: float = 0.0
+    lag_seconds: float = 0.0
+    """When lines last arrived, and the age of the newest of them."""
+    late_since: float | None = None
+    busy_since: float = 0.0
+    busy_lines: int = 0
+
+    @property
+    def is_unreadable(self) -> bool:
+        """True if too many of the latest lines were not understood."""
+        return are_too_many_unreadable(self.unreadable, self.lines)
+
+    def note_lines(self, lines: int, unreadable: int, now: float) -> None:
+        """Take in the number of the lines that have arrived, which is at least one."""
+        weight = RECENT_LINES / max(RECENT_LINES, self.lines)
+        self.lines = weight * self.lines + lines
+        self.unreadable = weight * self.unreadable + unreadable
+        if now - self.arrived_at > BUSY_PAUSE_SECONDS:
+            self.busy_since = now
+            self.busy_lines = 0
+        self.busy_lines += lines
+        self.arrived_at = now
+
+    def watch(self, seconds: Sequence[float], now: float) -> list[Span]:
+        """Take in the seconds that have a line, in order. Return the times that are watched now, and were not before."""
+        self.lag_seconds = now - seconds[-1]
+        if self.lag_seconds <= FRESH_SECONDS:
+            self.late_since = None
+        elif self.late_since is None:
+            self.late_since = now
+        before = list(self.watched)
+        for second in seconds:
+            insert(self.watched, second, second + 1, max_gap=SILENT_SECONDS - 1)
+        new = subtract(self.watched, before)
+        self.watched = self.watched[-KEPT_SPANS:]
+        return new
+
+    def stop_watching(self) -> None:
+        """Keep the next line from vouching for the time since the last one."""
+        self.watched = []
+
+    def problem(self, now: float) -> Problem | None:
+        """Return what is wrong, if anything."""
+        if self.is_unreadable:
+            share = failed_percent(self.unreadable / self.lines)
+            return Problem("unreadable_lines", f"{share} of the latest lines have no known format, or a wrong time")
+        if self.late_since is not None and self.arrived_at - self.late_since >= LATE_SECONDS:
+            lag = duration(self.lag_seconds)
+            return Problem("late_lines", f"lines are read {lag} after their time, too late to page; there is a backlog, or a wrong clock or time zone")
+        was_busy = self.busy_lines >= BUSY_LINES and self.arrived_at - self.busy_since >= SILENT_SECONDS
+        if was_busy and now - self.arrived_at >= SILENT_SECONDS:
+            return Problem("no_lines", "the log was busy, and has had no line for over five minutes")
+        return None

@@ -1,0 +1,183 @@
+"""Turn the lines that arrive in a log into submissions for the ledger (pure)."""
+
+from collector.logs.judging import NO_TIME_LIMIT
+from fivenines_core.wire.series import PartReadings
+from collections.abc import Iterable, Iterator, Mapping
+from contextlib import nullcontext
+from dataclasses import dataclass, replace
+from math import inf
+
+import numpy as np
+from msgspec import msgpack
+
+from collector.config.logs import LoggedRequests
+from collector.config.selector import matchers_in
+from collector.ingest.batch import FUTURE_SECONDS
+from collector.ingest.submission import Bookmark, ScrapeSubmission
+from collector.logs.condition import Condition, Problem
+from collector.logs.judging import Judge, Requests, TimeLimit
+from collector.logs.log_format import HOST
+from collector.logs.parsing import UNREADABLE_SHARE_MAX, LogParser, formats_for
+from collector.logs.part_places import PartPlaces, Place
+from collector.logs.readings import readings, series_of, slots_of, status_counts
+from collector.logs.verdicts import Verdict
+from fivenines_core.model.late_counts import FRESH_SECONDS
+from fivenines_core.model.spans import clip
+from fivenines_core.wire.observation import Outcome
+from fivenines_core.wire.series import TrafficTimes
+from fivenines_core.wire.status_counts import StatusCounts
+
+LINES_AT_ONCE = 100_000
+SLOTS_AT_ONCE = 500
+"""A backlog is submitted in pieces of about this size."""
+OUTAGE_SHARE = 0.1
+SAVED_PLACES_PER_SECOND = 200
+SAVE_PLACES_SECONDS = 600
+"""The places of parts are saved this often. A new one is saved sooner, if that is not too much to write."""
+_CONDITION, _PLACES = "condition", "places"
+"""The names of the bookmarks."""
+_SavedPlaces = tuple[str, dict[str, Place]]
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Counted:
+    """The result of some lines, and the state of the log after them. ``has_more`` means that further lines wait."""
+
+    submission: ScrapeSubmission
+    lines: int
+    unreadable: int
+    statuses: StatusCounts | None
+    problem: Problem | None
+    warnings: tuple[str, ...]
+    has_more: bool = False
+
+    def with_bookmarks(self, bookmarks: Iterable[Bookmark]) -> "Counted":
+        """Return a copy whose submission has these bookmarks too."""
+        return replace(self, submission=replace(self.submission, bookmarks=(*self.submission.bookmarks, *bookmarks)))
+
+
+class LineCounter:
+    """Counts one log, going on from its ``bookmarks``. The ``published`` parts are always counted by name."""
+
+    def __init__(
+        self, log: LoggedRequests, bookmarks: Mapping[str, bytes], published: Iterable[str] = (), time_limit: TimeLimit = NO_TIME_LIMIT
+    ) -> None:
+        self._log = log
+        self.condition = msgpack.decode(bookmarks[_CONDITION], type=Condition) if _CONDITION in bookmarks else Condition()
+        self._naming = repr((log.part, log.part_pattern, log.total))
+        naming, places = msgpack.decode(bookmarks[_PLACES], type=_SavedPlaces) if _PLACES in bookmarks else ("", {})
+        self._places = PartPlaces(log.parts_max, published, places if naming == self._naming else None)
+        self._places_saved_at = -inf
+        self._saved_admissions = 0
+        self._judge = Judge(log, None, self._places, time_limit)
+        self._parser = LogParser(self._judge.fields, formats_for(log.format))
+        self._statuses: StatusCounts | None = None
+        self._requests: list[Requests] = []
+        self._slots: set[float] = set()
+
+    @property
+    def _lines(self) -> int:
+        return self._parser.unreadable_lines + sum(len(each.verdict) for each in self._requests)
+
+    @property
+    def is_full(self) -> bool:
+        """True if it is time to :meth:`take` the counts."""
+        return self._lines >= LINES_AT_ONCE or len(self._slots) >= SLOTS_AT_ONCE
+
+    def add(self, block: str, oldest: float, now: float) -> None:
+        """Count a block of lines. Those from before ``oldest`` are unreadable."""
+        self._judge.times.follow_clock(now)
+        for conventions, columns in self._parser.parse(block):
+            judged = self._judge.judge(conventions, columns, now + FUTURE_SECONDS, oldest)
+            requests = judged._replace(ended_at=np.minimum(judged.ended_at, now))  # the server's clock may be ahead
+            self._requests.append(requests)
+            seconds = np.unique(requests.ended_at[requests.verdict != Verdict.UNREADABLE])
+            self._slots.update(slots_of(seconds, now).tolist())
+
+    def take(self, now: float) -> Counted:
+        """Return the counts since the last call, which must then be stored."""
+        lines = self._lines
+        requests = self._take_readable()
+        unreadable = lines - len(requests.verdict) if requests else lines
+        submission = ScrapeSubmission(zone="")
+        if lines:
+            self.condition.note_lines(lines, unreadable, now)
+            is_doubtful = self.condition.is_unreadable and unreadable > UNREADABLE_SHARE_MAX * lines
+            if requests:
+                submission = self._submission(requests, now, is_doubtful=is_doubtful)
+            if is_doubtful:
+                self.condition.stop_watching()
+            submission = replace(submission, bookmarks=tuple(self._bookmarks(now)))
+        self._judge.parts.clear()
+        self._places.has_overflowed = False
+        return Counted(
+            submission=submission,
+            lines=lines,
+            unreadable=unreadable,
+            statuses=self._statuses,
+            problem=self.condition.problem(now) or self._missing_field(),
+            warnings=tuple(self._warnings()),
+        )
+
+    def _take_readable(self) -> Requests | None:
+        columns = [np.concatenate(pieces) for pieces in zip(*self._requests, strict=True)]
+        self._requests = []
+        self._slots = set()
+        self._parser.unreadable_lines = 0
+        if not columns:
+            return None
+        requests = Requests._make(columns)
+        is_readable = requests.verdict != Verdict.UNREADABLE
+        return requests.where(is_readable) if is_readable.any() else None
+
+    def _submission(self, requests: Requests, now: float, *, is_doubtful: bool) -> ScrapeSubmission:
+        self._statuses = StatusCounts.summed([*filter(None, [self._statuses]), status_counts(requests)])
+        by_part = [
+            replace(parts, has_overflowed=self._places.has_overflowed)
+            for parts in readings(requests, list(self._judge.parts), series_of(self._log), now)
+        ]
+        if is_doubtful:
+            # The unreadable lines may be the failures, so the others prove no health. They may still prove an outage.
+            return ScrapeSubmission(zone="", by_part=tuple(filter(_shows_an_outage, by_part)))
+        seconds = np.unique(np.floor(requests.ended_at[requests.verdict != Verdict.OTHER_SERVICE])).tolist()
+        if not seconds:
+            return ScrapeSubmission(zone="")
+        watched = self.condition.watch(seconds, now)
+        times = TrafficTimes(service=self._log.service, watched=tuple(watched))
+        if now - seconds[0] > FRESH_SECONDS:
+            times = replace(times, read_back=tuple(clip(watched, -inf, now - FRESH_SECONDS)), changed_since=seconds[0])
+        return ScrapeSubmission(zone="", by_part=tuple(by_part), traffic_times=times)
+
+    def _bookmarks(self, now: float) -> Iterator[Bookmark]:
+        yield Bookmark(self._log.name, _CONDITION, msgpack.encode(self.condition))
+        has_new_parts = self._places.admissions != self._saved_admissions
+        pause = len(self._places) / SAVED_PLACES_PER_SECOND if has_new_parts else SAVE_PLACES_SECONDS
+        if abs(now - self._places_saved_at) >= pause:
+            self._places_saved_at = now
+            self._saved_admissions = self._places.admissions
+            yield Bookmark(self._log.name, _PLACES, msgpack.encode((self._naming, self._places.current(now))))
+
+    def _absent_fields(self) -> list[str]:
+        return sorted(self._judge.absent_fields) if self._parser.seen else []
+
+    def _missing_field(self) -> Problem | None:
+        """Return a problem if a field is absent that every line should have. A header may be missing all night."""
+        required = {HOST, *(matcher.label for matcher in matchers_in(self._log.total))}
+        missing = (field for field in self._absent_fields() if field in required)
+        return next((Problem("no_such_field", _absence_of(field)) for field in missing), None)
+
+    def _warnings(self) -> Iterator[str]:
+        yield from map(_absence_of, self._absent_fields())
+        if self._judge.has_slow_pattern:
+            yield "a pattern in the settings was too slow for some lines, and was skipped for them; simplify it"
+
+
+def _shows_an_outage(parts: PartReadings) -> bool:
+    """Return whether more of a part's requests have failed than background errors explain."""
+    good = parts.counts.get(Outcome.SUCCESS, {})
+    failed = parts.counts.get(Outcome.SERVER_FAULT, {})
+    return any(count >= OUTAGE_SHARE * (count + good.get(part, 0)) for part, count in failed.items())
+
+
+def _absence_of(field: str) -> str:
+    return f"no line has the field {field}; `fivenines config check --ask` shows what to change"

@@ -1,0 +1,96 @@
+"""Have the files of one log counted every few seconds, and their past once (shell)."""
+
+import asyncio
+from functools import partial
+
+from collector.ingest.submission import ScrapeSubmission
+from collector.ledger.past_counts import PastCounts
+from collector.logs.files import LogFileError
+from collector.logs.following import START, start_at_the_end
+from collector.logs.live_lines import FileLines
+from collector.logs.past_lines import PastLines
+from collector.logs.readings import SLOT_SECONDS
+from collector.logs.source import LogSource
+from collector.logs.worker import Worker
+from collector.past.reading import PastReading, PastSource, PastUnreadableError
+from fivenines_core.wire.series import ScrapeState
+from fivenines_core.wire.traffic import VANTAGE_OF
+
+
+class FollowedLog:
+    """A log that is read from files."""
+
+    def __init__(self, source: LogSource) -> None:
+        self.source = source
+        log = source.log
+        late_seconds = source.ledger.config.late_seconds
+        self._worker = Worker(lambda: partial(FileLines, log, source.bookmarks, source.published, late_seconds))
+        past_source = PastSource(log.name, log.service, VANTAGE_OF[log.counted_by], log.past_seconds)
+        self._past = PastReading(past_source, _LogHistory(source), source.ledger)
+
+    def state(self) -> ScrapeState | None:
+        """Return the log's state, with the progress of its past."""
+        return self.source.state(self._past.notes)
+
+    async def run(self) -> None:
+        """Count until cancelled."""
+        while not await self._try_to_start():
+            await self._wait_for_next_slot()
+        try:
+            async with asyncio.TaskGroup() as group:
+                group.create_task(self._follow())
+                group.create_task(self._past.run())
+        finally:
+            await self._worker.close()
+
+    async def _try_to_start(self) -> bool:
+        source = self.source
+        now = source.ledger.clock()
+        try:
+            bookmarks = await asyncio.to_thread(start_at_the_end, source.log, dict(source.bookmarks), now)
+        except LogFileError as error:
+            source.fail(error)
+            return False
+        if START not in source.bookmarks:
+            bookmarks.append(await self._past.beginning(now))
+        if bookmarks:
+            await source.ledger.bookmarks.store(ScrapeSubmission(zone="", bookmarks=tuple(bookmarks)))
+        return True
+
+    async def _follow(self) -> None:
+        while True:
+            try:
+                await self._catch_up()
+            except LogFileError as error:
+                self.source.fail(error)
+            await self._wait_for_next_slot()
+
+    async def _catch_up(self) -> None:
+        has_more = True
+        while has_more:
+            counted = await self._worker.call(FileLines.count, self.source.ledger.clock())
+            await self.source.store(counted)
+            has_more = counted.has_more
+
+    async def _wait_for_next_slot(self) -> None:
+        await asyncio.sleep(SLOT_SECONDS - self.source.ledger.clock() % SLOT_SECONDS)
+
+
+class _LogHistory:
+    """The past of a log, which a second worker reads while the first one follows the present."""
+
+    def __init__(self, source: LogSource) -> None:
+        self._clock = source.ledger.clock
+        self._worker = Worker(lambda: partial(PastLines, source.log, source.bookmarks, source.published))
+
+    async def prepare(self, since: float) -> float:
+        try:
+            return await self._worker.call(PastLines.read_some, since, self._clock())
+        except LogFileError as error:
+            raise PastUnreadableError(str(error)) from error
+
+    async def read(self, since: float, until: float) -> PastCounts:
+        return await self._worker.call(PastLines.counts, since, until)
+
+    async def close(self) -> None:
+        await self._worker.close()

@@ -1,0 +1,151 @@
+"""Follow the files of one log through rotation and restarts, so that each line is read once (shell)."""
+
+from collector.logs.positions import is_rotated
+from collections import deque
+from collections.abc import Iterator, Mapping
+from contextlib import closing
+from itertools import count
+
+import msgspec
+from msgspec import msgpack, structs
+
+from collector.config.logs import LoggedRequests
+from collector.ingest.submission import Bookmark
+from collector.logs.blocks import Blocks
+from collector.logs.files import LogFileError
+from collector.logs.listing import Listing
+from collector.logs.open_file import OpenFile
+from collector.logs.positions import WHOLE, Position, SeenFile, find_again, new_files
+
+LINGER_SECONDS = 60
+"""A server may write to a file for a while after it has been moved away."""
+MISSING_SECONDS = 7 * 86_400
+"""A position is kept this long without its file, whose disk may come back."""
+START = "start"
+_FILE = "file "
+"""The names of the bookmarks. There is one that begins with ``_FILE`` for each position."""
+
+
+class _Start(msgspec.Struct):
+    """The ``patterns`` have been followed since ``at``."""
+
+    patterns: list[str]
+    at: float
+
+
+def positions_in(bookmarks: Mapping[str, bytes]) -> dict[str, Position]:
+    """Return the positions among a log's bookmarks."""
+    return {name: msgpack.decode(body, type=Position) for name, body in bookmarks.items() if name.startswith(_FILE)}
+
+
+def start_at_the_end(log: LoggedRequests, bookmarks: Mapping[str, bytes], now: float) -> list[Bookmark]:
+    """Return the bookmarks with which the files that are new in the settings begin at their end.
+
+    Raises :class:`~collector.logs.files.LogFileError` while none can be opened, since their past would pass for new.
+    """
+    patterns = sorted(map(str, log.files))
+    if START in bookmarks and msgpack.decode(bookmarks[START], type=_Start).patterns == patterns:
+        return []
+    before = positions_in(bookmarks)
+    with closing(Listing(log.files)) as listing:
+        files = listing.look()
+        if listing.problems and all(map(is_rotated, files)):
+            raise LogFileError(listing.problems[0])
+        found = find_again(before, files)
+        positions = {name: before[name] for name in found}
+        for seen, name in zip(new_files(files, found.values()), _unused_names(before), strict=False):
+            positions[name] = _position_at(files[seen].end_of_lines(), seen)
+    return [Bookmark(log.name, START, msgpack.encode(_Start(patterns, now))), *_changes(log.name, before, positions)]
+
+
+class Follower:
+    """Reads the new lines of a log that has the bookmarks of :func:`start_at_the_end`."""
+
+    def __init__(self, log: LoggedRequests, bookmarks: Mapping[str, bytes]) -> None:
+        self._owner = log.name
+        self.began_at = msgpack.decode(bookmarks[START], type=_Start).at
+        self.listing = Listing(log.files)
+        self._positions = positions_in(bookmarks)
+        self._saved = dict(self._positions)
+        self._files: dict[SeenFile, OpenFile] = {}
+        self._found: dict[str, SeenFile] = {}
+        self._needed_at: dict[OpenFile, float] = {}
+        """When each file last had a name, or new lines."""
+        self.unfinished: deque[str] = deque()
+        """The names of the positions that may have further lines. They take turns."""
+
+    def look(self, now: float) -> None:
+        """Find each position's file, and give the new files a position."""
+        self._files = self.listing.look()
+        self._found = find_again(self._positions, self._files)
+        new = list(new_files(self._files, self._found.values()))
+        for seen, name in zip(new, _unused_names(self._positions), strict=False):
+            # An archive that has only now become readable belongs to the past.
+            is_old = seen.modified_at < self.began_at - LINGER_SECONDS
+            self._positions[name] = _position_at(self._files[seen].end_of_lines() if is_old else 0, seen)
+            self._found[name] = seen
+        for name, position in list(self._positions.items()):
+            if found := self._found.get(name):
+                head = max(position.head, found.head, key=len)
+                self._positions[name] = Position(head, found.inode, found.size, position.offset, position.past_end)
+            elif position.missing_since is None:
+                self._positions[name] = structs.replace(position, missing_since=now)
+            elif now - position.missing_since > MISSING_SECONDS and self._found:
+                del self._positions[name]
+        self.unfinished = deque(filter(self._may_have_more, dict.fromkeys([*self.unfinished, *self._found])))
+
+    def _may_have_more(self, name: str) -> bool:
+        seen = self._found.get(name)
+        return seen is not None and self._positions[name].offset < (WHOLE if seen.is_packed else seen.size)
+
+    def next_block(self, now: float) -> str:
+        """Return some lines of the next of the ``unfinished`` files."""
+        name = self.unfinished.popleft()
+        file = self._files[self._found[name]]
+        lines = None
+        with self.listing.noting_errors(file.path):
+            lines = file.read(self._positions[name].offset)
+        if lines is None:  # the next look finds the rest in the file's copy
+            return ""
+        self._positions[name] = structs.replace(self._positions[name], offset=lines.offset)
+        if lines.data:
+            self._needed_at[file] = now
+        if lines.has_more:
+            self.unfinished.append(name)
+        return Blocks(b"").feed(lines.data)
+
+    def finish(self, now: float) -> list[Bookmark]:
+        """Close the files that are gone and read, and return the bookmarks to store with the lines since :meth:`look`."""
+        unfinished = {self._found[name] for name in self.unfinished}
+        needed_at = {}
+        for seen, file in self._files.items():
+            needed_at[file] = now if seen.is_listed or seen in unfinished else self._needed_at.get(file, now)
+            if now - needed_at[file] > LINGER_SECONDS:
+                self.listing.release(file)
+        self._needed_at = needed_at
+        bookmarks = list(_changes(self._owner, self._saved, self._positions))
+        self._saved = dict(self._positions)
+        return bookmarks
+
+    @property
+    def unread_bytes(self) -> int:
+        """The backlog in the files that are not compressed."""
+        plain = (name for name in self.unfinished if not self._found[name].is_packed)
+        return sum(self._found[name].size - self._positions[name].offset for name in plain)
+
+
+def _position_at(offset: int, file: SeenFile) -> Position:
+    return Position(file.head, file.inode, file.size, offset, past_end=offset)
+
+
+def _unused_names(positions: Mapping[str, Position]) -> Iterator[str]:
+    names = (f"{_FILE}{number}" for number in count())
+    return (name for name in names if name not in positions)
+
+
+def _changes(owner: str, before: Mapping[str, Position], after: Mapping[str, Position]) -> Iterator[Bookmark]:
+    for name in before.keys() - after.keys():
+        yield Bookmark(owner, name, None)
+    for name, position in after.items():
+        if position != before.get(name):
+            yield Bookmark(owner, name, msgpack.encode(position))

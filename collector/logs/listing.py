@@ -1,0 +1,114 @@
+"""Find the files of a log, with those that rotation has made of them, and keep them open (shell)."""
+
+import glob
+import stat
+from collections.abc import Iterable, Iterator
+from contextlib import contextmanager, suppress
+from fnmatch import fnmatchcase
+from pathlib import Path
+
+from collector.logs.files import LogFileError, explaining_errors
+from collector.logs.open_file import OpenFile
+from collector.logs.positions import SeenFile, before_rotation
+
+FILES_MAX = 5_000
+
+
+def paths_of(pattern: Path) -> list[Path]:
+    """Return the files that a name or a glob pattern selects, and their rotated ones. Raises ``LogFileError``."""
+    pattern = pattern.expanduser()
+    with explaining_errors(pattern):
+        if pattern.is_dir():
+            raise LogFileError(f"{pattern} is a folder; name its log, as in {pattern / 'access.log'}")
+        folders = glob.glob(f"{pattern.parent}/", recursive=True) or [str(pattern.parent)]  # noqa: PTH207 -- it may be absolute
+        return sorted(path for folder in folders for path in Path(folder).iterdir() if _matches(path.name, pattern.name))
+
+
+def _matches(name: str, pattern: str) -> bool:
+    if name.startswith(".") and not pattern.startswith("."):
+        return False
+    return any(each == pattern or fnmatchcase(each, pattern) for each in (name, before_rotation(name)))
+
+
+class Listing:
+    """The open files of some ``patterns``.
+
+    Of the last look, ``problems`` say why a current file cannot be read, and ``warnings`` why a rotated one cannot.
+    """
+
+    def __init__(self, patterns: Iterable[Path]) -> None:
+        self._patterns = list(patterns)
+        self._open: dict[tuple[int, int], OpenFile] = {}
+        self.problems: list[str] = []
+        self.warnings: list[str] = []
+        self.unmatched: list[Path] = []
+
+    def look(self) -> dict[SeenFile, OpenFile]:
+        """Return all files as they are now, including those that have lost their name but are still open."""
+        self.problems = []
+        self.warnings = []
+        self.unmatched = []
+        listed: set[OpenFile] = set()
+        for path in self._paths():
+            with self.noting_errors(path):
+                if file := self._file_at(path):
+                    listed.add(file)
+        seen = {}
+        for file in list(self._open.values()):
+            try:
+                seen[file.look(is_listed=file in listed)] = file
+            except LogFileError as error:
+                self._note(file.path, error)
+                self.release(file)
+        return seen
+
+    def _paths(self) -> list[Path]:
+        paths: list[Path] = []
+        for pattern in self._patterns:
+            with self.noting_errors(pattern):
+                found = paths_of(pattern)
+                paths += found
+                if not found:
+                    self.unmatched.append(pattern)
+        if len(paths) > FILES_MAX:
+            self.problems.append(f"the log has {len(paths):,} files, but at most {FILES_MAX:,} are followed; move old ones away")
+            return []
+        return paths
+
+    def _file_at(self, path: Path) -> OpenFile | None:
+        with explaining_errors(path):
+            try:
+                status = path.stat()
+            except FileNotFoundError:  # it has just been rotated
+                return None
+        if stat.S_ISDIR(status.st_mode):
+            return None
+        if not stat.S_ISREG(status.st_mode):
+            raise LogFileError(f"{path} is a pipe or a device, such as /dev/stdout; have the server write a real file")
+        file = self._open.get((status.st_dev, status.st_ino)) or OpenFile(path)
+        known = self._open.setdefault(file.key, file)
+        if known is not file:  # an open file was renamed to this path in between
+            file.close()
+        known.path = path
+        return known
+
+    @contextmanager
+    def noting_errors(self, path: Path) -> Iterator[None]:
+        """Keep one file's error from stopping the others."""
+        try:
+            yield
+        except LogFileError as error:
+            self._note(path, error)
+
+    def _note(self, path: Path, error: LogFileError) -> None:
+        is_current = before_rotation(path.name) == path.name
+        (self.problems if is_current else self.warnings).append(str(error))
+
+    def release(self, file: OpenFile) -> None:
+        """Close one file."""
+        self._open.pop(file.key).close()
+
+    def close(self) -> None:
+        """Close all files."""
+        for file in list(self._open.values()):
+            self.release(file)

@@ -1,0 +1,69 @@
+"""Count the lines that are new in a log's files, or that were pushed. This runs in a worker (shell)."""
+
+from collector.logs.condition import UNREADABLE_FILE
+import time
+from collections.abc import Collection, Mapping
+from dataclasses import replace
+
+from collector.config.logs import LoggedRequests
+from collector.logs.blocks import Blocks
+from collector.logs.condition import Problem
+from collector.logs.counting import Counted, LineCounter
+from collector.logs.files import BLOCK_BYTES
+from collector.logs.following import Follower
+from collector.logs.time_limit import PatternTimeLimit
+from fivenines_core.model.formatting import duration
+
+ROUND_SECONDS = 2.0
+BACKLOG_SECONDS = 15
+"""Lines that wait longer than this to be read are reported."""
+
+
+class FileLines:
+    """The lines in a log's files. They may be ``late_seconds`` older than the source."""
+
+    def __init__(self, log: LoggedRequests, bookmarks: Mapping[str, bytes], published: Collection[str], late_seconds: float) -> None:
+        self._counter = LineCounter(log, bookmarks, published, PatternTimeLimit())
+        self._follower = Follower(log, bookmarks)
+        self._oldest = self._follower.began_at - late_seconds
+
+    def count(self, now: float) -> Counted:
+        """Count the new lines, or the first of them if there are many."""
+        follower = self._follower
+        follower.look(now)
+        deadline = time.monotonic() + ROUND_SECONDS
+        while follower.unfinished and not self._counter.is_full and time.monotonic() < deadline:
+            self._counter.add(follower.next_block(now), self._oldest, now)
+        counted = self._counter.take(now).with_bookmarks(follower.finish(now))
+
+        warnings = [*counted.warnings, *follower.listing.warnings]
+        lag_seconds = self._counter.condition.lag_seconds
+        if follower.unread_bytes and lag_seconds > BACKLOG_SECONDS:
+            megabytes = follower.unread_bytes / 1e6
+            warnings.insert(0, f"the log has a backlog of {megabytes:,.0f} MB, and is read {duration(lag_seconds)} late")
+        problem = self._problem_of_files() or counted.problem
+        return replace(counted, problem=problem, warnings=tuple(warnings), has_more=bool(follower.unfinished))
+
+    def _problem_of_files(self) -> Problem | None:
+        listing = self._follower.listing
+        if listing.problems:
+            return Problem(UNREADABLE_FILE, listing.problems[0])
+        if listing.unmatched:
+            return Problem("no_such_file", f"no file matches {listing.unmatched[0]}")
+        return None
+
+
+class PushedLines:
+    """The lines that shippers send. They may be ``late_seconds`` old."""
+
+    def __init__(self, log: LoggedRequests, bookmarks: Mapping[str, bytes], published: Collection[str], late_seconds: float) -> None:
+        self._counter = LineCounter(log, bookmarks, published, PatternTimeLimit())
+        self._late_seconds = late_seconds
+
+    def count(self, body: bytes, now: float) -> Counted:
+        """Count a batch. Its last line needs no line feed."""
+        blocks = Blocks(b"")
+        data = body + b"\n"
+        for start in range(0, len(data), BLOCK_BYTES):
+            self._counter.add(blocks.feed(data[start : start + BLOCK_BYTES]), now - self._late_seconds, now)
+        return self._counter.take(now)

@@ -1,0 +1,66 @@
+"""Decide which of a log's parts are counted by name (pure).
+
+Anybody can invent a host or a path. So a part never loses its place to a newcomer, but only by being idle.
+"""
+
+from collections.abc import Container, Iterable, Mapping
+from typing import NamedTuple
+
+from fivenines_core.wire.traffic import OTHER
+
+VISIT_SECONDS = 60
+VISITOR_IDLE_SECONDS = 3_600
+"""A part whose requests all came within one visit gives up its place after this long."""
+IDLE_SECONDS = 4 * 86_400
+"""Any other keeps it over a long weekend."""
+
+
+class Place(NamedTuple):
+    """When a part's first and latest requests were read."""
+
+    first_at: int
+    last_at: int
+
+    def is_idle(self, now: float) -> bool:
+        """Return whether its part may have to give it up."""
+        is_visitor = self.last_at - self.first_at < VISIT_SECONDS
+        return now - self.last_at > (VISITOR_IDLE_SECONDS if is_visitor else IDLE_SECONDS)
+
+
+class PartPlaces:
+    """Up to ``size`` places. The ``published`` parts need none."""
+
+    def __init__(self, size: int, published: Iterable[str] = (), saved: Mapping[str, Place] | None = None) -> None:
+        self._size = size
+        self._always_named = {OTHER, *published}
+        self._places = dict(list((saved or {}).items())[:size])
+        self._active: set[str] = set()
+        """The parts with requests since the places were last brought up to date."""
+        self.has_overflowed = False
+        self.admissions = 0
+
+    def __len__(self) -> int:
+        return len(self._places)
+
+    def counted_as(self, part: str) -> str:
+        """Return the name under which a part is counted."""
+        return part if part in self._places or part in self._always_named else OTHER
+
+    def admit(self, requests: Mapping[str, int], now: float) -> None:
+        """Take in the number of each part's requests. Of the new parts, the busiest get the free places."""
+        self._active |= requests.keys() & self._places.keys()
+        new = [part for part in requests if part not in self._places and part not in self._always_named]
+        if len(self._places) + len(new) > self._size:
+            self._places = {part: place for part, place in self.current(now).items() if not place.is_idle(now)}
+            new.sort(key=requests.__getitem__, reverse=True)
+        free = self._size - len(self._places)
+        self._places |= dict.fromkeys(new[:free], Place(int(now), int(now)))
+        self.admissions += len(new[:free])
+        self.has_overflowed |= len(new) > free
+
+    def current(self, now: float) -> dict[str, Place]:
+        """Return each named part's place."""
+        for part in self._active:
+            self._places[part] = Place(self._places[part].first_at, int(now))
+        self._active = set()
+        return self._places

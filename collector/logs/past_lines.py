@@ -1,0 +1,124 @@
+"""Count the lines that a log's files had before counting began. This runs in a worker of its own (shell)."""
+
+from collector.logs.open_file import Lines
+from contextlib import closing
+import time
+from collections.abc import Collection, Iterator, Mapping
+from dataclasses import replace
+from functools import cached_property
+from math import inf
+
+import numpy as np
+from numpy.typing import NDArray
+
+from collector.config.logs import LoggedRequests
+from collector.ingest.batch import FUTURE_SECONDS
+from collector.ledger.past_counts import PastCounts
+from collector.logs.blocks import Blocks
+from collector.logs.files import LogFileError
+from collector.logs.following import positions_in
+from collector.logs.interval_sums import IntervalSums
+from collector.logs.judging import Judge, Requests
+from collector.logs.listing import Listing
+from collector.logs.open_file import OpenFile
+from collector.logs.parsing import LogParser, are_too_many_unreadable, formats_for
+from collector.logs.part_places import PartPlaces
+from collector.logs.positions import find_again
+from collector.logs.readings import series_of
+from collector.logs.time_limit import PatternTimeLimit
+from collector.logs.verdicts import COUNTED, Verdict
+from fivenines_core.model.spans import Span, clip
+from fivenines_core.wire.interval import interval_of
+from fivenines_core.wire.traffic import HIGHEST_PARTS_MAX, OTHER
+
+STEP_SECONDS = 1.0
+
+
+class PastLines:
+    """The sums of a log's past. Its methods raise :class:`~collector.logs.files.LogFileError`."""
+
+    def __init__(self, log: LoggedRequests, bookmarks: Mapping[str, bytes], published: Collection[str]) -> None:
+        self._log = log
+        self._published = published
+        self._positions = positions_in(bookmarks)
+        self._judge = Judge(log, None, PartPlaces(HIGHEST_PARTS_MAX, published), PatternTimeLimit())
+        self._parser = LogParser(self._judge.fields, formats_for(log.format))
+        self._sums = IntervalSums()
+        self._requests_by_part = np.zeros(HIGHEST_PARTS_MAX + len(published) + 1, np.int64)
+        self._named_since = inf
+        """The time of the first request with a part. Before the server logged that, every tenant would seem flawless."""
+        self._steps: Iterator[float] | None = None
+
+    def read_some(self, since: float, now: float) -> float:
+        """Go on reading the files that have lines after ``since``, and return the fraction that is done."""
+        if self._steps is None:
+            self._steps = self._read_files(since, now)
+        deadline = time.monotonic() + STEP_SECONDS
+        for fraction in self._steps:
+            if fraction < 1 and time.monotonic() > deadline:
+                return fraction
+        return 1.0
+
+    def _read_files(self, since: float, now: float) -> Iterator[float]:
+        with closing(Listing(self._log.files)) as listing:
+            files = listing.look()
+            if errors := [*listing.problems, *listing.warnings]:
+                raise LogFileError(errors[0])
+            ends = {seen: self._positions[name].past_end for name, seen in find_again(self._positions, files).items()}
+            wanted = [seen for seen, end in ends.items() if end and seen.modified_at >= since]
+            all_bytes = sum(seen.size for seen in wanted)
+            done_bytes = 0
+            for seen in wanted:
+                for fraction in self._read_file(files[seen], ends[seen], now):
+                    yield (done_bytes + fraction * seen.size) / all_bytes
+                done_bytes += seen.size
+        lines, _ = self._lines_and_unreadable()
+        if lines and self._named_since == inf:
+            part = f" and has a {self._log.part}" if self._log.part else ""
+            raise LogFileError(f"none of the {lines:,} earlier lines counts{part}; correct the settings, or remove past")
+
+    def _read_file(self, file: OpenFile, end: int, now: float) -> Iterator[float]:
+        lines_before, unreadable_before = self._lines_and_unreadable()
+        read = Lines(b"", offset=0, has_more=True)
+        while read.has_more:
+            further = file.read(read.offset, end)
+            if further is None:
+                raise LogFileError(f"{file.path} was rotated while it was read; reading begins again")
+            read = further
+            for conventions, columns in self._parser.parse(Blocks(b"").feed(read.data)):
+                self._add(self._judge.judge(conventions, columns, now + FUTURE_SECONDS))
+            yield file.fraction_before(read.offset)
+        lines, unreadable = self._lines_and_unreadable()
+        if are_too_many_unreadable(unreadable - unreadable_before, lines - lines_before):
+            raise LogFileError(f"too many lines of {file.path} are not understood; set format, or move that file away")
+
+    def _lines_and_unreadable(self) -> tuple[int, int]:
+        by_verdict = self._sums.lines_by_verdict
+        unparsed = self._parser.unreadable_lines
+        return unparsed + int(by_verdict.sum()), unparsed + int(by_verdict[Verdict.UNREADABLE])
+
+    def _add(self, requests: Requests) -> None:
+        self._sums.add(requests)
+        named = requests.where(np.isin(requests.verdict, COUNTED) & (requests.part != self._judge.parts.get(OTHER)))
+        self._requests_by_part += np.bincount(named.part, minlength=len(self._requests_by_part))
+        self._named_since = float(named.ended_at.min(initial=self._named_since))
+
+    def counts(self, since: float, until: float) -> PastCounts:
+        """Return the counts of a time, once all files have been read."""
+        first = max(since, interval_of(min(self._named_since, until)))
+        sums = self._sums.between(interval_of(first), until)
+        parts, indexes = np.unique(self._stored_names[sums.part], return_inverse=True)
+        series = [replace(series_of(self._log), table=f"{self._log.service}/{part}") for part in parts]
+        rows = np.column_stack([sums.start, indexes, sums.good, sums.failed])
+        return PastCounts((since, until), clip(self._watched, first, until), series, rows)
+
+    @cached_property
+    def _watched(self) -> list[Span]:
+        return self._sums.watched()
+
+    @cached_property
+    def _stored_names(self) -> NDArray[np.object_]:
+        """The name of each part, which is ``other`` unless it is among the busiest."""
+        places = PartPlaces(self._log.parts_max, self._published)
+        places.admit(dict(zip(self._judge.parts, self._requests_by_part.tolist(), strict=False)), now=0)
+        return np.array(list(map(places.counted_as, self._judge.parts)), object)

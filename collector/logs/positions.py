@@ -1,0 +1,120 @@
+"""Recognise a log file after it has been renamed, copied or compressed, so that no line is read twice (pure).
+
+Names and inodes change in a rotation, and are used again. So a file is known by its *head*: the checksums of its first
+lines. A *position* says how far the content with one head has been read, in whichever file that is now.
+"""
+
+import re
+import zlib
+from collections import defaultdict
+from collections.abc import Collection, Iterator, Mapping
+from typing import NamedTuple
+
+import msgspec
+
+HEAD_LINES = 16
+HEAD_BYTES = 128 * 1024
+WHOLE = 2**62
+"""The offset at the end of a compressed file, whose length is known only by unpacking it."""
+
+_NUMBER_OR_DATE = r"\.[0-9]{1,3}|[._-][0-9]{4}-?[0-9]{2}-?[0-9]{2}(?:[._:T-]?[0-9])*(?:-size|-time)?"
+_ROTATED = re.compile(rf"(?:(?:{_NUMBER_OR_DATE})(?P<extension>\.(?:log|json|txt))?)?(?:\.(?:gz|bz2|xz|zst))?$")
+
+Head = tuple[int, ...]
+
+
+def head_of(first_bytes: bytes) -> Head:
+    """Return the head of a file that begins with these bytes. It is empty until a line is complete."""
+    *lines, rest = first_bytes[:HEAD_BYTES].split(b"\n", HEAD_LINES)
+    if len(rest) == HEAD_BYTES:  # an endless first line must not hide those behind it
+        lines = [rest]
+    return tuple(map(zlib.crc32, lines))
+
+
+def begin_alike(one: Head, other: Head) -> bool:
+    """Return whether two files have lines, and the same ones as far as both go."""
+    shared = min(len(one), len(other))
+    return shared > 0 and one[:shared] == other[:shared]
+
+
+def before_rotation(name: str) -> str:
+    """Return ``access.log`` for ``access.log.2.gz``, ``access.log-20260131`` or ``access-2026-01-31.log``."""
+    return _ROTATED.sub(r"\g<extension>", name, count=1)
+
+
+class SeenFile(NamedTuple):
+    """A file as it is now. One that ``is_listed`` is still found under its path, and the others only because they are open."""
+
+    path: str
+    inode: int
+    size: int
+    modified_at: float
+    head: Head
+    is_packed: bool = False
+    is_listed: bool = True
+
+
+class Position(msgspec.Struct, frozen=True, array_like=True):
+    """The bytes before ``offset`` are dealt with. Those before ``past_end`` were there before counting began.
+
+    ``inode`` and ``size`` are those of the file in which it was last found.
+    """
+
+    head: Head
+    inode: int
+    size: int
+    offset: int
+    past_end: int
+    missing_since: float | None = None
+
+
+def find_again(positions: Mapping[str, Position], files: Collection[SeenFile]) -> dict[str, SeenFile]:
+    """Return the file of each position that has one, by the position's name. No two get the same."""
+    by_first_line = defaultdict(list)
+    for file in files:
+        by_first_line[file.head[:1]].append(file)
+    pairs = [
+        (_rank(file, position), name, file)
+        for name, position in positions.items()
+        for file in by_first_line[position.head[:1]]
+        if begin_alike(position.head, file.head) and not _was_truncated(file, position)
+    ]
+    found: dict[str, SeenFile] = {}
+    taken: set[SeenFile] = set()
+    for _, name, file in sorted(pairs):
+        if name not in found and file not in taken:
+            found[name] = file
+            taken.add(file)
+    return found
+
+
+def _rank(file: SeenFile, position: Position) -> tuple[bool, ...]:
+    """Return a key that sorts the best file first. A compressed one may be unfinished, and a deleted one replaced."""
+    return file.is_packed, not file.is_listed, file.inode != position.inode
+
+
+def _was_truncated(file: SeenFile, position: Position) -> bool:
+    """Return whether a file has begun anew. Within one second, it may have done so with the same lines."""
+    return file.inode == position.inode and file.size < position.size and not is_rotated(file)
+
+
+def new_files(files: Collection[SeenFile], known: Collection[SeenFile]) -> Iterator[SeenFile]:
+    """Yield the files that have lines, and are neither known nor the copy of another."""
+    originals = defaultdict(list)
+    for file in known:
+        originals[file.head[:1]].append(file)
+    for file in sorted(set(files).difference(known), key=lambda each: (each.is_packed, is_rotated(each), each.path)):
+        if file.head and not any(_is_copy(file, original) for original in originals[file.head[:1]]):
+            originals[file.head[:1]].append(file)
+            yield file
+
+
+def _is_copy(file: SeenFile, original: SeenFile) -> bool:
+    # The current logs of two servers may well begin with the same health check.
+    may_be_copy = is_rotated(file) or file.path.startswith(original.path)
+    return may_be_copy and begin_alike(file.head, original.head)
+
+
+def is_rotated(file: SeenFile) -> bool:
+    """Return whether a file's name shows that it is no longer the current one."""
+    return not file.is_listed or before_rotation(file.path) != file.path

@@ -1,0 +1,127 @@
+"""Have the batches of one pushed log counted in turn, and each of them once (shell)."""
+
+from collections import deque
+import asyncio
+import hashlib
+from collections.abc import Mapping
+from functools import partial
+from typing import NamedTuple
+
+from msgspec import msgpack
+
+from collector.ingest.submission import Bookmark
+from collector.logs.counting import Counted
+from collector.logs.files import LogFileError
+from collector.logs.live_lines import PushedLines
+from collector.logs.readings import SLOT_SECONDS
+from collector.logs.source import LogSource
+from collector.logs.worker import Worker
+from fivenines_core.wire.series import ScrapeState
+
+WAITING_BATCHES_MAX = 64
+WAITING_BYTES_MAX = 32 * 1024 * 1024
+KEYS_MAX = 10_000
+_KEY = "key "
+"""The latest batches with an ``Idempotency-Key`` have a bookmark each, whose name begins with this."""
+
+
+class TooManyBatchesError(Exception):
+    """Batches arrive faster than they can be counted."""
+
+
+class _Batch(NamedTuple):
+    body: bytes
+    key: str | None
+    result: asyncio.Future[Counted | LogFileError | None]
+
+
+class _Keys:
+    """The batches that have been counted, the oldest first, each with its number."""
+
+    def __init__(self, owner: str, bookmarks: Mapping[str, bytes]) -> None:
+        self._owner = owner
+        numbered = ((msgpack.decode(body, type=int), name) for name, body in bookmarks.items() if name.startswith(_KEY))
+        self._numbered = deque(sorted(numbered))
+
+    def add(self, name: str) -> list[Bookmark]:
+        """Return the bookmarks that remember a batch, and forget the oldest if there are too many."""
+        last_number, _ = self._numbered[-1] if self._numbered else (0, "")
+        self._numbered.append((last_number + 1, name))
+        bookmarks = [Bookmark(self._owner, name, msgpack.encode(last_number + 1))]
+        if len(self._numbered) > KEYS_MAX:
+            _, oldest = self._numbered.popleft()
+            bookmarks.append(Bookmark(self._owner, oldest, None))
+        return bookmarks
+
+
+class PushedLog:
+    """A log whose lines shippers send."""
+
+    def __init__(self, source: LogSource) -> None:
+        self.source = source
+        late_seconds = source.ledger.config.late_seconds
+        self._worker = Worker(lambda: partial(PushedLines, source.log, source.bookmarks, source.published, late_seconds))
+        self._keys = _Keys(source.log.name, source.bookmarks)
+        self._waiting: asyncio.Queue[_Batch] = asyncio.Queue(WAITING_BATCHES_MAX)
+        self._waiting_bytes = 0
+
+    def state(self) -> ScrapeState | None:
+        """Return the log's state."""
+        return self.source.state()
+
+    async def push(self, body: bytes, key: str | None) -> Counted | None:
+        """Return a batch's result once it is stored, or None if it had been before.
+
+        Raises :class:`TooManyBatchesError` or :class:`~collector.logs.files.LogFileError`, having stored nothing.
+        """
+        if self._waiting.full() or self._waiting_bytes + len(body) > WAITING_BYTES_MAX:
+            raise TooManyBatchesError
+        batch = _Batch(body, key, asyncio.get_running_loop().create_future())
+        self._waiting.put_nowait(batch)
+        self._waiting_bytes += len(body)
+        result = await batch.result
+        if isinstance(result, LogFileError):
+            raise result
+        return result
+
+    async def run(self) -> None:
+        """Count batches until cancelled. In between, an empty one finds out whether the log has fallen silent."""
+        try:
+            await self._count(b"", None)
+            while True:
+                try:
+                    async with asyncio.timeout(SLOT_SECONDS):
+                        batch = await self._waiting.get()
+                except TimeoutError:
+                    await self._count(b"", None)
+                else:
+                    await self._answer(batch)
+        finally:
+            await self._worker.close()
+
+    async def _answer(self, batch: _Batch) -> None:
+        self._waiting_bytes -= len(batch.body)
+        if batch.result.cancelled():  # its shipper has given up, and will send it again
+            return
+        result = await self._count(batch.body, batch.key)
+        if not batch.result.cancelled():
+            batch.result.set_result(result)
+
+    async def _count(self, body: bytes, key: str | None) -> Counted | LogFileError | None:
+        name = _name_of(body, key) if key else None
+        if name in self.source.bookmarks:
+            return None
+        try:
+            counted = await self._worker.call(PushedLines.count, body, self.source.ledger.clock())
+        except LogFileError as error:
+            self.source.fail(error)
+            return error
+        await self.source.store(counted.with_bookmarks(self._keys.add(name) if name else ()))
+        return counted
+
+
+def _name_of(body: bytes, key: str) -> str:
+    """Return a batch's identity. It includes the lines, so that a key which never changes hides no outage."""
+    digest = hashlib.sha256(ascii(key).encode())
+    digest.update(body)
+    return _KEY + digest.hexdigest()[:32]

@@ -1,0 +1,99 @@
+"""Store what a log's worker has counted, and report the log's state and troubles (shell)."""
+
+import asyncio
+import logging
+from collections.abc import Iterable
+
+from collector.config.logs import LoggedRequests
+from collector.logs.condition import UNREADABLE_FILE, Problem
+from collector.logs.counting import Counted
+from collector.logs.files import LogFileError
+from collector.past.reading import LedgerAccess
+from fivenines_core.io.troubles import TROUBLES
+from fivenines_core.model.subject import owner_of, part_of
+from fivenines_core.wire.series import ScrapeState
+from fivenines_core.wire.status_counts import StatusCounts
+from fivenines_core.wire.troubles import UNREADABLE_SECONDS, TroubleKind, service_component
+
+logger = logging.getLogger("collector")
+
+WARNINGS_MAX = 8
+STUCK_SECONDS = 30.0
+_STUCK = Problem("timeout", "reading the log takes too long; its disk hangs, or a pattern is slow")
+
+
+class LogSource:
+    """One log, whether its lines come from files or are pushed."""
+
+    def __init__(self, log: LoggedRequests, ledger: LedgerAccess) -> None:
+        self.log = log
+        self.ledger = ledger
+        self.bookmarks = ledger.bookmarks.of(log.name)
+        self.published = [part_of(name) for name in ledger.config.published_parts if owner_of(name) == log.service]
+        self._component = service_component(log.service, log.counted_by)
+        self._loop = asyncio.get_running_loop()
+        self._heard_at = self._loop.time()
+        self._failing_since: float | None = None
+        self._problem: Problem | None = None
+        self._latest: Counted | None = None
+
+    async def store(self, counted: Counted) -> None:
+        """Store counts with their bookmarks."""
+        if counted.submission.bookmarks:
+            await self.ledger.bookmarks.store(counted.submission)
+        self._latest = counted
+        self._heard_at = self._loop.time()
+        self._note(counted.problem)
+        if counted.statuses:
+            self._report_good_errors(counted.statuses)
+
+    def fail(self, error: LogFileError) -> None:
+        """Note that nothing could be counted."""
+        self._heard_at = self._loop.time()
+        self._note(Problem(UNREADABLE_FILE, str(error)))
+
+    def check_progress(self) -> None:
+        """Note if the worker has not answered for long."""
+        if self._loop.time() - self._heard_at > STUCK_SECONDS:
+            self._note(_STUCK)
+
+    def _note(self, problem: Problem | None) -> None:
+        before = self._problem
+        self._problem = problem
+        if problem is None:
+            self._failing_since = None
+            TROUBLES.clear(TroubleKind.COUNTERS_UNREADABLE, self._component)
+            return
+        if before is None or before.code != problem.code:
+            logger.warning("%s: %s", self.log.name, problem.detail)
+        if self._failing_since is None:
+            self._failing_since = self._loop.time()
+        if self._loop.time() - self._failing_since >= UNREADABLE_SECONDS:
+            TROUBLES.report(TroubleKind.COUNTERS_UNREADABLE, self._component, problem.detail)
+
+    def _report_good_errors(self, statuses: StatusCounts) -> None:
+        if errors := sorted(status for status in statuses.good if status.startswith("5")):
+            detail = f"bad does not select the status {', '.join(errors)}"
+            TROUBLES.report(TroubleKind.FAILURES_COUNT_AS_GOOD, self._component, detail)
+        else:
+            TROUBLES.clear(TroubleKind.FAILURES_COUNT_AS_GOOD, self._component)
+
+    def state(self, notes: Iterable[str] = ()) -> ScrapeState | None:
+        """Return the state to publish, with further ``notes``, or None before the first attempt to read."""
+        if self._latest is None and self._problem is None:
+            return None
+        warnings = [self._problem.detail] if self._problem else []
+        warnings += notes
+        if self._latest:
+            warnings += self._latest.warnings
+        return ScrapeState(
+            target=self.log.name,
+            zone="",
+            role="server" if self.log.counted_by == "servers" else "client",
+            up=self._problem is None,
+            at=self.ledger.clock(),
+            detail=self._problem.code if self._problem else "",
+            statuses=self._latest.statuses if self._latest else None,
+            warnings=tuple(dict.fromkeys(warnings))[:WARNINGS_MAX],
+            is_log=True,
+        )

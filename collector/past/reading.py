@@ -1,0 +1,246 @@
+"""Read back the times that a source owes, the newest first, and store them piece by piece (shell).
+
+Each piece is stored together with a bookmark of what is still owed. So a restart goes on, and nothing counts twice.
+"""
+
+import asyncio
+import logging
+import sqlite3
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass, field
+from functools import partial
+from typing import NamedTuple, Protocol
+
+import msgspec
+from msgspec import msgpack
+
+from collector.config import CollectorConfig, VerdictRule
+from collector.ingest.submission import Bookmark, ScrapeSubmission
+from collector.ledger.bookmarks import Bookmarks
+from collector.ledger.ledger import Ledger
+from collector.ledger.past_counts import PastCounts
+from collector.ledger.writer import LedgerWriter, StorageUnavailableError
+from collector.past.plan import StoredCounts
+from collector.queries.ledger import LedgerReader
+from fivenines_core.model.formatting import duration
+from fivenines_core.model.spans import Span, clip, length, subtract, union
+from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of
+from fivenines_core.wire.observation import Vantage
+from fivenines_core.wire.series import TrafficTimes
+
+logger = logging.getLogger("collector")
+
+DAY_SECONDS = 86_400
+MONTH_SECONDS = 32 * DAY_SECONDS
+PIECE_ROWS = 5_000
+PIECE_SECONDS = DAY_SECONDS
+"""One transaction stores at most about this much, so that no failed probe waits long for the ledger."""
+RETRY_SECONDS = 5.0
+RETRY_SECONDS_MAX = 3_600.0
+_PLANNED, _OWED, _JUDGED = "planned", "owed ", "judged"
+"""The names of the bookmarks. There may be several that begin with ``_OWED``."""
+
+
+class PastUnreadableError(Exception):
+    """The past cannot be read now. The message gives the cause, without secrets."""
+
+
+class History(Protocol):
+    """The log files, or the Prometheus, of a source."""
+
+    async def prepare(self, since: float) -> float:
+        """Do a step of the work that precedes reading, and return the fraction of it that is done."""
+
+    async def read(self, since: float, until: float) -> PastCounts:
+        """Return the counts of this time, or only of its last intervals."""
+
+    async def close(self) -> None:
+        """Give back what reading has needed. It may begin again afterwards."""
+
+
+class _Planned(msgspec.Struct):
+    """The past ends at ``until``. From ``since`` on, it has been read or is owed."""
+
+    since: float
+    until: float
+
+
+class _Owed(msgspec.Struct):
+    spans: list[Span]
+    total_seconds: float
+
+
+class _Judged(msgspec.Struct):
+    """The periods that had a verdict when a service's past from ``since`` on was first planned, at ``at``."""
+
+    at: float
+    since: float
+    periods: list[Span]
+
+
+class PastSource(NamedTuple):
+    """A log or a Prometheus. ``name`` is the owner of its bookmarks."""
+
+    name: str
+    service: str
+    vantage: Vantage
+    past_seconds: float
+
+
+@dataclass(frozen=True, slots=True)
+class LedgerAccess:
+    """The components that all logs and Prometheus servers share. They take ``turn``s to read their past."""
+
+    config: CollectorConfig
+    writer: LedgerWriter
+    reader: LedgerReader
+    bookmarks: Bookmarks
+    clock: Callable[[], float]
+    turn: asyncio.Lock = field(default_factory=asyncio.Lock)
+
+
+class PastReading:
+    """The past and the gaps of one source. ``notes`` tell people its progress, or why it has stopped."""
+
+    def __init__(self, source: PastSource, history: History, ledger: LedgerAccess) -> None:
+        self._source = source
+        self._history = history
+        self._ledger = ledger
+        self._bookmarks = ledger.bookmarks.of(source.name)
+        self.notes: tuple[str, ...] = ()
+
+    async def beginning(self, at: float) -> Bookmark:
+        """Return the bookmark to store with a new source's first counts, which begin at ``at``."""
+        start = interval_of(at)
+        try:
+            await self._ledger.writer.commit_pending()
+            stored = await self._stored_counts(start, start + INTERVAL_SECONDS)
+            # Another way of counting may just have been replaced, and the ledger does not show when it stopped.
+            until = start if stored.counted_by(self._source.vantage) else at
+        except (sqlite3.Error, OSError):  # counting must begin even if the ledger is damaged
+            until = start
+        return Bookmark(self._source.name, _PLANNED, msgpack.encode(_Planned(until, until)))
+
+    def owing(self, spans: Sequence[Span]) -> Bookmark:
+        """Return a bookmark that has these times read."""
+        return Bookmark(self._source.name, f"{_OWED}{spans[0]}", msgpack.encode(_Owed(list(spans), length(spans))))
+
+    async def run(self) -> None:
+        """Return once nothing is owed. Call it when the source has begun to count."""
+        pause = RETRY_SECONDS
+        while self._unplanned() or self._owed():
+            try:
+                async with self._ledger.turn:
+                    await self._plan()
+                    for name, owed in self._owed().items():
+                        await self._read(name, owed)
+                        await self._history.close()
+                    await self._ledger.reader.roll_up_parts()
+                break
+            except (PastUnreadableError, StorageUnavailableError) as error:
+                self.notes = (f"the past cannot be read: {error}",)
+                logger.warning("%s: %s", self._source.name, *self.notes)
+            except Exception:
+                self.notes = ("the past cannot be read; the collector's log says why",)
+                logger.exception("%s: the past cannot be read", self._source.name)
+            finally:
+                await self._history.close()
+            await asyncio.sleep(pause)
+            pause = min(2 * pause, RETRY_SECONDS_MAX)
+        self.notes = ()
+
+    def _owed(self) -> dict[str, _Owed]:
+        names = sorted((name for name in self._bookmarks if name.startswith(_OWED)), reverse=True)
+        return {name: msgpack.decode(self._bookmarks[name], type=_Owed) for name in names}
+
+    # --- Planning ---
+
+    def _planned(self) -> _Planned:
+        return msgpack.decode(self._bookmarks[_PLANNED], type=_Planned)
+
+    def _unplanned(self) -> Span | None:
+        """Return the time that the setting asks for beyond what it did before."""
+        planned = self._planned()
+        oldest_kept = self._ledger.clock() - self._ledger.config.interval_retention_seconds
+        since = interval_of(max(planned.until - self._source.past_seconds, oldest_kept))
+        return (since, planned.since) if self._source.past_seconds and since < planned.since else None
+
+    async def _plan(self) -> None:
+        wanted = self._unplanned()
+        if wanted is None:
+            return
+        since, until = wanted
+        await self._ledger.writer.commit_pending()
+        stored = await self._stored_counts(since - MONTH_SECONDS, self._ledger.clock())
+        # If the past ends within an interval, all counts of that one came later.
+        counted = clip(stored.counted_by(self._source.vantage), since, interval_of(until))
+        judged = self._judged(stored, since)
+        bookmarks = [
+            Bookmark(self._source.name, _PLANNED, msgpack.encode(_Planned(since, self._planned().until))),
+            Bookmark(self._source.service, _JUDGED, msgpack.encode(judged)),
+        ]
+        if spans := subtract([wanted], union([*counted, *judged.periods])):
+            bookmarks.append(self.owing(spans))
+        if left_out := length(clip(judged.periods, since, until)):
+            logger.warning(
+                "%s: %s of the past are left out, in weeks or months that have a verdict",
+                self._source.name,
+                duration(left_out),
+            )
+        await self._ledger.bookmarks.store(ScrapeSubmission(zone="", bookmarks=tuple(bookmarks)))
+
+    def _judged(self, stored: StoredCounts, since: float) -> _Judged:
+        """Return the periods with a verdict. For a day, one source's past does not keep out that of the other."""
+        now = self._ledger.clock()
+        rule = self._ledger.config.verdicts.get(self._source.service, VerdictRule())
+        body = self._ledger.bookmarks.of(self._source.service).get(_JUDGED)
+        earlier = msgpack.decode(body, type=_Judged) if body else None
+        if earlier is None or now - earlier.at > DAY_SECONDS:
+            return _Judged(now, since, stored.periods_with_verdict(rule, now))
+        older_periods = stored.periods_with_verdict(rule, earlier.since)
+        return _Judged(earlier.at, min(since, earlier.since), union([*earlier.periods, *older_periods]))
+
+    async def _stored_counts(self, since: float, until: float) -> StoredCounts:
+        stored = StoredCounts(self._source.service)
+        for start in range(int(since), int(until), DAY_SECONDS):
+            stored.add(await self._ledger.reader.totals("tables", start, min(start + DAY_SECONDS, until), "large"))
+        return stored
+
+    # --- Reading ---
+
+    async def _read(self, name: str, owed: _Owed) -> None:
+        oldest, _ = owed.spans[0]
+        while (fraction := await self._history.prepare(oldest)) < 1:
+            self.notes = (f"the past is being read: {100 * fraction:.0f} % of the files",)
+        while owed.spans:
+            self.notes = (
+                f"the past is being read: {100 - 100 * length(owed.spans) / owed.total_seconds:.0f} % is stored",
+            )
+            since, until = owed.spans[-1]
+            counts = await self._history.read(max(since, interval_of(until - PIECE_SECONDS)), until)
+            for piece in counts.pieces(PIECE_ROWS):
+                owed.spans = subtract(owed.spans, [piece.span])
+                await self._store(
+                    piece, Bookmark(self._source.name, name, msgpack.encode(owed) if owed.spans else None)
+                )
+        while await self._ledger.writer.work(partial(Ledger.fill_gaps, since=int(oldest), at=self._ledger.clock())):
+            pass
+        self.notes = ()
+        logger.info("%s: %s of the past have been read", self._source.name, duration(owed.total_seconds))
+
+    async def _store(self, piece: PastCounts, bookmark: Bookmark) -> None:
+        since, _ = piece.span
+        times = TrafficTimes(
+            service=self._source.service,
+            watched=tuple(piece.watched),
+            read_back=tuple(piece.watched),
+            changed_since=since if piece.rows.size else None,
+            past=tuple(piece.hourly_sums()),
+        )
+        submission = ScrapeSubmission(zone="", traffic_times=times, bookmarks=(bookmark,))
+        clock = self._ledger.clock
+        after_seconds = self._ledger.config.seal_after_seconds
+        await self._ledger.writer.work(
+            lambda ledger: ledger.add_past(piece, submission, at=clock(), after_seconds=after_seconds)
+        )
+        self._ledger.bookmarks.note(submission.bookmarks)

@@ -1,0 +1,194 @@
+"""Turn the history of a service's counters in Prometheus into five-minute counts (pure).
+
+A month of raw samples is too much to read, so each series is asked for its last value in each interval. That loses
+requests where a process starts, and only those intervals are read raw. The increases are then computed as they are
+live, because Prometheus' ``increase`` extrapolates, and misses a series that is born with its first failure.
+"""
+
+from bisect import bisect_left
+from collections import defaultdict
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from itertools import groupby, pairwise
+from math import ceil
+
+import numpy as np
+
+from collector.config.scrape import ScrapeTarget, ServiceCounters
+from collector.ingest.growth import was_reset
+from collector.ingest.named_parts import NamedParts
+from collector.ingest.shape import COUNT_MAX
+from collector.ledger.past_counts import FAILED, GOOD, PastCounts
+from collector.scrape.error_counter import ERRORS_LABEL
+from collector.scrape.observers import Observers
+from collector.scrape.outcomes import OutcomeRules
+from collector.scrape.prometheus_response import QueryResponse, QuerySeries
+from collector.scrape.prometheus_series import counters_and_errors, do_errors_lack, with_renamed_status
+from collector.scrape.series_tracker import (
+    SAME_SCRAPE_SECONDS,
+    Increase,
+    Process,
+    SeriesTracker,
+    Track,
+    counter_tracks,
+    process_of,
+)
+from fivenines_core.model.late_counts import portions
+from fivenines_core.model.spans import Span, clip, union
+from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of
+from fivenines_core.wire.observation import OperationClass, Outcome
+from fivenines_core.wire.series import Series
+from fivenines_core.wire.traffic import OTHER, VANTAGE_OF
+
+SCRAPE_SECONDS_MAX = 60
+_COLUMNS = {Outcome.SUCCESS: GOOD, Outcome.SERVER_FAULT: FAILED}
+
+
+def starting_instances(last_values: QueryResponse, resets: QueryResponse, since: float) -> dict[int, set[str]]:
+    """Return the instances that have appeared or restarted after ``since``, by the end of that interval."""
+    ends_by_instance: defaultdict[str, set[float]] = defaultdict(set)
+    for series in last_values.data.result:
+        ends_by_instance[series.metric.get("instance", "")].update(dict(series.values))
+    starting: defaultdict[int, set[str]] = defaultdict(set)
+    for instance, ends in ends_by_instance.items():
+        for end in ends:
+            if end - INTERVAL_SECONDS not in ends:
+                starting[int(end)].add(instance)
+    for series in resets.data.result:
+        for end, _ in series.values:
+            starting[int(end)].add(series.metric.get("instance", ""))
+    return {end: instances for end, instances in starting.items() if end > since}
+
+
+def with_raw_samples(last_values: QueryResponse, raw: Iterable[QueryResponse], until: float) -> QueryResponse:
+    """Return the series up to ``until``, with raw samples in place of the last value of their interval."""
+    by_labels = {frozenset(series.metric.items()): series for series in last_values.data.result}
+    raw_samples: defaultdict[frozenset[tuple[str, str]], dict[float, float]] = defaultdict(dict)
+    for response in raw:
+        for series in response.data.result:
+            raw_samples[frozenset(series.metric.items())].update(each for each in series.values if each[0] <= until)
+    for labels, samples in raw_samples.items():
+        replaced = {ceil(at / INTERVAL_SECONDS) * INTERVAL_SECONDS for at in samples}
+        coarse = by_labels[labels].values if labels in by_labels else []
+        samples.update((at, value) for at, value in coarse if at not in replaced)
+        by_labels[labels] = QuerySeries(dict(labels), sorted(samples.items()))
+    joined = QueryResponse("success")
+    joined.data.result += by_labels.values()
+    return joined
+
+
+class _Scrapes:
+    """The times of the samples of one process, and of its restarts."""
+
+    def __init__(self, tracks: Sequence[Track]) -> None:
+        self.times = sorted({at for track in tracks for at, _ in track.samples})
+        self._restarts = set()
+        for track in tracks:
+            for (previous_at, before), (at, now) in pairwise(track.samples):
+                if now < before and was_reset(before, now) and previous_at >= self._before(at) - SAME_SCRAPE_SECONDS:
+                    self._restarts.add(at)
+
+    def _before(self, at: float) -> float:
+        return self.times[bisect_left(self.times, at) - 1]
+
+    def with_zeros(self, track: Track) -> Track:
+        """Give a series that has vanished in a restart the value zero then, so that it counts whole if it comes back."""
+        if not self._restarts:
+            return track
+        own = [at for at, _ in track.samples]
+        zeros = [(at, 0.0) for at in self._restarts.difference(own) if own[0] < at < own[-1]]
+        return track._replace(samples=sorted([*track.samples, *zeros]))
+
+    def by_interval(self, increase: Increase, since: float) -> Iterator[tuple[int, int]]:
+        """Yield intervals with their requests. Those of a process that ran on unscraped are spread evenly."""
+        (count,) = increase.counts
+        at = increase.at
+        if at - increase.since <= INTERVAL_SECONDS or at in self._restarts:
+            yield interval_of(ceil(at) - 1), count
+            return
+        for portion in portions(max(since, self._before(at)), at):
+            yield portion.interval, portion.of(count)
+
+
+class HistoryCounter:
+    """Applies a source's settings to the history of its counters."""
+
+    def __init__(
+        self, counters: ServiceCounters, target: ScrapeTarget, named: NamedParts, replica_labels: Collection[str]
+    ) -> None:
+        self._config = counters
+        self._rules = OutcomeRules(counters)
+        self._named = named
+        self._observers = Observers(counters.counted_by, target)
+        self._replica_labels = replica_labels
+
+    def count(self, response: QueryResponse, span: Span) -> PastCounts:
+        """Count the samples within a span. The response must begin before it, so that each series has a baseline."""
+        since, _ = span
+        counters, errors = self._countable(response)
+        is_undivided = do_errors_lack(self._config.part, counters, errors)
+        tracks, scrapes = self._tracks(counters + errors)
+        tracker = SeriesTracker(self._replica_labels)
+        tracker.began_at = since
+
+        numbers: dict[Series, int] = {}
+        rows: dict[tuple[int, int], list[int]] = {}
+        for labels, increases in groupby(tracker.advance(tracks).increases, key=lambda each: each.track.labels):
+            column = _COLUMNS.get(self._rules.outcome_of(labels))
+            if column is None:
+                continue
+            series = self._series(labels, OTHER if is_undivided else self._named.name_in(labels))
+            number = numbers.setdefault(series, len(numbers))
+            own_scrapes = scrapes[self._scraper_of(labels)]
+            for increase in increases:
+                for start, count in own_scrapes.by_interval(increase, since):
+                    rows.setdefault((start, number), [start, number, 0, 0])[column] += min(count, COUNT_MAX)
+
+        table = np.array(list(rows.values()), np.int64).reshape(-1, 4)
+        if not self._config.bad:  # the errors are among the requests of total
+            table[:, GOOD] = np.maximum(0, table[:, GOOD] - table[:, FAILED])
+        watched = clip(_scraped_time(scrapes.values()), *span)
+        return PastCounts(span, watched, list(numbers), table[table[:, GOOD] + table[:, FAILED] > 0])
+
+    def _countable(self, response: QueryResponse) -> tuple[list[QuerySeries], list[QuerySeries]]:
+        """Return the series of ``total`` and ``errors``, without those from before they got the labels in the settings."""
+        counters, errors = counters_and_errors(response, self._config)
+        names = set[str]().union(*(series.metric for series in counters))
+        if counters and self._rules.missing_labels(names.__contains__):
+            return [], []
+        renamed = {frozenset(series.metric.items()) for series in with_renamed_status(self._rules, counters)}
+        return (
+            [series for series in counters if frozenset(series.metric.items()) not in renamed],
+            [QuerySeries({**series.metric, ERRORS_LABEL: series.name}, series.values) for series in errors],
+        )
+
+    def _scraper_of(self, labels: Mapping[str, str]) -> Process:
+        """Return the process, and which server of a pair has scraped it. Each server has its own times."""
+        return (*process_of(labels), *map(labels.get, self._replica_labels))
+
+    def _tracks(self, all_series: list[QuerySeries]) -> tuple[list[Track], dict[Process, _Scrapes]]:
+        by_process: defaultdict[Process, list[Track]] = defaultdict(list)
+        for track in counter_tracks(all_series):
+            by_process[self._scraper_of(track.labels)].append(track)
+        scrapes = {process: _Scrapes(own) for process, own in by_process.items()}
+        # Of a pair of servers, the tracker follows the one that comes first.
+        fullest_first = sorted(scrapes, key=lambda process: -len(scrapes[process].times))
+        return [
+            scrapes[process].with_zeros(track) for process in fullest_first for track in by_process[process]
+        ], scrapes
+
+    def _series(self, labels: Mapping[str, str], part: str) -> Series:
+        observer = self._observers.of(labels)
+        return Series(
+            vantage=VANTAGE_OF[self._config.counted_by],
+            host=observer.host,
+            zone=observer.zone,
+            operation=OperationClass.CHECK,
+            table=f"{self._config.service}/{part if self._named.admit(part) else OTHER}",
+        )
+
+
+def _scraped_time(all_scrapes: Iterable[_Scrapes]) -> list[Span]:
+    """Return the times in which any process was scraped. Its last sample stands until the next would have come."""
+    times = sorted({at for scrapes in all_scrapes for at in scrapes.times})
+    close = ((before, after) for before, after in pairwise(times) if after - before < 2 * INTERVAL_SECONDS)
+    return union((before, after + SCRAPE_SECONDS_MAX) for before, after in close)
