@@ -6,87 +6,28 @@ paths and browsers, which fivenines does not. On Debian, install the packages ``
 
 ``BENCH_ROWS`` sets the number of lines, five million by default, which take 1.2 GB in the temporary folder.
 ``BENCH_PROGRAMS=fivenines`` leaves GoAccess out.
+
+Then :mod:`benchmarks.log_following` runs. ``BENCH_PARTS`` selects ``report``, ``follow`` or ``flood``.
 """
 
 import json
 import os
-import random
 import re
 import shutil
 import subprocess
 import sys
 import tempfile
-from collections.abc import Iterator
-from datetime import UTC, datetime, timedelta
+from dataclasses import replace
 from pathlib import Path
 
+from benchmarks import log_following
 from benchmarks.figures import Result
+from benchmarks.log_lines import log_lines
 from benchmarks.watching import selected
 
 LINES = 5_000_000
-START = datetime(2026, 6, 1, tzinfo=UTC)
-HOURS = 30 * 24
-HOSTS = [f"tenant-{number}.shop.example" for number in range(200)]
-HOST_WEIGHTS = [1 / rank for rank in range(1, len(HOSTS) + 1)]
-CLIENTS = 20_000
-STATUS_WEIGHTS = {200: 9000, 201: 200, 302: 150, 304: 400, 401: 80, 404: 165, 499: 3, 500: 2}
-OUTAGES = {82: HOSTS[:1], 255: HOSTS[5::10], 419: HOSTS, 610: HOSTS[40:41]}
-"""The tenants whose requests fail in the first ``OUTAGE_MINUTES`` of these hours."""
-OUTAGE_MINUTES = 20
-REQUESTS = [
-    "GET /",
-    "GET /assets/app.5d41c0.js",
-    "GET /api/v2/account",
-    "GET /api/v2/orders/{}",
-    "GET /api/v2/products?category={}&sort=price",
-    "POST /api/v2/carts/{}/items",
-    "POST /login",
-]
-AGENTS = [
-    "Mozilla/5.0 (Windows NT 10.0; Win64; x64) AppleWebKit/537.36 (KHTML, like Gecko) Chrome/{}.0.0.0 Safari/537.36",
-    "Mozilla/5.0 (Linux; Android 10; K) AppleWebKit/537.36 (KHTML, like Gecko) Chrome/{}.0.0.0 Mobile Safari/537.36",
-    "Mozilla/5.0 (X11; Linux x86_64; rv:{0}.0) Gecko/20100101 Firefox/{0}.0",
-    "shop-sdk/3.{} okhttp/4.12.0",
-]
-
+HOST_WEIGHTS = [1 / rank for rank in range(1, 201)]
 Figures = dict[str, float]
-
-
-def _client(rng: random.Random) -> tuple[str, str]:
-    """Return an address and a user agent."""
-    if rng.random() < 0.2:
-        address = f"2001:db8:{rng.getrandbits(16):x}::{rng.getrandbits(16):x}"
-    else:
-        address = f"198.18.{rng.randrange(256)}.{rng.randrange(1, 255)}"
-    return address, rng.choice(AGENTS).format(rng.randrange(120, 140))
-
-
-def log_lines(lines: int) -> Iterator[str]:
-    """Yield the lines in the order of their times. They are the same in every run."""
-    rng = random.Random(0)
-    clients = [_client(rng) for _ in range(CLIENTS)]
-    requests = [request.format(number) for request in REQUESTS for number in range(5000)]
-    durations = [f"{rng.lognormvariate(-3, 1.2):.3f}" for _ in range(10_000)]
-    for hour in range(HOURS):
-        count = lines * (hour + 1) // HOURS - lines * hour // HOURS
-        day_and_hour = f"{START + timedelta(hours=hour):%d/%b/%Y:%H}"
-        failing_hosts = set(OUTAGES.get(hour, ()))
-        for offset, host, (address, agent), request, usual_status, size, duration in zip(
-            sorted(rng.choices(range(3600), k=count)),
-            rng.choices(HOSTS, HOST_WEIGHTS, k=count),
-            rng.choices(clients, k=count),
-            rng.choices(requests, k=count),
-            rng.choices(list(STATUS_WEIGHTS), list(STATUS_WEIGHTS.values()), k=count),
-            rng.choices(range(100, 40_000), k=count),
-            rng.choices(durations, k=count),
-            strict=True,
-        ):
-            minute, second = divmod(offset, 60)
-            status = 503 if host in failing_hosts and minute < OUTAGE_MINUTES else usual_status
-            yield (
-                f'{host} {address} - - [{day_and_hour}:{minute:02}:{second:02} +0000] "{request} HTTP/1.1" '
-                f'{status} {size} "https://{host}/" "{agent}" {duration}\n'
-            )
 
 
 def measure(command: list[str], folder: Path) -> tuple[Figures, str]:
@@ -121,7 +62,7 @@ def run_goaccess(log: Path) -> Figures:
 PROGRAMS = {"fivenines": run_fivenines} | ({"goaccess": run_goaccess} if shutil.which("goaccess") else {})
 
 
-def run() -> Result:
+def report() -> Result:
     """Measure the selected programs."""
     programs = selected("BENCH_PROGRAMS", list(PROGRAMS))
     rows = os.environ.get("BENCH_ROWS") or str(LINES)
@@ -136,7 +77,7 @@ def run() -> Result:
     with tempfile.TemporaryDirectory() as folder:
         log = Path(folder, "access.log")
         with log.open("w", encoding="utf-8") as file:
-            file.writelines(log_lines(lines))
+            file.writelines(log_lines(lines, HOST_WEIGHTS))
         for program in programs:
             measured = PROGRAMS[program](log)
             if measured["lines"] != lines:
@@ -150,6 +91,16 @@ def run() -> Result:
         name="logs",
         figures=figures,
         ratio=theirs / ours if ours and theirs else None,
-        against=f"wall time of GoAccess, {lines:,} lines of {len(HOSTS)} tenants",
+        against=f"wall time of GoAccess, {lines:,} lines of {len(HOST_WEIGHTS)} tenants",
         table="\n".join(table),
     )
+
+
+PARTS = {"report": report, "follow": log_following.beside_mtail, "flood": log_following.flood}
+
+
+def run() -> Result:
+    """Run the selected parts. The ratio is that of the first."""
+    results = [PARTS[name]() for name in selected("BENCH_PARTS", list(PARTS))]
+    figures = {name: value for result in results for name, value in result.figures.items()}
+    return replace(results[0], figures=figures, table="\n\n".join(result.table for result in results))

@@ -19,15 +19,17 @@ class Blocks:
     def feed(self, data: bytes) -> str:
         """Return the lines that these bytes complete."""
         # A file that was truncated while its server kept its position begins with zeros.
-        text = self._decoder.decode(data).replace("\0", "").replace("\r", "")
-        *lines, unfinished = (self._unfinished + text).split("\n")
-        self._unfinished = unfinished[: LINE_LENGTH_MAX + 1]
-        if not lines:
+        text = self._unfinished + self._decoder.decode(data)
+        for unwanted in "\0\r":
+            if unwanted in text:  # far faster than a replacement that finds nothing
+                text = text.replace(unwanted, "")
+        end = text.rfind("\n") + 1
+        self._unfinished = text[end : end + LINE_LENGTH_MAX + 1]
+        if not end:
             return ""
-        if max(map(len, lines)) > LINE_LENGTH_MAX:
-            lines = [line if len(line) <= LINE_LENGTH_MAX else UNREADABLE_LINE for line in lines]
-        self._last_line = lines[-1]
-        return "\n".join([*lines, ""])
+        block = _without_long_lines(text[:end])
+        self._last_line = block[block.rfind("\n", 0, -1) + 1 :]
+        return block
 
     def finish(self) -> str:
         """Return a last line without a line feed. Editors save it so, but a server may also be in the middle of it."""
@@ -37,6 +39,14 @@ class Blocks:
         # A JSON object shows by itself whether it is whole.
         is_torn = not line.endswith("}") and _quotes_in(line) < _quotes_in(self._last_line)
         return f"{UNREADABLE_LINE if is_torn or len(line) > LINE_LENGTH_MAX else line}\n"
+
+
+def _without_long_lines(block: str) -> str:
+    # A line that is too long fills at least one of these windows. Looking at them is cheaper than splitting the block.
+    window = LINE_LENGTH_MAX // 2
+    if all(block.find("\n", start, start + window) >= 0 for start in range(0, len(block), window)):
+        return block
+    return "\n".join(line if len(line) <= LINE_LENGTH_MAX else UNREADABLE_LINE for line in block.split("\n"))
 
 
 def _quotes_in(line: str) -> int:
