@@ -79,10 +79,10 @@ WORDING = {
         "counted again",
     ),
     TroubleKind.COUNTERS_UNREADABLE: Wording(
-        "reading of request counters",
-        "fivenines cannot read a service's request counters",
+        "reading of request counters or logs",
+        "fivenines cannot read a service's request counters or log",
         "Its requests had by then not been counted for two minutes. An outage could go unnoticed.",
-        "check that the service runs; `fivenines config check --ask` shows why its counters cannot be read",
+        "check that the service runs; `fivenines config check --ask` shows what cannot be read, and why",
         "readable again",
     ),
     TroubleKind.FAILURES_COUNT_AS_GOOD: Wording(
@@ -144,7 +144,7 @@ def describe_trouble(situation: Situation) -> Description:
     when = f"Found at {situation.time(incident.first_failure_at)}" if kind.is_event else f"Ongoing {situation.since}"
     title = wording.title
     if unwatched := incident.blast_radius.tables:
-        title = f"request counters cannot be read; nothing watches {situation.names(unwatched)}"
+        title = f"counters or logs cannot be read; nothing watches {situation.names(unwatched)}"
     facts = [Fact(e.endpoint[:1].upper() + e.endpoint[1:], e.detail) for e in examples[:MAX_LISTED] if e.detail]
     if kind is TroubleKind.FAILURES_COUNT_AS_GOOD and examples[MAX_LISTED:]:  # each needs an edit of its own
         facts.append(Fact("Also", ", ".join(example.endpoint for example in examples[MAX_LISTED:])))

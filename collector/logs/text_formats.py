@@ -6,7 +6,7 @@ No pattern here crosses the end of a line, and almost none gives back what it ha
 import re
 from functools import cache
 
-from collector.logs.log_format import DURATION, HOST, PATH, STATUS, TIME, Columns, Conventions, Parsed
+from collector.logs.log_format import DURATION, HOST, PATH, Columns, Conventions, Parsed
 
 _VARIABLE = re.compile(r"\$(?:(\w+)|\{(\w+)\})", re.ASCII)
 _GROUP = re.compile(r"\(\?P<(\w+)>")
@@ -143,12 +143,20 @@ _AWS = (
     + rf'"(?P<method>[^ "\n]*+) (?:\w++://)?(?P<host>[^/ "\n]*+)(?P<path>[^ ?"\\\n]*+){_QUOTED}"'
     + rf'(?: "(?P<user_agent>{_QUOTED})")?'
 )
-_NGINX_REMEDY = (
+_NGINX_LINES = (
     "In nginx, add these lines:\n"
     """  log_format tenants '$host $remote_addr - $remote_user [$time_local] "$request" $status $body_bytes_sent """
     """"$http_referer" "$http_user_agent" $request_time';\n"""
     "  access_log /var/log/nginx/access.log tenants;\n"
-    "In Apache, put %{Host}i and a blank at the start of its LogFormat."
+)
+_NGINX_REMEDY = _NGINX_LINES + (
+    "In Apache, put %{Host}i and a blank at the start of its LogFormat.\n"
+    "In ingress-nginx, put $host and a blank at the start of log-format-upstream, in its ConfigMap.\n"
+    "Traefik logs the host only as JSON: start it with --accesslog.format=json."
+)
+DURATION_REMEDY = _NGINX_LINES + (
+    'If nginx writes JSON, add "request_time":"$request_time" instead.\n'
+    "In Apache, add a blank and %{ms}Tms to the end of its LogFormat."
 )
 _HAPROXY_REMEDY = "Add this line to the frontend, before any other capture:\n  capture request header Host len 100"
 

@@ -8,7 +8,7 @@ from fivenines_core.wire.api_services import ServiceDetail, SourceFigures
 from fivenines_core.wire.api_status import WindowCounts
 
 SILENT_SECONDS = 600.0
-"""A source without results for this long is marked. One that pushes its counts is never found unreadable."""
+"""A source without results for this long is marked. One that pushes its metrics is never found unreadable."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -44,7 +44,7 @@ def unreadable(service: ServiceDetail) -> list[str]:
     for source in service.sources:
         if source.unreadable_since is not None:
             since = _since(service, source.unreadable_since)
-            sentences.append(f"The {source.name}' counters have been unreadable {since}")
+            sentences.append(f"The {source.name}' counters or logs have been unreadable {since}")
         elif 0 < source.unreadable_targets < source.targets:
             sentences.append(
                 f"The counters of {source.unreadable_targets} of {source.targets} {source.name} cannot be read"

@@ -102,7 +102,7 @@ class TrafficSettings(ScrapeAccess, CountedRequests):
     prometheus: Annotated[str, BeforeValidator(server_url, json_schema_input_type=str)] | None = Field(
         None, description="A Prometheus server to read the counters from, instead of scraping each server."
     )
-    log: Annotated[tuple[LogPath, ...], ListOf.NAMES, NOT_EMPTY] | None = Field(
+    log: Annotated[tuple[LogPath, ...], NOT_EMPTY, ListOf.NAMES] | None = Field(
         None,
         description="The access log to count requests from: a file, a glob pattern or a list of them. With `pushed`, a "
         "shipper sends the lines to the collector.",

@@ -21,6 +21,7 @@ from fivenines.discovery.unknown_programs import UNKNOWN
 from fivenines_core.model.similar_names import similar_names
 from fivenines_core.wire.traffic import TrafficSource
 
+PAST = "30d"
 _PUSHED = re.compile(r"otlp:(?![0-9]+(?:/|$))(.+)")
 """With a port, ``otlp`` is the name of a host."""
 _PUSHED_HEALTH_CHECKS = f'http.route=~"{USUAL_ROUTES}|/actuator/.*"'
@@ -29,7 +30,7 @@ _TIMEOUT_SECONDS = 30.0
 
 @dataclass(frozen=True, slots=True)
 class FoundSource:
-    """The ``settings`` for a program. ``labels`` are its counter's, or None if it pushes and cannot be asked."""
+    """The ``settings`` for a program. ``labels`` are its counter's, or None for a log and for pushed metrics."""
 
     program: str
     counter: str
@@ -98,7 +99,7 @@ def _address_settings(places: list[Explored]) -> dict[str, Any]:
         return {"scrape": urls[0] if len(urls) == 1 else urls}
     if len(urls) > 1:
         raise ValueError("name either one Prometheus or the servers' own pages, or requests would count twice")
-    return {"prometheus": urls[0]}
+    return {"prometheus": urls[0], "past": PAST}
 
 
 def _only_candidate(places: list[Explored], side: TrafficSource, total: str | None) -> Candidate:

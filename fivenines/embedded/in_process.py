@@ -27,6 +27,7 @@ from fivenines.embedded.reloading import Reloader
 from fivenines.embedded.resolved import save, saved_settings
 from fivenines.embedded.runtime import configure_logging, keep_heap_small, release_free_memory, tune_gc
 from fivenines.embedded.sign_in import open_console_warnings
+from fivenines.embedded.unreadable_logs import unreadable_logs
 from fivenines.embedded.unusable_destinations import announcing_unusable_destinations
 from fivenines.embedded.wiring import resolve_monitoring
 from fivenines_core.io.full_disk import unless_disk_full
@@ -129,7 +130,7 @@ class _MonitoringComponents(ComponentTasks):
         return list(used_folder.reused_name_problems(new))
 
     def warnings(self, config: Config) -> list[str]:
-        return [*change_warnings(config), *open_console_warnings(config)]
+        return [*change_warnings(config), *open_console_warnings(config), *unreadable_logs(config)]
 
     def components(self, config: Config) -> tuple[ComponentSpec, ...]:
         probes = (

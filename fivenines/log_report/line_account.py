@@ -5,7 +5,8 @@ from collections.abc import Iterator
 from cfa.reports.model.period import Period
 from collector.logs.verdicts import COUNTED, FAILURES, Verdict
 from fivenines.log_report.reading import LogReading
-from fivenines_core.model.formatting import failed_percent, join_names
+from fivenines.log_report.remedies import describe_untimed
+from fivenines_core.model.formatting import join_names
 from fivenines_core.wire.traffic import HIGHEST_PARTS_MAX
 
 _LEFT_OUT = {
@@ -42,10 +43,8 @@ def _with_reasons(counts: dict[str, int]) -> str:
 def caveats(reading: LogReading, period: Period, now: float) -> Iterator[str]:
     """Yield what the reader should know before trusting the figures."""
     if untimed := reading.lines_with(Verdict.GAVE_UP_UNTIMED):
-        yield (
-            f"{failed_percent(untimed / reading.lines_with(*FAILURES))} of the failures are callers that gave up. The log "
-            """has no durations, so these include closed browser tabs. To leave them out, add --excluded 'status="499"'."""
-        )
+        share = describe_untimed(untimed, reading.lines_with(*FAILURES))
+        yield f"""{share} To leave them out, add --excluded 'status="499"'."""
     if reading.judge.times.has_assumed_zone:
         yield f"The log's times have no offset, and are taken to be in {period.zone}. --time-zone sets that."
     if reading.judge.places.has_overflowed:

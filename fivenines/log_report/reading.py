@@ -1,6 +1,5 @@
 """Read whole log files, and refuse those from which a report would mislead (shell)."""
 
-from collector.logs.parsing import are_too_many_unreadable
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -8,19 +7,15 @@ from pathlib import Path
 from collector.logs.files import LogFileError, read_blocks
 from collector.logs.interval_sums import IntervalSums
 from collector.logs.judging import Judge
-from collector.logs.log_format import HOST
-from collector.logs.parsing import LogParser
+from collector.logs.parsing import LogParser, are_too_many_unreadable
 from collector.logs.verdicts import COUNTED, Verdict
+from fivenines.log_report.remedies import FORMAT_REMEDY, describe_absent, describe_unreadable
 from fivenines_core.wire.traffic import OTHER
 
 EARLY_VERDICT_LINES = 50_000
 """A large file that cannot be read is refused after this many lines."""
 AHEAD_SECONDS = 86_400
 """A time without an offset may lie ahead, but none further than this."""
-_FORMAT_REMEDY = (
-    "A line needs a time and a status in a known format, or must match --log-format, which has the syntax of nginx's "
-    "log_format. JSON needs keys such as time and status. The W3C format of IIS and CloudFront cannot be read."
-)
 
 
 @dataclass(slots=True)
@@ -71,24 +66,17 @@ class LogReading:
                 break
         lines = self.lines - lines_before
         unreadable = self.unreadable_lines - unreadable_before
-        if not are_too_many_unreadable(unreadable, lines):
-            return
-        if 2 * (self.parser.unreadable_lines - unparsed_before) < unreadable:
-            raise LogFileError(
-                f"{path}: {unreadable:,} of {lines:,} lines have an invalid status, or a time that is invalid or in the future"
-            )
-        raise LogFileError(f"{path}: {unreadable:,} of {lines:,} lines are not understood. {_FORMAT_REMEDY}")
+        if are_too_many_unreadable(unreadable, lines):
+            unparsed = self.parser.unreadable_lines - unparsed_before
+            raise LogFileError(f"{path}: {describe_unreadable(lines, unreadable, unparsed)}")
 
     def _require_requests(self) -> None:
         if not self.lines:
             raise LogFileError("the logs are empty")
         if not self.parser.seen:
-            raise LogFileError(f"no line is understood. {_FORMAT_REMEDY}")
-        for name in sorted(self.judge.absent_fields):
-            conventions, fields = next(iter(self.parser.seen.items()))
-            remedy = f"\n{conventions.host_remedy}" if name == HOST else ""
-            known = ", ".join(sorted(filter(str.isprintable, set(fields))))
-            raise LogFileError(f"no line has the field {name}. They are in {conventions.name}, with {known}.{remedy}")
+            raise LogFileError(f"no line is understood. {FORMAT_REMEDY}")
+        if self.judge.absent_fields:
+            raise LogFileError(describe_absent(min(self.judge.absent_fields), self.parser.seen))
         if not self.lines_with(*COUNTED):
             raise LogFileError(f"none of the {self.lines:,} lines counts: all are 4xx, excluded or unreadable")
         if self.judge.parts.keys() == {OTHER}:

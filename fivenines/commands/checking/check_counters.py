@@ -33,10 +33,10 @@ from fivenines_core.wire.status_counts import StatusCounts
 
 
 class CounterCheckResult(msgspec.Struct, frozen=True):
-    """The result of scraping one server.
+    """The result of scraping one server, or of sampling one log.
 
-    ``counter`` is the configured metric that counts all requests. ``message`` describes the result to
-    the user. ``problem`` is a short error code, or "" on success. ``doubts`` say why settings that work may be wrong.
+    ``counter`` is the configured metric that counts all requests, or the log's files. ``message`` describes the result
+    to the user. ``problem`` is a short error code, or "" on success. ``doubts`` say why working settings may be wrong.
     """
 
     server: str

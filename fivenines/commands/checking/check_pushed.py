@@ -8,6 +8,7 @@ import time
 
 import msgspec
 
+from collector.config.logs import LoggedRequests
 from collector.config.scrape import PushedRequests
 from fivenines.clients.ledger import CollectorUnreachable, LedgerClient, LedgerRequestFailed
 from fivenines.commands.checking.check_counters import CounterCheckResult, format_totals
@@ -17,39 +18,65 @@ from fivenines_core.model.subject import part_of, service_of
 from fivenines_core.wire.codec import IntervalRow
 from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of
 from fivenines_core.wire.observation import Vantage
+from fivenines_core.wire.series import ScrapeState
 from fivenines_core.wire.traffic import OTHER, TrafficSource
 
 
 async def check_pushed(config: Config) -> list[CounterCheckResult]:
-    """Return a result for each service with ``clients.hosts``, and for each with ``counters.service_name``."""
+    """Return a result for each source with ``clients.hosts``, ``counters.service_name`` or ``log: pushed``."""
     customers = config.collector.customers
-    if not customers.pushed_sources:
+    logs = [log for log in config.collector.logs if not log.files]
+    sources: list[PushedRequests | LoggedRequests] = [*customers.pushed_sources, *logs]
+    if not sources:
         return []
     resolved = resolve_monitoring(config, config.state_dir)
     ledger = LedgerClient.from_config(resolved)
-    rows: dict[TrafficSource, list[IntervalRow]] = {source.counted_by: [] for source in customers.pushed_sources}
+    rows: dict[TrafficSource, list[IntervalRow]] = {source.counted_by: [] for source in sources}
+    states: list[ScrapeState] = []
     problem = ""
     try:
         rows = {counted_by: await _recent_rows(ledger, counted_by) for counted_by in rows}
+        if logs:
+            states = msgspec.convert(await ledger.get("/v1/targets", {}), list[ScrapeState])
         why_none = "no requests were reported in the last minutes"
     except CollectorUnreachable:
         why_none = "fivenines is not running here"
     except LedgerRequestFailed as error:
         why_none, problem = f"the collector cannot be read ({error})", "collector_unreadable"
-    advice = f"send OTLP to {ledger.url}/v1/otlp/v1/metrics with the token in {resolved.collector.token_file}"
+    token = f"with the token in {resolved.collector.token_file}"
     results = []
-    for source in customers.pushed_sources:
+    for source in sources:
         own = [row for row in rows[source.counted_by] if service_of(row.series.table) == source.service]
-        results.append(
-            CounterCheckResult(
-                f"{source.service}/{source.counted_by}",
-                source.service_name or ", ".join(customers.service_hosts.get(source.service, ())),
-                _describe(source, own) if own else f"{why_none}; {advice}",
-                problem,
-                doubts=_doubts(source, own),
-            )
-        )
+        if isinstance(source, LoggedRequests):
+            name = source.name
+            subject = "pushed"
+            advice = f"POST the lines to {ledger.url}{_route_of(source, logs)}"
+        else:
+            name = f"{source.service}/{source.counted_by}"
+            subject = source.service_name or ", ".join(customers.service_hosts.get(source.service, ()))
+            advice = f"send OTLP to {ledger.url}/v1/otlp/v1/metrics"
+        message = _describe(source, own) if own else f"{why_none}; {advice} {token}"
+        result = CounterCheckResult(name, subject, message, problem, doubts=_doubts(source, own))
+        state = next((state for state in states if state.target == name), None)
+        results.append(_with_log_state(result, state) if state else result)
     return results
+
+
+def _route_of(log: LoggedRequests, pushed_logs: list[LoggedRequests]) -> str:
+    has_two = sum(each.service == log.service for each in pushed_logs) > 1
+    return f"/v1/logs/{log.service}?source={log.counted_by}" if has_two else f"/v1/logs/{log.service}"
+
+
+def _with_log_state(result: CounterCheckResult, state: ScrapeState) -> CounterCheckResult:
+    """Add what the collector has made of a log's lines since it started."""
+    from fivenines.discovery.log_doubts import errors_that_count_as_good  # noqa: PLC0415 -- only if there is a log
+
+    doubts = [*state.warnings, *result.doubts]
+    if state.statuses:
+        doubts += errors_that_count_as_good(state.statuses)
+    if state.warnings:
+        doubts.append("pushed lines are not kept; for remedies, try a copy with `fivenines report --log FILE --part …`")
+    return msgspec.structs.replace(result, problem=state.detail, breakdown=state.statuses, doubts=tuple(doubts))
 
 
 async def _recent_rows(ledger: LedgerClient, counted_by: TrafficSource) -> list[IntervalRow]:
@@ -61,15 +88,16 @@ async def _recent_rows(ledger: LedgerClient, counted_by: TrafficSource) -> list[
     return msgspec.convert(rows, list[IntervalRow])
 
 
-def _describe(source: PushedRequests, rows: list[IntervalRow]) -> str:
+def _describe(source: PushedRequests | LoggedRequests, rows: list[IntervalRow]) -> str:
     requests, bad = format_totals([item for row in rows for item in row.counts.items()])
-    if source.counted_by == "servers":
+    if source.counted_by == "servers" or isinstance(source, LoggedRequests):
         return f"{requests} in the last minutes, {bad}"
     clients = ", ".join(sorted({row.series.host for row in rows}))
     return f"{requests} in the last minutes, {bad}, from {clients}"
 
 
-def _doubts(source: PushedRequests, rows: list[IntervalRow]) -> tuple[str, ...]:
+def _doubts(source: PushedRequests | LoggedRequests, rows: list[IntervalRow]) -> tuple[str, ...]:
     if {part_of(row.series.table) for row in rows} != {OTHER}:
         return ()
-    return (f"no request has had a usable attribute {source.part}, so all count as other",)
+    noun = "field" if isinstance(source, LoggedRequests) else "attribute"
+    return (f"no request has had a usable {noun} {source.part}, so all count as other",)

@@ -1,7 +1,7 @@
 """Test everything in a configuration once, for ``fivenines config check --ask`` (shell).
 
-This runs each check, looks up the table at each DynamoDB endpoint, scrapes each service's counters, reads each job's
-token, and sends a test page to each destination.
+This runs each check, looks up the table at each DynamoDB endpoint, scrapes each service's counters, samples its
+logs, reads each job's token, and sends a test page to each destination.
 """
 
 import asyncio
@@ -118,12 +118,21 @@ async def run_preflight(config: Config, by: str, running: RunningSettings) -> Pr
         check_counters(config.collector, {name: slow.limit_ms for name, slow in config.cfa.objectives.slow.items()}),
         check_api_keys(config.cfa),
     )
+    counters += _check_log_files(config)  # not beside the checks, whose timing it would spoil
     counters += await check_pushed(config)
     pages = await send_test_pages(config.cfa.model_copy(update={"console_url": console_url(config)}), by)
     pages = list(_with_routing(pages, config.cfa, running))
     return PreflightResults(
         checks, tables, counters, pages, check_jobs(config), dict(config.cfa.inventory.destinations), api_keys
     )
+
+
+def _check_log_files(config: Config) -> Iterator[CounterCheckResult]:
+    for log in config.collector.logs:
+        if log.files:
+            from fivenines.commands.checking.check_logs import check_log  # noqa: PLC0415 -- only if there is a log
+
+            yield check_log(log, config)
 
 
 def _with_routing(
@@ -142,10 +151,13 @@ def _with_routing(
 
 def _counter_rows(result: CounterCheckResult) -> Iterator[tuple[str, ...]]:
     """Yield a server's summary, and below it what counts as what, and the doubts."""
-    yield WARNING if result.doubts else _status_label(result.problem), result.server, result.counter, result.message
+    label = WARNING if result.doubts and not result.problem else _status_label(result.problem)
+    summary, *remedy = result.message.split("\n")
+    yield label, result.server, result.counter, summary
     breakdown = result.breakdown.lines() if result.breakdown else []
-    for line in (*breakdown, *result.doubts):
-        yield "", line
+    for text in (*remedy, *breakdown, *result.doubts):
+        for line in text.splitlines():
+            yield "", line
 
 
 def _status_label(error: str | None) -> str:

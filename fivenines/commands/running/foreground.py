@@ -22,6 +22,7 @@ from fivenines.embedded.config_files import malformed_settings
 from fivenines.embedded.reloading import Reloader, file_to_reload
 from fivenines.embedded.sign_in import open_console_warnings
 from fivenines.embedded.supervision import Supervision
+from fivenines.embedded.unreadable_logs import unreadable_logs
 from fivenines_core.io.optional_output import make_output_optional
 
 Running = TypeVar("Running")
@@ -42,6 +43,7 @@ def make_reloader(path: Path | None, state_dir: Path | None, *, auto_reload: boo
         auto = AutoReload(file_to_reload(path))
     config = load_config_or_exit(path, state_dir, EVERYTHING)
     print_warnings([*config.origin.warnings, *malformed_settings(config), *open_console_warnings(config)])
+    print_warnings(unreadable_logs(config))
     warn_of_unusable_checks(config)
     return Reloader(config, path, lambda loaded: loaded.with_state_dir(state_dir), print_progress, auto=auto)
 

@@ -1,6 +1,7 @@
-"""The command ``fivenines watch``: test URLs and counters, add them to the configuration file and start monitoring (shell)."""
+"""The command ``fivenines watch``: test URLs, counters and logs, add them to the file and start monitoring (shell)."""
 
 import asyncio
+import os.path
 import re
 from pathlib import Path
 from typing import Annotated, Any
@@ -9,6 +10,7 @@ import typer
 
 from canary.kinds.kind import Kind
 from fivenines.commands.checking.check_results import CheckResult, format_steps
+from fivenines.commands.reporting.log_options import LogFormatOption
 from fivenines.commands.running.up import up
 from fivenines.commands.running.watch_targets import TIMEOUT, TriedUrl, configured_timeout, try_urls
 from fivenines.commands.shared.flag_kinds import Duration, Recipients, duration_option, recipients_option
@@ -24,7 +26,6 @@ from fivenines.embedded.resolved import FOR_COMMANDS
 from fivenines_core.io.default_paths import DEFAULT_FILES
 from fivenines_core.io.optional_output import make_output_optional
 from fivenines_core.io.quantities import parse_seconds
-from fivenines_core.model.input_kinds import ListOf
 from fivenines_core.model.masking import without_secrets
 from fivenines_core.wire.versions import header_text, version_text
 
@@ -61,8 +62,9 @@ CountersOption = Annotated[
     list[str] | None,
     typer.Option(
         "--counters",
-        metavar="ADDRESS",
-        help="Where the service's servers count their requests: a metrics page (repeatable), a Prometheus, or "
+        metavar="SOURCE",
+        help="Where the service's servers count their requests: a metrics page or an access log (repeatable; a glob "
+        "in quotes), a Prometheus, 'pushed' if a shipper sends the log, or "
         "otlp:SERVICE_NAME if they push with OpenTelemetry.",
     ),
 ]
@@ -70,16 +72,23 @@ ClientsOption = Annotated[
     list[str] | None,
     typer.Option(
         "--clients",
-        metavar="ADDRESS",
+        metavar="SOURCE",
         help="The same for its load balancer or its callers, or otlp:HOST with the host that they call.",
     ),
 ]
 TotalOption = Annotated[
     str | None,
-    typer.Option("--total", metavar="SELECTOR", help="The counter to use, if the address has several that fit."),
+    typer.Option(
+        "--total",
+        metavar="SELECTOR",
+        help="""The counter to use, if several fit. For a log, the service's lines, such as 'host="shop.example"'.""",
+    ),
 ]
 PartOption = Annotated[
-    str | None, typer.Option("--part", metavar="LABEL", help="The counter's label that holds the tenant or route.")
+    str | None,
+    typer.Option(
+        "--part", metavar="LABEL", help="The counter's label or the log's field that holds the tenant or route."
+    ),
 ]
 PartPatternOption = Annotated[
     str | None,
@@ -104,6 +113,7 @@ def watch(
     total: TotalOption = None,
     part: PartOption = None,
     part_pattern: PartPatternOption = None,
+    log_format: LogFormatOption = None,
     notify: NotifyOption = None,
     page_after: PageAfterOption = None,
     objective: ObjectiveOption = None,
@@ -118,25 +128,30 @@ def watch(
     anyway: Annotated[bool, typer.Option("--anyway", help="Add the URLs even if they fail now.")] = False,
     start: Annotated[bool, typer.Option("--start/--no-start", help="Start monitoring, or only write the file.")] = True,
 ) -> None:
-    """Add URLs or counters to fivenines.yaml and monitor them.
+    """Add URLs, counters or logs to fivenines.yaml and monitor them.
 
     Each URL is probed once first, and the result is shown. If a URL fails, nothing is written and the exit status is
     1. A redirect is followed. A URL may hold ${NAME}, in single quotes. Ctrl-C stops the monitoring.
 
-    With --counters or --clients, the program at that address is recognised, and the settings that count its requests
-    are written. The service may exist already, and needs no URL.
+    With --counters or --clients, the program at that address or the format of that log is recognised, and the settings
+    that count its requests are written. The last 30 days are read too, from rotated logs or a Prometheus. The service
+    may exist already, and needs no URL.
 
     Example: fivenines watch https://shop.example/health --name shop --notify webhook:https://hooks.example/pages
 
     Example: fivenines watch --name api --clients http://lb:8082/metrics --part tenant
+
+    Example: fivenines watch --name api --clients /var/log/nginx/access.log --part host
+
+    Example: fivenines watch --name api --clients pushed --part path --part-pattern '/t/([^/]+)'
     """
-    addresses = {
-        key: ListOf.WORDS.entries(typed) for key, typed in (("counters", counters), ("clients", clients)) if typed
-    }
+    addresses = {key: typed for key, typed in (("counters", counters), ("clients", clients)) if typed}
     if not urls and not addresses:
-        fail("fivenines watch: name a URL, or a metrics page with --counters or --clients")
-    if not addresses and (total or part or part_pattern):
-        fail("fivenines watch: --total, --part and --part-pattern need --counters or --clients")
+        fail("fivenines watch: name a URL, or a metrics page or a log with --counters or --clients")
+    if not addresses and (total or part or part_pattern or log_format):
+        fail("fivenines watch: --total, --part, --part-pattern and --log-format need --counters or --clients")
+    if addresses and (file := next(filter(os.path.isfile, urls or ()), None)):  # the shell has expanded access.log*
+        fail(f"fivenines watch: {file} is a file, not a URL; put a glob pattern in quotes")
     if start:
         make_output_optional()
     config = config or default_file() or DEFAULT_FILES[0]
@@ -163,6 +178,8 @@ def watch(
             total=total,
             part=part,
             part_pattern=part_pattern,
+            log_format=log_format,
+            checks=[target.result.check for target in targets],
             ca_file=ca_file and ca_file.expanduser(),
             anyway=anyway,
             command=typed_command(context, without=("counters", "clients", "total")),

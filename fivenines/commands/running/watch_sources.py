@@ -10,6 +10,8 @@ from typing import Any, NoReturn
 
 import typer
 
+from canary.kinds.kind import Kind
+from collector.config.logs import LoggedRequests
 from collector.config.selector import parse_selector
 from fivenines.commands.checking.check_counters import CounterCheckResult, check_counters
 from fivenines.commands.shared.options import FINDING, fail
@@ -18,13 +20,16 @@ from fivenines.config import Config, ConfigError, parse
 from fivenines.config.additions import add_to_config
 from fivenines.discovery.candidates import Candidate
 from fivenines.discovery.finding import ChoiceNeededError, FoundSource, NotFoundError, find_source
+from fivenines.discovery.log_names import is_log, log_source
 from fivenines.discovery.program import requests_in
 from fivenines.discovery.unknown_programs import UNKNOWN
+from fivenines_core.model.input_kinds import ListOf
 from fivenines_core.model.masking import without_secrets
 from fivenines_core.wire.status_counts import StatusCounts
 from fivenines_core.wire.traffic import TrafficSource
 
 CANDIDATES_MAX = 20
+_NOT_WRITTEN = "Nothing is written. Fix that, or add --anyway to write the settings as they are."
 _SIDES: dict[str, TrafficSource] = {"counters": "servers", "clients": "clients"}
 
 
@@ -36,6 +41,8 @@ class SourceOptions:
     total: str | None
     part: str | None
     part_pattern: str | None
+    log_format: str | None
+    checks: list[Kind]
     ca_file: Path | None
     anyway: bool
     command: list[str]
@@ -51,7 +58,10 @@ def source_settings(service: str, options: SourceOptions, config: Config) -> dic
 
 
 def _check_options(options: SourceOptions) -> None:
-    if options.total:
+    has_log = any(is_log(typed) for several in options.addresses.values() for typed in several)
+    if options.log_format and not has_log:
+        raise ValueError("--log-format applies only to an access log")
+    if options.total and not has_log:
         parse_selector(options.total)
     if options.total and len(options.addresses) > 1:
         raise ValueError("--total is about one source; add --counters and --clients one after the other")
@@ -66,11 +76,16 @@ def _new_settings(service: str, options: SourceOptions, config: Config) -> dict[
     for key, source in found.items():
         settings = _as_literal_text(source.settings | _part_settings(source, options))
         alone = _parse(service, key, settings)
-        _try(source, alone, anyway=options.anyway)
+        if alone.collector.logs:
+            _try_log(source, alone.collector.logs[0], config, options)
+        else:
+            _try_counters(source, alone, anyway=options.anyway)
         existing = getattr(config.services.get(service), key, None)
         if existing is None:
             new[key] = settings
-        elif existing == getattr(alone.services[service], key):
+        elif existing.model_dump(exclude={"past"}) == getattr(alone.services[service], key).model_dump(
+            exclude={"past"}
+        ):
             typer.echo(f"{service} has these {key} already.")
         else:
             # Replacing them would change what the service's past and present figures mean.
@@ -80,9 +95,12 @@ def _new_settings(service: str, options: SourceOptions, config: Config) -> dict[
 
 
 def _find(key: str, options: SourceOptions) -> FoundSource:
+    typed = options.addresses[key]
+    if any(map(is_log, typed)):
+        return log_source(typed, options.total, options.log_format)
     try:
         with spinner("reading the metrics"):
-            return asyncio.run(find_source(options.addresses[key], _SIDES[key], options.total, options.ca_file))
+            return asyncio.run(find_source(ListOf.WORDS.entries(typed), _SIDES[key], options.total, options.ca_file))
     except NotFoundError as error:
         fail(f"Nothing is written: {without_secrets(str(error), anywhere=True)}", FINDING)
     except ChoiceNeededError as choice:
@@ -130,9 +148,10 @@ def _part_settings(source: FoundSource, options: SourceOptions) -> dict[str, str
     """Return the settings for parts. Of two sources, often only one knows the tenant."""
     if not options.part or not _has_label(source, options.part):
         return {}
+    part = options.part.replace("-", "_") if "log" in source.settings else options.part  # as in the header X-Tenant
     if options.part_pattern:
-        return {"part": options.part, "part_pattern": options.part_pattern}
-    return {"part": options.part}
+        return {"part": part, "part_pattern": options.part_pattern}
+    return {"part": part}
 
 
 def _as_literal_text(settings: dict[str, Any]) -> dict[str, Any]:
@@ -147,7 +166,26 @@ def _parse(service: str, key: str, settings: dict[str, Any]) -> Config:
         raise ValueError(re.sub(r"(?m)^\S+ services\S+ ", "", str(error))) from None
 
 
-def _try(source: FoundSource, alone: Config, *, anyway: bool) -> None:
+def _try_log(source: FoundSource, log: LoggedRequests, config: Config, options: SourceOptions) -> None:
+    """Judge a log's newest lines as the collector will, and show the result."""
+    from fivenines.commands.checking.check_logs import check_log  # noqa: PLC0415 -- only if there is a log
+
+    if log.files:
+        with spinner("reading the log"):
+            result = check_log(log, config, options.checks)
+        if result.problem and not options.anyway:
+            fail(f"fivenines watch: {result.message}\n{_NOT_WRITTEN}", FINDING)
+        typer.echo(f"Warning: {result.message}" if result.problem else f"Found {result.message}")
+        if result.breakdown:
+            typer.echo("\n".join(f"  {line}" for line in result.breakdown.lines()))
+        for doubt in result.doubts:
+            typer.echo(f"Warning: {doubt}")
+    else:
+        typer.echo("`fivenines config check --ask` shows where to push the lines, and what has arrived.")
+    typer.echo(f"Cannot see: {source.cannot_see}.")
+
+
+def _try_counters(source: FoundSource, alone: Config, *, anyway: bool) -> None:
     """Read a source as the collector will, and show the result."""
     with spinner("trying the settings"):
         results = asyncio.run(check_counters(alone.collector))
@@ -158,7 +196,7 @@ def _try(source: FoundSource, alone: Config, *, anyway: bool) -> None:
         typer.echo("  `fivenines config check --ask` shows where to push the metrics, and what has arrived.")
     typer.echo(f"Cannot see: {source.cannot_see}.")
     if results and all(result.problem for result in results) and not anyway:
-        fail("Nothing is written. Fix that, or add --anyway to write the settings as they are.", FINDING)
+        fail(_NOT_WRITTEN, FINDING)
 
 
 def _describe(source: FoundSource, results: list[CounterCheckResult]) -> list[str]:

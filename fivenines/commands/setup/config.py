@@ -24,6 +24,7 @@ from fivenines.config.unseen_acknowledgements import unseen_acknowledgements
 from fivenines.embedded.change_warnings import change_warnings
 from fivenines.embedded.config_files import SECTIONS, find_problems
 from fivenines.embedded.sign_in import missing_tokens
+from fivenines.embedded.unreadable_logs import unreadable_logs
 from fivenines.embedded.used_folder import demo_problem, reused_name_problems
 from fivenines_core.io.default_paths import DEFAULT_FILES
 from fivenines_core.io.validation_errors import format_error_list
@@ -39,7 +40,7 @@ AskOption = Annotated[
     bool,
     typer.Option(
         "--ask",
-        help="Also test each address of each check, DynamoDB endpoint and service's counters once, and send a test page to each destination. This alerts the people on call.",
+        help="Also test each address of each check, DynamoDB endpoint and service's counters or log once, and send a test page to each destination. This alerts the people on call.",
     ),
 ]
 FilesOption = Annotated[
@@ -65,7 +66,7 @@ def check(
     Settings, silences and maintenance windows that fit no service are warnings. So are a team or destination that no
     outage can page, and settings that the fivenines running on this machine has not applied.
 
-    With --ask, exit status 1 if a check, endpoint or counter fails, or a destination does not accept the test page.
+    With --ask, exit status 1 if a check, endpoint, counter or log fails, or a destination does not accept the test page.
 
     Example: fivenines config check --ask
     """
@@ -83,6 +84,8 @@ def check(
     if loaded:
         warnings += unseen_acknowledgements(origin.tree, loaded.cfa)
         warnings += unreachable_destinations(origin.tree, loaded.cfa)
+    if loaded and "collector" in sections and not asks:
+        warnings += unreadable_logs(loaded)
     if loaded and (files_of or _is_wired_by_hand(loaded)):
         warnings += missing_tokens(loaded, sections)
     running = compare_with_running(path, loaded.state_dir) if path and loaded else RunningSettings()

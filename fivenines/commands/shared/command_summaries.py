@@ -5,7 +5,7 @@ A test compares these with the commands.
 
 SUMMARIES = {
     "up": "Start monitoring the services in fivenines.yaml.",
-    "watch": "Add URLs or counters to fivenines.yaml and monitor them.",
+    "watch": "Add URLs, counters or logs to fivenines.yaml and monitor them.",
     "test": "Run the checks once, without recording or notifying.",
     "import": "Add the checks of Gatus, blackbox_exporter, Upptime, Uptime Kuma or a list of URLs to fivenines.yaml.",
     "locations": "List, add or remove the locations that probe your services.",

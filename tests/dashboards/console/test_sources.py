@@ -21,7 +21,7 @@ async def test_only_a_service_with_traffic_has_three_figures_and_three_lines():
 async def test_a_service_is_not_green_while_a_source_is_unreadable():
     (shop,) = await pages(sample_traffic.few_services(), "/services/shop")
     assert 'class="banner warn"' in shop
-    assert not missing(shop, "The clients' counters have been unreadable since", "UTC (4 min)")
+    assert not missing(shop, "The clients' counters or logs have been unreadable since", "UTC (4 min)")
 
 
 def test_the_terminal_has_the_same_figures():
@@ -29,6 +29,22 @@ def test_the_terminal_has_the_same_figures():
     text = " ".join(printed(render_service_detail(service)).split())
     for fact in ("Checks 99.9700 % down 12 min 58 s", "Servers 93.05 %", "Clients No data Unreadable since"):
         assert fact in text
+
+
+def test_the_terminal_shows_a_logs_remedy_in_full():
+    warning = f"the user fivenines may not read /var/log/{'nginx/' * 8}access.log; {'a long remedy, ' * 9}to its end"
+    shop = sample_traffic.shop(samples.NOW) | {
+        "at": samples.NOW,
+        "sources": [{"name": "clients", "warnings": [warning]}],
+    }
+    assert f"Clients: {warning}" in " ".join(printed(render_service_detail(read(shop, ServiceDetail))).split())
+
+
+async def test_a_log_without_counts_shows_its_progress():
+    note = "the past is being read: 40 % of the files"
+    shop = sample_traffic.shop(samples.NOW) | {"sources": [{"name": "clients", "warnings": [note]}]}
+    (page,) = await pages(sample_traffic.few_services() | {"services": [shop]}, "/services/shop")
+    assert not missing(page, f"Note: {note}")
 
 
 async def test_all_healthy_never_stands_above_a_red_tile():

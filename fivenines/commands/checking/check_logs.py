@@ -1,0 +1,57 @@
+"""Show how the newest lines of a log count, for ``fivenines watch`` and ``config check --ask`` (shell)."""
+
+import time
+from collections.abc import Iterable
+from functools import partial
+
+from canary.kinds.kind import Kind
+from collector.config.logs import LoggedRequests
+from collector.logs.condition import UNREADABLE_FILE
+from collector.logs.files import LogFileError
+from collector.logs.log_format import PATH
+from collector.logs.parsing import are_too_many_unreadable
+from fivenines.commands.checking.check_counters import CounterCheckResult
+from fivenines.config import Config
+from fivenines.discovery.log_doubts import doubts_about_log
+from fivenines.discovery.log_sample import LogSample, sample_log
+from fivenines.log_report.remedies import describe_absent, describe_unreadable
+from fivenines_core.model.formatting import join_names
+from fivenines_core.model.subject import owner_of
+
+
+def check_log(log: LoggedRequests, config: Config, new_checks: Iterable[Kind] = ()) -> CounterCheckResult:
+    """Sample a log's files. Its service has the settings in ``config``, if any, and the ``new_checks``."""
+    result = partial(CounterCheckResult, log.name, ", ".join(map(str, log.files)))
+    try:
+        sample = sample_log(log, time.time())
+    except LogFileError as error:
+        return result(str(error), UNREADABLE_FILE)
+    doubts = list(sample.file_warnings)
+    if not sample.lines:
+        doubts.append("its format and fields are unknown; send a request, and run `fivenines config check --ask`")
+        return result("an empty log", doubts=tuple(doubts))
+    if unreadable := sample.unreadable_lines:
+        cause = describe_unreadable(sample.lines, unreadable, sample.parser.unreadable_lines)
+        if unreadable == sample.lines or are_too_many_unreadable(unreadable, sample.lines):
+            return result(cause, "unreadable_lines")
+        doubts.append(cause)
+    if absent := sorted(sample.judge.absent_fields):
+        return result("\n".join(describe_absent(field, sample.parser.seen) for field in absent), "no_such_field")
+
+    checks = [check for check in config.canary.checks if (check.service or check.name) == log.service]
+    probed_paths = {check.url_path for check in (*checks, *new_checks) if check.url_path}
+    has_slow = log.service in map(owner_of, config.cfa.objectives.slow)
+    doubts += doubts_about_log(sample, probed_paths, has_slow=has_slow)
+    return result(_summary(sample), breakdown=sample.statuses, doubts=tuple(doubts))
+
+
+def _summary(sample: LogSample) -> str:
+    summary = f"{join_names(each.name for each in sample.parser.seen)}: {_number(sample.lines, 'line')} sampled"
+    if not sample.log.part:
+        return summary
+    noun = "path" if sample.log.part == PATH and not sample.log.part_pattern else "tenant"
+    return f"{summary}, {_number(sample.parts, noun)}"
+
+
+def _number(count: int, noun: str) -> str:
+    return f"1 {noun}" if count == 1 else f"{count:,} {noun}s"

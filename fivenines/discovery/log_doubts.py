@@ -1,0 +1,88 @@
+"""Find signs in a sample that a log or its settings would miscount an outage (pure).
+
+Each *doubt* gives the cause and the remedy. None quotes a line, which may hold personal data.
+"""
+
+import re
+from collections.abc import Collection, Iterator
+
+from collector.config.selector import Matcher, format_matchers, match_any, parse_alternatives
+from collector.logs.log_format import DURATION, PATH, STATUS, USER_AGENT
+from collector.logs.verdicts import COUNTED, FAILURES, LEFT_OUT, Verdict
+from collector.scrape.doubts import MONITORING_PATHS
+from fivenines.discovery.log_sample import LogSample
+from fivenines.log_report.remedies import describe_absent, describe_untimed
+from fivenines_core.model.masking import without_secrets
+from fivenines_core.wire.status_counts import StatusCounts
+
+_HEALTH_CHECKERS = ("kube-probe", "ELB-HealthChecker", "GoogleHC", "Envoy/HC", "Consul Health Check")
+"""The beginnings of their user agents."""
+
+
+def doubts_about_log(sample: LogSample, probed_paths: Collection[str], *, has_slow: bool) -> Iterator[str]:
+    """Yield the doubts. The service's checks request the ``probed_paths``, and it may have the setting ``slow``."""
+    if has_slow and not sample.has_durations:
+        yield f"no request can count as slow, because {describe_absent(DURATION, sample.parser.seen)}"
+    if untimed := sample.lines_with(Verdict.GAVE_UP_UNTIMED):
+        share = describe_untimed(untimed, sample.lines_with(*FAILURES))
+        yield f"{share} To leave them out, {_exclusion(STATUS, '=', '499')}"
+    yield from errors_that_count_as_good(sample.statuses)
+    if sample.lines_with(*COUNTED):
+        yield from _doubts_about_parts(sample)
+        yield from _health_checks(sample)
+        yield from _own_probes(sample, probed_paths)
+    elif sample.lines_with(Verdict.OTHER_SERVICE) and not sample.lines_with(*LEFT_OUT):
+        yield "total matches none of these lines; a host is in lower case and without its port, and a pattern needs =~"
+    else:
+        yield "none of these lines counts: all are 4xx, excluded or probes of fivenines"
+    if sample.judge.has_slow_pattern:
+        yield "a pattern in the settings is too slow for some lines, and is skipped for them; simplify it"
+    if sample.judge.times.has_assumed_zone:
+        yield "the log's times have no offset, and are taken to be in this machine's zone; for another, set TZ for fivenines"
+
+
+def errors_that_count_as_good(statuses: StatusCounts) -> Iterator[str]:
+    """Yield a doubt for each 5xx status that ``bad`` does not select."""
+    for status in sorted(statuses.good):
+        if status.startswith("5"):
+            yield f'{status} counts as good; make bad match status="{status}", or remove bad'
+
+
+def _doubts_about_parts(sample: LogSample) -> Iterator[str]:
+    log = sample.log
+    if not sample.parts:
+        cause = f"part_pattern matches no {log.part}" if log.part_pattern else f"no request has a usable {log.part}"
+        yield f"{cause}, so all requests count as other"
+    if sample.parts > log.parts_max:
+        yield (
+            f"parts beyond the first {log.parts_max:,} count as other; raise parts_max, or match only real ones with "
+            "part_pattern"
+        )
+
+
+def _health_checks(sample: LogSample) -> Iterator[str]:
+    doubt = "health checks or scrapes count as requests, and make an outage look smaller"
+    found = (path for path in sample.paths if re.fullmatch(MONITORING_PATHS, path))
+    # A stranger may have written anything after /actuator.
+    if paths := {re.sub("^/actuator.*", "/actuator.*", path) for path in found}:
+        yield f"{doubt}; {_exclusion(PATH, '=~', '|'.join(sorted(paths)))}"
+    elif agents := [f"{name}.*" for name in _HEALTH_CHECKERS if _has_agent(sample, name)]:
+        yield f"{doubt}; {_exclusion(USER_AGENT, '=~', '|'.join(agents))}"
+
+
+def _has_agent(sample: LogSample, name: str) -> bool:
+    return any(agent.startswith(name) for agent in sample.user_agents)
+
+
+def _own_probes(sample: LogSample, probed_paths: Collection[str]) -> Iterator[str]:
+    if sample.user_agents or sample.lines_with(Verdict.OWN_PROBE):
+        return
+    excluded = parse_alternatives(sample.log.excluded)
+    for path in sorted(probed_paths):
+        if not match_any(excluded, {PATH: path}):
+            remedy = _exclusion(PATH, "=", without_secrets(path, anywhere=True))
+            yield f"the log has no user agent, so the probes of fivenines count as requests; log it, or {remedy}"
+
+
+def _exclusion(field: str, operator: str, value: str) -> str:
+    return f"add '{format_matchers((Matcher(field, operator, value),))}' to the list in excluded"

@@ -1,0 +1,39 @@
+"""Word what a log lacks, for ``report --log``, ``watch`` and ``config check --ask`` (pure)."""
+
+from collections.abc import Mapping
+
+from collector.logs.log_format import DURATION, HOST, Conventions
+from collector.logs.text_formats import DURATION_REMEDY
+from fivenines_core.model.formatting import failed_percent
+
+FORMAT_REMEDY = (
+    "A line needs a time and a status in a known format, or must match --log-format (the setting format), which has "
+    "the syntax of nginx's log_format. JSON needs keys such as time and status. The W3C format of IIS and CloudFront "
+    "cannot be read."
+)
+
+
+def describe_unreadable(lines: int, unreadable: int, unparsed: int) -> str:
+    """Give the main cause of the ``unreadable`` lines, of which the ``unparsed`` ones have no known format."""
+    if 2 * unparsed < unreadable:
+        return f"{unreadable:,} of {lines:,} lines have an invalid status, or a time that is invalid or in the future"
+    return f"{unreadable:,} of {lines:,} lines are not understood. {FORMAT_REMEDY}"
+
+
+def describe_absent(field: str, formats: Mapping[Conventions, list[str]]) -> str:
+    """Say which fields the lines have instead, and below that, how to make the server log this one."""
+    conventions, fields = next(iter(formats.items()))
+    known = ", ".join(sorted(filter(str.isprintable, set(fields))))
+    remedy = {HOST: conventions.host_remedy, DURATION: DURATION_REMEDY}.get(field) or (
+        "Choose one of these, or have the server log it. A log that is not JSON then needs --log-format (the setting "
+        f"format), with ${field} in its place."
+    )
+    return f"no line has the field {field}. They are in {conventions.name}, with {known}.\n{remedy}"
+
+
+def describe_untimed(untimed: int, failures: int) -> str:
+    """Give the share of the failures that are callers who left after an unknown time."""
+    return (
+        f"{failed_percent(untimed / failures)} of the failures are callers that gave up. The log has no durations, so "
+        "these include closed browser tabs."
+    )
