@@ -9,7 +9,7 @@ from bisect import bisect_left
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from itertools import groupby, pairwise
-from math import ceil
+from math import ceil, inf
 
 import numpy as np
 
@@ -59,6 +59,12 @@ def starting_instances(last_values: QueryResponse, resets: QueryResponse, since:
     return {end: instances for end, instances in starting.items() if end > since}
 
 
+def after_first_hole(last_values: QueryResponse, since: float) -> float:
+    """Return ``since``, or the end of the hole in the samples in which it lies. The next range then has the whole hole."""
+    ends = {end for series in last_values.data.result for end, _ in series.values if end >= interval_of(since)}
+    return max(since, min(ends, default=since))
+
+
 def with_raw_samples(last_values: QueryResponse, raw: Iterable[QueryResponse], until: float) -> QueryResponse:
     """Return the series up to ``until``, with raw samples in place of the last value of their interval."""
     by_labels = {frozenset(series.metric.items()): series for series in last_values.data.result}
@@ -81,6 +87,7 @@ class _Scrapes:
 
     def __init__(self, tracks: Sequence[Track]) -> None:
         self.times = sorted({at for track in tracks for at, _ in track.samples})
+        self.first_interval = interval_of(ceil(self.times[0]) - 1)
         self._restarts = set()
         for track in tracks:
             for (previous_at, before), (at, now) in pairwise(track.samples):
@@ -88,7 +95,8 @@ class _Scrapes:
                     self._restarts.add(at)
 
     def _before(self, at: float) -> float:
-        return self.times[bisect_left(self.times, at) - 1]
+        index = bisect_left(self.times, at)
+        return self.times[index - 1] if index else -inf
 
     def with_zeros(self, track: Track) -> Track:
         """Give a series that has vanished in a restart the value zero then, so that it counts whole if it comes back."""
@@ -98,15 +106,21 @@ class _Scrapes:
         zeros = [(at, 0.0) for at in self._restarts.difference(own) if own[0] < at < own[-1]]
         return track._replace(samples=sorted([*track.samples, *zeros]))
 
-    def by_interval(self, increase: Increase, since: float) -> Iterator[tuple[int, int]]:
-        """Yield intervals with their requests. Those of a process that ran on unscraped are spread evenly."""
-        (count,) = increase.counts
-        at = increase.at
-        if at - increase.since <= INTERVAL_SECONDS or at in self._restarts:
-            yield interval_of(ceil(at) - 1), count
-            return
-        for portion in portions(max(since, self._before(at)), at):
-            yield portion.interval, portion.of(count)
+    def hole_before(self, increase: Increase, since: float) -> Span | None:
+        """Return the time of an increase from ``since`` on, if the process ran on unscraped for over an interval."""
+        if increase.at - increase.since <= INTERVAL_SECONDS or increase.at in self._restarts:
+            return None
+        return max(since, increase.since, self._before(increase.at)), increase.at
+
+
+def _by_interval(increase: Increase, hole: Span | None) -> Iterator[tuple[int, int]]:
+    """Yield intervals with their requests. Those of a hole are spread evenly."""
+    (count,) = increase.counts
+    if hole is None:
+        yield interval_of(ceil(increase.at) - 1), count
+        return
+    for portion in portions(*hole):
+        yield portion.interval, portion.of(count)
 
 
 class HistoryCounter:
@@ -129,9 +143,12 @@ class HistoryCounter:
         tracks, scrapes = self._tracks(counters + errors)
         tracker = SeriesTracker(self._replica_labels)
         tracker.began_at = since
+        # The range before this one ends with the newest sample of either server of a pair.
+        tracker.commit(tracker.advance(list(_up_to(tracks, since))))
 
         numbers: dict[Series, int] = {}
         rows: dict[tuple[int, int], list[int]] = {}
+        holes: set[Span] = set()
         for labels, increases in groupby(tracker.advance(tracks).increases, key=lambda each: each.track.labels):
             column = _COLUMNS.get(self._rules.outcome_of(labels))
             if column is None:
@@ -140,18 +157,22 @@ class HistoryCounter:
             number = numbers.setdefault(series, len(numbers))
             own_scrapes = scrapes[self._scraper_of(labels)]
             for increase in increases:
-                for start, count in own_scrapes.by_interval(increase, since):
+                if hole := own_scrapes.hole_before(increase, since):
+                    holes.add(hole)
+                for start, count in _by_interval(increase, hole):
                     rows.setdefault((start, number), [start, number, 0, 0])[column] += min(count, COUNT_MAX)
 
         table = np.array(list(rows.values()), np.int64).reshape(-1, 4)
         if not self._config.bad:  # the errors are among the requests of total
             table[:, GOOD] = np.maximum(0, table[:, GOOD] - table[:, FAILED])
-        watched = clip(_scraped_time(scrapes.values()), *span)
+        watched = clip(union([*_scraped_time(scrapes.values()), *holes]), *span)
         return PastCounts(span, watched, list(numbers), table[table[:, GOOD] + table[:, FAILED] > 0])
 
     def _countable(self, response: QueryResponse) -> tuple[list[QuerySeries], list[QuerySeries]]:
         """Return the series of ``total`` and ``errors``, without those from before they got the labels in the settings."""
         counters, errors = counters_and_errors(response, self._config)
+        if not counters and not self._config.bad:  # without their total, the errors would be all requests
+            return [], []
         names = set[str]().union(*(series.metric for series in counters))
         if counters and self._rules.missing_labels(names.__contains__):
             return [], []
@@ -170,11 +191,9 @@ class HistoryCounter:
         for track in counter_tracks(all_series):
             by_process[self._scraper_of(track.labels)].append(track)
         scrapes = {process: _Scrapes(own) for process, own in by_process.items()}
-        # Of a pair of servers, the tracker follows the one that comes first.
-        fullest_first = sorted(scrapes, key=lambda process: -len(scrapes[process].times))
-        return [
-            scrapes[process].with_zeros(track) for process in fullest_first for track in by_process[process]
-        ], scrapes
+        # Of a pair of servers, the tracker follows the first to its end. That is the earlier one, or else the fuller.
+        in_order = sorted(scrapes, key=lambda each: (scrapes[each].first_interval, -len(scrapes[each].times)))
+        return [scrapes[process].with_zeros(track) for process in in_order for track in by_process[process]], scrapes
 
     def _series(self, labels: Mapping[str, str], part: str) -> Series:
         observer = self._observers.of(labels)
@@ -185,6 +204,12 @@ class HistoryCounter:
             operation=OperationClass.CHECK,
             table=f"{self._config.service}/{part if self._named.admit(part) else OTHER}",
         )
+
+
+def _up_to(tracks: Iterable[Track], until: float) -> Iterator[Track]:
+    for track in tracks:
+        if samples := [sample for sample in track.samples if sample[0] <= until]:
+            yield track._replace(samples=samples)
 
 
 def _scraped_time(all_scrapes: Iterable[_Scrapes]) -> list[Span]:

@@ -16,7 +16,7 @@ from collector.past.reading import LedgerAccess, PastReading, PastSource, PastUn
 from collector.scrape.exposition import NotMetricsError
 from collector.scrape.fetching import ScrapeError, fetch_url
 from collector.scrape.network import Network
-from collector.scrape.prometheus_history import HistoryCounter, starting_instances, with_raw_samples
+from collector.scrape.prometheus_history import HistoryCounter, after_first_hole, starting_instances, with_raw_samples
 from collector.scrape.prometheus_instances import ASKED_MAX
 from collector.scrape.prometheus_query import counter_selectors, query_url, range_url
 from collector.scrape.prometheus_reader import PrometheusReader
@@ -98,7 +98,7 @@ class PrometheusHistory:
         since = max(since, interval_of(until) - self._intervals * INTERVAL_SECONDS)
         try:
             async with self._network.session() as session:
-                response = await self._samples(session, since, until)
+                since, response = await self._samples(session, since, until)
         except ScrapeError as error:  # not its text, which may hold a secret URL
             raise PastUnreadableError(f"asking Prometheus has failed ({error.problem.replace('_', ' ')})") from error
         except NotMetricsError as error:
@@ -107,24 +107,25 @@ class PrometheusHistory:
         self._intervals = min(2 * self._intervals, fitting)
         return await asyncio.to_thread(self._counter.count, response, (since, until))
 
-    async def _samples(self, session: aiohttp.ClientSession, since: float, until: float) -> QueryResponse:
-        """Return each interval's last values, with the raw samples of both ends and of starting processes."""
+    async def _samples(self, session: aiohttp.ClientSession, since: float, until: float) -> tuple[float, QueryResponse]:
+        """Return the range's start and each interval's last values, with raw samples of both ends and starting processes."""
         url = self._target.url
         selectors = counter_selectors(self._config)
         ends = range(interval_of(since - FORGET_AFTER_SECONDS), int(until - SETTLE_SECONDS), INTERVAL_SECONDS)
         queries = [f"last_over_time({each}[{INTERVAL_SECONDS}s])" for each in selectors]
         last_values = await self._ask(session, (range_url(url, query, ends) for query in queries))
+        since = after_first_hole(last_values, since)
         # A restart may lie between an interval's first sample and the one before it.
         queries = [f"sum by (instance) (resets({each}[{2 * INTERVAL_SECONDS}s])) > 0" for each in selectors]
         resets = await self._ask(session, (range_url(url, query, ends) for query in queries))
 
         raw = [await self._raw(session, ends[-1], ceil(until))]
-        if interval_of(since) < since < ends[-1]:
-            raw.append(await self._raw(session, interval_of(since), interval_of(since) + INTERVAL_SECONDS))
+        first = interval_of(since)
+        raw.append(await self._raw(session, first - INTERVAL_SECONDS, min(first + INTERVAL_SECONDS, ceil(until))))
         for end, instances in starting_instances(last_values, resets, ends[0]).items():
             asked = sorted(instances) if len(instances) <= ASKED_MAX else []
             raw.append(await self._raw(session, end - INTERVAL_SECONDS, end, asked))
-        return with_raw_samples(last_values, raw, until)
+        return since, with_raw_samples(last_values, raw, until)
 
     async def _raw(
         self, session: aiohttp.ClientSession, start: int, end: int, instances: Collection[str] = ()

@@ -37,6 +37,7 @@ class RealReceiver:
     arguments: Callable[[Path, int], list[str]]
     write_path: str
     kill: signal.Signals
+    options: tuple[str, ...] = ()
     port: int = field(default_factory=free_port)
     process: asyncio.subprocess.Process | None = None
 
@@ -54,6 +55,7 @@ class RealReceiver:
         """Until it is ready."""
         self.process = await asyncio.create_subprocess_exec(
             *self.arguments(self.folder, self.port),
+            *self.options,
             stdout=asyncio.subprocess.DEVNULL,
             stderr=asyncio.subprocess.DEVNULL,
             cwd=self.folder,
@@ -123,15 +125,18 @@ def _victoria(folder: Path, port: int) -> list[str]:
     ]  # fmt: skip
 
 
+def receiver_of(kind: str, folder: Path) -> RealReceiver:
+    """Return a receiver to start. Prometheus is killed, but VictoriaMetrics is stopped, as it keeps new samples in memory."""
+    folder.mkdir(parents=True, exist_ok=True)
+    if kind == "prometheus":
+        return RealReceiver(folder=folder, arguments=_prometheus, write_path="/api/v1/write", kill=signal.SIGKILL)
+    return VictoriaMetrics(folder=folder, arguments=_victoria, write_path="/api/v1/write", kill=signal.SIGINT)
+
+
 @contextlib.asynccontextmanager
 async def real(kind: str, folder: Path) -> AsyncIterator[RealReceiver]:
-    """Run a real receiver. Prometheus is killed, but VictoriaMetrics is stopped, as it keeps new samples in memory."""
-    folder.mkdir(parents=True, exist_ok=True)  # noqa: ASYNC240 (a test)
-    receiver: RealReceiver
-    if kind == "prometheus":
-        receiver = RealReceiver(folder=folder, arguments=_prometheus, write_path="/api/v1/write", kill=signal.SIGKILL)
-    else:
-        receiver = VictoriaMetrics(folder=folder, arguments=_victoria, write_path="/api/v1/write", kill=signal.SIGINT)
+    """Run a real receiver."""
+    receiver = receiver_of(kind, folder)
     await receiver.start()
     try:
         yield receiver

@@ -3,17 +3,22 @@
 import pytest
 from msgspec.structs import replace
 
-from cfa.parts.reading import read_part_counts
 from cfa.parts.summary import summary_of
-from cfa.services.reading import read_shares
-from cfa.uptime.book import UptimeBook, UptimeRecord
-from cfa.uptime.part_book import PartBook, worst_first
+from cfa.uptime.part_book import worst_first
 from cfa.uptime.planned import PlannedWork
 from cfa.uptime.record import WatchedTime
 from fivenines_core.model.spans import Stretch
-from fivenines_core.wire.observation import Vantage
-from fivenines_core.wire.totals import sum_rows
-from tests.cfa.uptime.uptime_support import ALWAYS, END, START, WATCHED, clients, inventory_of, outage, row, servers
+from tests.cfa.uptime.uptime_support import (
+    ALWAYS,
+    END,
+    START,
+    WATCHED,
+    clients,
+    outage,
+    parts_of,
+    row,
+    servers,
+)
 
 ELM = "shop/elm"
 REVISED = replace(WATCHED, revised_at=START)
@@ -25,19 +30,6 @@ def naming(*parts, start=100, end=200):
 
 ELM_FAILS = [servers(0, 3000, 0), servers(0, 6, 3, ELM)]
 ELMS_OUTAGE = outage("servers", 100, 200, 0.003, parts=naming("elm"), scope={"table": ELM})
-
-
-async def parts_of(rows, outages=(), *, watched=WATCHED, windows=(), **settings):
-    class Ledger:
-        async def totals(self, kind, start, end, parts):
-            inside = [each for each in rows if start <= each.start < end]
-            of_parts = [each for each in inside if each.series.vantage is not Vantage.CANARY]
-            return sum_rows(kind, inside if parts == "large" else of_parts)
-
-    inventory = inventory_of(**{"part_labels": {"servers": "tenant", "clients": "tenant"}} | settings)
-    book = UptimeBook(inventory, UptimeRecord(watched=watched, windows=windows).with_outages(outages), END)
-    await read_shares(book, Ledger(), START, END)
-    return PartBook(book, await read_part_counts(Ledger(), book, ["shop"], START, END), "shop", (START, END))
 
 
 async def downtime(*evidence, **options):

@@ -3,27 +3,23 @@
 import pytest
 from msgspec.structs import replace
 
-from cfa.services.reading import read_shares
-from cfa.uptime.book import UptimeBook, UptimeRecord
 from cfa.uptime.planned import PlannedWork
 from cfa.uptime.record import WatchedTime
 from fivenines_core.wire.exclusion import LedgerExclusion
 from fivenines_core.wire.observation import Level, Outcome
-from fivenines_core.wire.totals import sum_rows
 from tests.cfa.detectors.checks.story import down
 from tests.cfa.detectors.traffic.story import TrafficStory
-from tests.cfa.uptime.uptime_support import END, START, WATCHED, blip, clients, inventory_of, outage, row, servers
-
-
-async def timeline_of(rows=(), outages=(), *, watched=WATCHED, windows=(), exclusions=(), **settings):
-    class Ledger:
-        async def totals(self, kind, start, end, parts="all"):
-            return sum_rows(kind, [each for each in rows if start <= each.start < end])
-
-    record = UptimeRecord(watched=watched, windows=windows).with_outages(outages)
-    book = UptimeBook(inventory_of(**settings), record, END, exclusions)
-    await read_shares(book, Ledger(), START, END)
-    return book.timeline("shop")
+from tests.cfa.uptime.uptime_support import (
+    END,
+    START,
+    WATCHED,
+    blip,
+    clients,
+    outage,
+    row,
+    servers,
+    timeline_of,
+)
 
 
 async def downtime(*evidence, **options):

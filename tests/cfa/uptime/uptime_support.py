@@ -1,11 +1,16 @@
 """Counts and recorded outages of the service shop, within two hours."""
 
+from cfa.parts.reading import read_part_counts
+from cfa.services.reading import read_shares
+from cfa.uptime.book import UptimeBook, UptimeRecord
+from cfa.uptime.part_book import PartBook
 from cfa.uptime.record import RecordedOutage, WatchedTime
 from fivenines_core.model.inventory import Inventory, MonitoredCheck, MonitoredService
 from fivenines_core.model.spans import Stretch
 from fivenines_core.wire.codec import IntervalRow
 from fivenines_core.wire.observation import Level, OperationClass, Outcome, Vantage
 from fivenines_core.wire.series import Series
+from fivenines_core.wire.totals import sum_rows
 
 START, END = 1_800_000_000, 1_800_007_200
 
@@ -42,3 +47,27 @@ def blip(start, end):
 def inventory_of(**settings):
     checks = {"shop": MonitoredCheck(id="shop", interval_seconds=1, timeout_seconds=1)}
     return Inventory({"shop": MonitoredService(name="shop", objective=0.999, checks=checks, **settings)})
+
+
+async def timeline_of(rows=(), outages=(), *, watched=WATCHED, windows=(), exclusions=(), **settings):
+    class Ledger:
+        async def totals(self, kind, start, end, parts="all"):
+            return sum_rows(kind, [each for each in rows if start <= each.start < end])
+
+    record = UptimeRecord(watched=watched, windows=windows).with_outages(outages)
+    book = UptimeBook(inventory_of(**settings), record, END, exclusions)
+    await read_shares(book, Ledger(), START, END)
+    return book.timeline("shop")
+
+
+async def parts_of(rows, outages=(), *, watched=WATCHED, windows=(), **settings):
+    class Ledger:
+        async def totals(self, kind, start, end, parts):
+            inside = [each for each in rows if start <= each.start < end]
+            of_parts = [each for each in inside if each.series.vantage is not Vantage.CANARY]
+            return sum_rows(kind, inside if parts == "large" else of_parts)
+
+    inventory = inventory_of(**{"part_labels": {"servers": "tenant", "clients": "tenant"}} | settings)
+    book = UptimeBook(inventory, UptimeRecord(watched=watched, windows=windows).with_outages(outages), END)
+    await read_shares(book, Ledger(), START, END)
+    return PartBook(book, await read_part_counts(Ledger(), book, ["shop"], START, END), "shop", (START, END))

@@ -1,0 +1,140 @@
+"""The history of counters becomes five-minute counts, wherever its ranges are cut."""
+
+from collections import Counter
+from itertools import pairwise
+
+import pytest
+
+from collector.config.scrape import ServiceCounters
+from collector.ingest.named_parts import NamedParts
+from collector.scrape.prometheus_history import HistoryCounter, starting_instances, with_raw_samples
+from collector.scrape.prometheus_response import QueryResponse, QuerySeries
+from tests.collector.scrape.service_ledger import TARGET
+
+START = 1_800_000_000
+ERRORS = {"bad": None, "errors": "errors_total"}
+
+
+def series(values, code="200", *, first=0, every=300, name="requests_total", **labels):
+    """Return a series. A value of None is a missing sample."""
+    samples = [(float(START + first + every * n), float(value)) for n, value in enumerate(values) if value is not None]
+    return QuerySeries({"__name__": name, "instance": "a", "tenant": "acme", "code": code} | labels, samples)
+
+
+def response_of(*all_series):
+    response = QueryResponse("success")
+    response.data.result += all_series
+    return response
+
+
+def read(*all_series, since=0, until=3000, **changes):
+    settings = {"service": "shop", "total": "requests_total", "bad": 'code=~"5.."', "part": "tenant"} | changes
+    counters = ServiceCounters(**settings)
+    counter = HistoryCounter(counters, TARGET, NamedParts("shop", counters), ["replica"])
+    response = with_raw_samples(response_of(), [response_of(*all_series)], START + until)
+    return counter.count(response, (START + since, START + until))
+
+
+def counted(*all_series, **options):
+    """Return the good and the failed requests by the start of their interval."""
+    return {start - START: (good, failed) for start, _, good, failed in read(*all_series, **options).rows.tolist()}
+
+
+def test_an_increase_belongs_to_the_interval_that_its_sample_ends():
+    assert counted(series([100, 110, 130]), series([7, 7, 9], "500")) == {0: (10, 0), 300: (20, 2)}
+
+
+def test_excluded_requests_are_left_out():
+    assert counted(series([100, 110]), series([7, 9], "404"), excluded='code="404"') == {0: (10, 0)}
+
+
+def test_a_reset_counts_from_zero_and_a_dip_does_not():
+    assert counted(series([100, 110, 4, 9], every=60)) == {0: (19, 0)}
+    assert counted(series([100, 110, 108, 115], every=60)) == {0: (15, 0)}
+
+
+def test_a_series_that_is_born_with_its_first_failures_counts_them():
+    assert counted(series([100, 110, 110]), series([None, None, 6], "500")) == {0: (10, 0), 300: (0, 6)}
+
+
+def test_a_newly_discovered_process_brings_no_history():
+    assert counted(series([5, 5, 5]), series([None, 900, 901], "500", instance="b")) == {300: (0, 1)}
+
+
+@pytest.mark.parametrize("failures", [2, 19, 20, 25])
+def test_a_series_that_is_born_again_after_a_restart_counts_whole(failures):
+    assert counted(series([100, 3, 3]), series([20, None, failures], "500")) == {0: (3, 0), 300: (0, failures)}
+
+
+def test_a_series_that_only_vanished_has_not_been_reset():
+    assert counted(series([100, 103, 103]), series([20, None, 21], "500")) == {0: (3, 0), 300: (0, 1)}
+
+
+def test_a_pair_of_servers_counts_once_by_the_one_without_a_hole():
+    pair = series([10, None, None, 70], replica="0"), series([10, 20, 40, 70], replica="1")
+    assert counted(*pair) == {0: (10, 0), 300: (20, 0), 600: (30, 0)}
+
+
+def test_a_server_that_replaces_another_goes_on_from_its_counts():
+    pair = series([10, 20, 40], replica="0"), series([70, 70, 70, 71], first=900, replica="1")
+    assert counted(*pair) == {0: (10, 0), 300: (20, 0), 600: (30, 0), 1500: (1, 0)}
+
+
+def test_errors_are_taken_off_a_total_that_holds_them():
+    both = series([100, 110]), series([None, 4], name="errors_total")
+    assert counted(*both, **ERRORS) == {0: (6, 4)}
+    assert counted(*both, errors="errors_total") == {0: (10, 4)}
+
+
+def test_errors_from_before_their_total_existed_are_no_outage():
+    counts = read(series([1, 50], name="errors_total"), **ERRORS)
+    assert (counts.rows.size, counts.watched) == (0, [])
+
+
+def test_the_time_before_a_counter_got_its_labels_is_unwatched():
+    counts = read(series([100, 110]), part="customer")
+    assert (counts.rows.size, counts.watched) == (0, [])
+
+
+def test_the_requests_of_a_hole_are_spread_over_it():
+    ran_on = series([100, None, None, 130])
+    assert counted(ran_on) == {0: (10, 0), 300: (10, 0), 600: (10, 0)}
+    assert read(ran_on, until=900).watched == [(START, START + 900)]
+
+
+def test_a_hole_that_ends_in_a_restart_is_unwatched():
+    restarted = series([100, None, None, 3, 9])
+    assert counted(restarted) == {600: (3, 0), 900: (6, 0)}
+    assert read(restarted, until=1200).watched == [(START + 900, START + 1200)]
+
+
+STORIES = {
+    "restart": [series([50, 60, 70, 2, 8, 9, 30], every=100), series([None, 4, 4, None, None, 5, 6], "500", every=100)],
+    "replaced pod": [series([50, 60, 70], every=100), series([0, 5, 9, 20], first=250, every=100, instance="b")],
+    "pair": [series(range(1000 + at, 1600, 60), first=at, every=60, replica=str(at)) for at in (-50, -20)],
+}
+
+
+@pytest.mark.parametrize("story", STORIES)
+def test_the_counts_do_not_depend_on_where_ranges_are_cut(story):
+    def total(*cuts):
+        sums = Counter()
+        for since, until in pairwise((0, *cuts, 600)):
+            for good, failed in counted(*STORIES[story], since=since, until=until).values():
+                sums.update(good=good, failed=failed)
+        return sums
+
+    for cut in range(25, 600, 25):
+        assert total(cut) == total(), cut
+
+
+def test_instances_that_appear_or_restart_are_read_raw():
+    last_values = response_of(series([1, 2, 3, 4]), series([None, 1, None, 2], instance="b"))
+    starting = starting_instances(last_values, response_of(series([None, None, 1])), START)
+    assert starting == {START + 300: {"b"}, START + 600: {"a"}, START + 900: {"b"}}
+
+
+def test_raw_samples_replace_the_last_value_of_their_interval():
+    raw = response_of(series([14, 2], first=100, every=100))
+    (joined,) = with_raw_samples(response_of(series([10, 2, 5])), [raw], START + 600).data.result
+    assert [(at - START, value) for at, value in joined.values] == [(0, 10), (100, 14), (200, 2), (600, 5)]
