@@ -13,7 +13,8 @@ from collector.logs.parsing import are_too_many_unreadable
 from fivenines.commands.checking.check_counters import CounterCheckResult
 from fivenines.config import Config
 from fivenines.discovery.log_doubts import doubts_about_log
-from fivenines.discovery.log_sample import LogSample, sample_log
+from fivenines.discovery.log_sample import LogSample
+from fivenines.discovery.log_tail import sample_log
 from fivenines.log_report.remedies import describe_absent, describe_unreadable
 from fivenines_core.model.formatting import join_names
 from fivenines_core.model.subject import owner_of

@@ -12,7 +12,7 @@ from typer.testing import CliRunner
 
 from fivenines.cli import app
 from fivenines.discovery.log_names import is_log
-from fivenines.discovery.log_sample import SAMPLE_BYTES
+from fivenines.discovery.log_tail import SAMPLE_BYTES
 from tests.collector.logs.sample_lines import WITH_HOST, line
 from tests.ports import free_port
 

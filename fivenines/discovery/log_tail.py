@@ -1,0 +1,59 @@
+"""Read the newest lines of a log's files into a sample (shell)."""
+
+from collections.abc import Iterable
+from contextlib import closing
+from pathlib import Path
+
+from collector.config.logs import LoggedRequests
+from collector.logs.blocks import Blocks
+from collector.logs.files import LogFileError
+from collector.logs.listing import Listing
+from collector.logs.open_file import OpenFile
+from collector.logs.positions import SeenFile, before_rotation
+from collector.logs.time_limit import PatternTimeLimit
+from fivenines.discovery.log_sample import LogSample
+
+SAMPLE_BYTES = 8 * 1024 * 1024
+SAMPLED_FILES_MAX = 64
+
+
+def sample_log(log: LoggedRequests, now: float) -> LogSample:
+    """Return the newest lines of a log's files. Raises :class:`~collector.logs.files.LogFileError`."""
+    sample = LogSample(log, PatternTimeLimit())
+    with closing(Listing(log.files)) as listing:
+        files = listing.look()
+        if listing.problems:
+            raise LogFileError(listing.problems[0])
+        if listing.unmatched:
+            raise LogFileError(f"no file matches {listing.unmatched[0]}")
+        newest = _newest_of_each_rotation(files)[:SAMPLED_FILES_MAX]
+        for seen in newest:
+            sample.add(_last_lines(files[seen], seen, SAMPLE_BYTES // len(newest)), now)
+        sample.file_warnings = listing.warnings[:1]  # the other rotated files mostly have the same cause
+    return sample
+
+
+def _newest_of_each_rotation(files: Iterable[SeenFile]) -> list[SeenFile]:
+    """Return each current file, or if it has no line, the newest of its rotated ones."""
+    chosen: dict[Path, SeenFile] = {}
+    for seen in sorted(files, key=lambda each: -each.modified_at):
+        path = Path(seen.path)
+        current = path.parent / before_rotation(path.name)
+        if seen.head and (path == current or current not in chosen):
+            chosen[current] = seen
+    return list(chosen.values())
+
+
+def _last_lines(file: OpenFile, seen: SeenFile, size: int) -> str:
+    """Return about ``size`` bytes. Of a compressed file these are the first, because finding its end takes long."""
+    start = 0 if seen.is_packed else max(0, seen.size - size)
+    offset = start
+    data = b""
+    while offset < start + size and (lines := file.read(offset, start + size)):
+        data += lines.data
+        offset = lines.offset
+        if not lines.has_more:
+            break
+    if start:
+        _, _, data = data.partition(b"\n")  # it begins within a line
+    return Blocks(b"").feed(data)
