@@ -21,6 +21,7 @@ centre:
   env: []                 # as in a container
   envFrom: []
   secretFiles: []         # names of Secrets, whose keys become files in /etc/fivenines-secrets
+  logVolume: {}           # access logs to mount at /var/log/access, such as {persistentVolumeClaim: {claimName: logs}}
   volume:
     size: 20Gi
     storageClass: ""      # by default, the cluster's

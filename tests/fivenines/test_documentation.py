@@ -100,7 +100,7 @@ def test_the_annotated_configuration_names_every_setting() -> None:
     derived = {
         "joined_locations": True,
         "unfilled": True,
-        "collector": {"renamed", "published_parts"},
+        "collector": {"renamed", "published_parts", "verdicts"},
         "cfa": {"status_pages", "status_url"},
         "console": {"renamed", "customer_pages", "proxy_url", "has_subscriptions"},
     }

@@ -11,6 +11,9 @@ volumeMounts:
   - {name: config, mountPath: /etc/fivenines, readOnly: true}
   - {name: certificate, mountPath: /etc/fivenines-certificate, readOnly: true}
   - {name: tokens, mountPath: /etc/fivenines-tokens, readOnly: true}
+  {{- if .Values.centre.logVolume }}
+  - {name: logs, mountPath: /var/log/access, readOnly: true}
+  {{- end }}
   {{- if .Values.serviceMonitor.enabled }}
   - {name: metrics, mountPath: /etc/fivenines-metrics, readOnly: true}
   {{- end }}
@@ -32,6 +35,10 @@ volumes:
     secret: {secretName: {{ include "fivenines.certificateSecret" . | quote }}, defaultMode: 0440}
   - name: tokens
     secret: {secretName: {{ include "fivenines.tokensSecret" . | quote }}, defaultMode: 0440}
+  {{- with .Values.centre.logVolume }}
+  - name: logs
+    {{- toYaml . | nindent 4 }}
+  {{- end }}
   {{- if .Values.serviceMonitor.enabled }}
   - name: metrics
     secret: {secretName: {{ include "fivenines.metricsSecret" . | quote }}, defaultMode: 0440}
