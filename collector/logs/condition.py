@@ -39,7 +39,7 @@ class Condition(msgspec.Struct):
     """The latest watched times."""
     arrived_at: float = 0.0
     lag_seconds: float = 0.0
-    """When lines last arrived, and the age of the newest of them."""
+    """When the service's lines last arrived, and the age of the newest of them."""
     late_since: float | None = None
     busy_since: float = 0.0
     busy_lines: int = 0
@@ -49,11 +49,14 @@ class Condition(msgspec.Struct):
         """True if too many of the latest lines were not understood."""
         return are_too_many_unreadable(self.unreadable, self.lines)
 
-    def note_lines(self, lines: int, unreadable: int, now: float) -> None:
+    def note_lines(self, lines: int, unreadable: int) -> None:
         """Take in the number of the lines that have arrived, which is at least one."""
         weight = RECENT_LINES / max(RECENT_LINES, self.lines)
         self.lines = weight * self.lines + lines
         self.unreadable = weight * self.unreadable + unreadable
+
+    def note_own_lines(self, lines: int, now: float) -> None:
+        """Take in how many of them are the service's. In a shared log, the others say nothing about it."""
         if now - self.arrived_at > BUSY_PAUSE_SECONDS:
             self.busy_since = now
             self.busy_lines = 0
@@ -85,8 +88,11 @@ class Condition(msgspec.Struct):
             return Problem("unreadable_lines", f"{share} of the latest lines have no known format, or a wrong time")
         if self.late_since is not None and self.arrived_at - self.late_since >= LATE_SECONDS:
             lag = duration(self.lag_seconds)
-            return Problem("late_lines", f"lines are read {lag} after their time, too late to page; there is a backlog, or a wrong clock or time zone")
+            return Problem(
+                "late_lines",
+                f"lines are read {lag} after their time, too late to page; there is a backlog, or a wrong clock or time zone",
+            )
         was_busy = self.busy_lines >= BUSY_LINES and self.arrived_at - self.busy_since >= SILENT_SECONDS
         if was_busy and now - self.arrived_at >= SILENT_SECONDS:
-            return Problem("no_lines", "the log was busy, and has had no line for over five minutes")
+            return Problem("no_lines", "the log was busy, and has had no line of this service for over five minutes")
         return None

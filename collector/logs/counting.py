@@ -1,9 +1,6 @@
 """Turn the lines that arrive in a log into submissions for the ledger (pure)."""
 
-from collector.logs.judging import NO_TIME_LIMIT
-from fivenines_core.wire.series import PartReadings
 from collections.abc import Iterable, Iterator, Mapping
-from contextlib import nullcontext
 from dataclasses import dataclass, replace
 from math import inf
 
@@ -15,16 +12,16 @@ from collector.config.selector import matchers_in
 from collector.ingest.batch import FUTURE_SECONDS
 from collector.ingest.submission import Bookmark, ScrapeSubmission
 from collector.logs.condition import Condition, Problem
-from collector.logs.judging import Judge, Requests, TimeLimit
+from collector.logs.judging import NO_TIME_LIMIT, Judge, Requests, TimeLimit
 from collector.logs.log_format import HOST
-from collector.logs.parsing import UNREADABLE_SHARE_MAX, LogParser, formats_for
+from collector.logs.parsing import STRAY_LINES, UNREADABLE_SHARE_MAX, LogParser, formats_for
 from collector.logs.part_places import PartPlaces, Place
 from collector.logs.readings import readings, series_of, slots_of, status_counts
 from collector.logs.verdicts import Verdict
 from fivenines_core.model.late_counts import FRESH_SECONDS
 from fivenines_core.model.spans import clip
 from fivenines_core.wire.observation import Outcome
-from fivenines_core.wire.series import TrafficTimes
+from fivenines_core.wire.series import PartReadings, TrafficTimes
 from fivenines_core.wire.status_counts import StatusCounts
 
 LINES_AT_ONCE = 100_000
@@ -60,10 +57,16 @@ class LineCounter:
     """Counts one log, going on from its ``bookmarks``. The ``published`` parts are always counted by name."""
 
     def __init__(
-        self, log: LoggedRequests, bookmarks: Mapping[str, bytes], published: Iterable[str] = (), time_limit: TimeLimit = NO_TIME_LIMIT
+        self,
+        log: LoggedRequests,
+        bookmarks: Mapping[str, bytes],
+        published: Iterable[str] = (),
+        time_limit: TimeLimit = NO_TIME_LIMIT,
     ) -> None:
         self._log = log
-        self.condition = msgpack.decode(bookmarks[_CONDITION], type=Condition) if _CONDITION in bookmarks else Condition()
+        self.condition = (
+            msgpack.decode(bookmarks[_CONDITION], type=Condition) if _CONDITION in bookmarks else Condition()
+        )
         self._naming = repr((log.part, log.part_pattern, log.total))
         naming, places = msgpack.decode(bookmarks[_PLACES], type=_SavedPlaces) if _PLACES in bookmarks else ("", {})
         self._places = PartPlaces(log.parts_max, published, places if naming == self._naming else None)
@@ -101,7 +104,7 @@ class LineCounter:
         unreadable = lines - len(requests.verdict) if requests else lines
         submission = ScrapeSubmission(zone="")
         if lines:
-            self.condition.note_lines(lines, unreadable, now)
+            self.condition.note_lines(lines, unreadable)
             is_doubtful = self.condition.is_unreadable and unreadable > UNREADABLE_SHARE_MAX * lines
             if requests:
                 submission = self._submission(requests, now, is_doubtful=is_doubtful)
@@ -139,9 +142,11 @@ class LineCounter:
         if is_doubtful:
             # The unreadable lines may be the failures, so the others prove no health. They may still prove an outage.
             return ScrapeSubmission(zone="", by_part=tuple(filter(_shows_an_outage, by_part)))
-        seconds = np.unique(np.floor(requests.ended_at[requests.verdict != Verdict.OTHER_SERVICE])).tolist()
+        own_times = requests.ended_at[requests.verdict != Verdict.OTHER_SERVICE]
+        seconds = np.unique(np.floor(own_times)).tolist()
         if not seconds:
             return ScrapeSubmission(zone="")
+        self.condition.note_own_lines(len(own_times), now)
         watched = self.condition.watch(seconds, now)
         times = TrafficTimes(service=self._log.service, watched=tuple(watched))
         if now - seconds[0] > FRESH_SECONDS:
@@ -155,7 +160,7 @@ class LineCounter:
         if abs(now - self._places_saved_at) >= pause:
             self._places_saved_at = now
             self._saved_admissions = self._places.admissions
-            yield Bookmark(self._log.name, _PLACES, msgpack.encode((self._naming, self._places.current(now))))
+            yield Bookmark(self._log.name, _PLACES, msgpack.encode((self._naming, self._places.current())))
 
     def _absent_fields(self) -> list[str]:
         return sorted(self._judge.absent_fields) if self._parser.seen else []
@@ -168,6 +173,8 @@ class LineCounter:
 
     def _warnings(self) -> Iterator[str]:
         yield from map(_absence_of, self._absent_fields())
+        if self.condition.unreadable > STRAY_LINES and not self.condition.is_unreadable:
+            yield "some of the latest lines are not counted, since they have no known format, or a wrong time"
         if self._judge.has_slow_pattern:
             yield "a pattern in the settings was too slow for some lines, and was skipped for them; simplify it"
 

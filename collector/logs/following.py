@@ -1,6 +1,5 @@
 """Follow the files of one log through rotation and restarts, so that each line is read once (shell)."""
 
-from collector.logs.positions import is_rotated
 from collections import deque
 from collections.abc import Iterator, Mapping
 from contextlib import closing
@@ -15,7 +14,7 @@ from collector.logs.blocks import Blocks
 from collector.logs.files import LogFileError
 from collector.logs.listing import Listing
 from collector.logs.open_file import OpenFile
-from collector.logs.positions import WHOLE, Position, SeenFile, find_again, new_files
+from collector.logs.positions import WHOLE, Position, SeenFile, find_again, is_rotated, new_files
 
 LINGER_SECONDS = 60
 """A server may write to a file for a while after it has been moved away."""
@@ -44,9 +43,11 @@ def start_at_the_end(log: LoggedRequests, bookmarks: Mapping[str, bytes], now: f
     Raises :class:`~collector.logs.files.LogFileError` while none can be opened, since their past would pass for new.
     """
     patterns = sorted(map(str, log.files))
-    if START in bookmarks and msgpack.decode(bookmarks[START], type=_Start).patterns == patterns:
+    start = msgpack.decode(bookmarks[START], type=_Start) if START in bookmarks else _Start([], now)
+    if start.patterns == patterns:
         return []
     before = positions_in(bookmarks)
+    followed = {position.origin for position in before.values()}
     with closing(Listing(log.files)) as listing:
         files = listing.look()
         if listing.problems and all(map(is_rotated, files)):
@@ -54,7 +55,9 @@ def start_at_the_end(log: LoggedRequests, bookmarks: Mapping[str, bytes], now: f
         found = find_again(before, files)
         positions = {name: before[name] for name in found}
         for seen, name in zip(new_files(files, found.values()), _unused_names(before), strict=False):
-            positions[name] = _position_at(files[seen].end_of_lines(), seen)
+            # A log that stays in the settings may have been rotated while fivenines was off.
+            is_owed = seen.origin in followed and seen.modified_at >= start.at
+            positions[name] = _position_at(0 if is_owed else files[seen].end_of_lines(), seen)
     return [Bookmark(log.name, START, msgpack.encode(_Start(patterns, now))), *_changes(log.name, before, positions)]
 
 
@@ -87,7 +90,9 @@ class Follower:
         for name, position in list(self._positions.items()):
             if found := self._found.get(name):
                 head = max(position.head, found.head, key=len)
-                self._positions[name] = Position(head, found.inode, found.size, position.offset, position.past_end)
+                self._positions[name] = Position(
+                    head, found.origin, found.inode, found.size, position.offset, position.past_end
+                )
             elif position.missing_since is None:
                 self._positions[name] = structs.replace(position, missing_since=now)
             elif now - position.missing_since > MISSING_SECONDS and self._found:
@@ -135,7 +140,7 @@ class Follower:
 
 
 def _position_at(offset: int, file: SeenFile) -> Position:
-    return Position(file.head, file.inode, file.size, offset, past_end=offset)
+    return Position(file.head, file.origin, file.inode, file.size, offset, past_end=offset)
 
 
 def _unused_names(positions: Mapping[str, Position]) -> Iterator[str]:

@@ -24,14 +24,12 @@ class LineTimes:
         self._zone = zone
         self._start_of_minute = lru_cache(maxsize=1024)(self._parse_minute)
         self.has_assumed_zone = False
-        self._fold = 0
+        self._now: float | None = None
 
     def follow_clock(self, now: float) -> None:
-        """In the hour that repeats at the end of summer time, take a time without an offset for the second one."""
-        fold = datetime.fromtimestamp(now, self._zone).fold
-        if fold != self._fold:
-            self._fold = fold
-            self._start_of_minute.cache_clear()
+        """In the hour that repeats at the end of summer time, take a time without an offset for the one nearer to now."""
+        self._now = now
+        self._start_of_minute.cache_clear()
 
     def parse(self, text: str) -> float:
         """Return the time, or NaN if it is none."""
@@ -51,10 +49,14 @@ class LineTimes:
 
     def _parse_iso(self, text: str) -> float:
         moment = datetime.fromisoformat(text)
-        if moment.tzinfo is None:
-            self.has_assumed_zone = True
-            moment = moment.replace(tzinfo=self._zone, fold=self._fold)
-        return moment.timestamp()
+        if moment.tzinfo is not None:
+            return moment.timestamp()
+        self.has_assumed_zone = True
+        first = moment.replace(tzinfo=self._zone).timestamp()
+        if self._now is None:
+            return first
+        second = moment.replace(tzinfo=self._zone, fold=1).timestamp()
+        return second if abs(second - self._now) < abs(first - self._now) else first
 
 
 def _in_seconds(number: float) -> float:

@@ -1,13 +1,12 @@
 """Count the lines that are new in a log's files, or that were pushed. This runs in a worker (shell)."""
 
-from collector.logs.condition import UNREADABLE_FILE
 import time
 from collections.abc import Collection, Mapping
 from dataclasses import replace
 
 from collector.config.logs import LoggedRequests
 from collector.logs.blocks import Blocks
-from collector.logs.condition import Problem
+from collector.logs.condition import UNREADABLE_FILE, Problem
 from collector.logs.counting import Counted, LineCounter
 from collector.logs.files import BLOCK_BYTES
 from collector.logs.following import Follower
@@ -22,8 +21,11 @@ BACKLOG_SECONDS = 15
 class FileLines:
     """The lines in a log's files. They may be ``late_seconds`` older than the source."""
 
-    def __init__(self, log: LoggedRequests, bookmarks: Mapping[str, bytes], published: Collection[str], late_seconds: float) -> None:
-        self._counter = LineCounter(log, bookmarks, published, PatternTimeLimit())
+    def __init__(
+        self, log: LoggedRequests, bookmarks: Mapping[str, bytes], published: Collection[str], late_seconds: float
+    ) -> None:
+        self._time_limit = PatternTimeLimit()
+        self._counter = LineCounter(log, bookmarks, published, self._time_limit)
         self._follower = Follower(log, bookmarks)
         self._oldest = self._follower.began_at - late_seconds
 
@@ -33,6 +35,7 @@ class FileLines:
         follower.look(now)
         deadline = time.monotonic() + ROUND_SECONDS
         while follower.unfinished and not self._counter.is_full and time.monotonic() < deadline:
+            self._time_limit.begin_block()
             self._counter.add(follower.next_block(now), self._oldest, now)
         counted = self._counter.take(now).with_bookmarks(follower.finish(now))
 
@@ -40,7 +43,9 @@ class FileLines:
         lag_seconds = self._counter.condition.lag_seconds
         if follower.unread_bytes and lag_seconds > BACKLOG_SECONDS:
             megabytes = follower.unread_bytes / 1e6
-            warnings.insert(0, f"the log has a backlog of {megabytes:,.0f} MB, and is read {duration(lag_seconds)} late")
+            warnings.insert(
+                0, f"the log has a backlog of {megabytes:,.0f} MB, and is read {duration(lag_seconds)} late"
+            )
         problem = self._problem_of_files() or counted.problem
         return replace(counted, problem=problem, warnings=tuple(warnings), has_more=bool(follower.unfinished))
 
@@ -56,8 +61,11 @@ class FileLines:
 class PushedLines:
     """The lines that shippers send. They may be ``late_seconds`` old."""
 
-    def __init__(self, log: LoggedRequests, bookmarks: Mapping[str, bytes], published: Collection[str], late_seconds: float) -> None:
-        self._counter = LineCounter(log, bookmarks, published, PatternTimeLimit())
+    def __init__(
+        self, log: LoggedRequests, bookmarks: Mapping[str, bytes], published: Collection[str], late_seconds: float
+    ) -> None:
+        self._time_limit = PatternTimeLimit()
+        self._counter = LineCounter(log, bookmarks, published, self._time_limit)
         self._late_seconds = late_seconds
 
     def count(self, body: bytes, now: float) -> Counted:
@@ -65,5 +73,6 @@ class PushedLines:
         blocks = Blocks(b"")
         data = body + b"\n"
         for start in range(0, len(data), BLOCK_BYTES):
+            self._time_limit.begin_block()
             self._counter.add(blocks.feed(data[start : start + BLOCK_BYTES]), now - self._late_seconds, now)
         return self._counter.take(now)

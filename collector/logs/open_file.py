@@ -1,8 +1,7 @@
 """Read whole lines at any offset of one log file, which may be compressed, or be truncated meanwhile (shell)."""
 
-from collector.logs.positions import HEAD_LINES
-from collections.abc import Callable
 import os
+from collections.abc import Callable
 from contextlib import suppress
 from io import BufferedIOBase
 from pathlib import Path
@@ -10,7 +9,7 @@ from typing import NamedTuple
 
 from collector.logs.blocks import LINE_LENGTH_MAX
 from collector.logs.files import BLOCK_BYTES, explaining_errors, unpacked
-from collector.logs.positions import HEAD_BYTES, WHOLE, Head, SeenFile, begin_alike, head_of
+from collector.logs.positions import HEAD_BYTES, HEAD_LINES, WHOLE, Head, SeenFile, begin_alike, head_of
 
 SKIPPED_BLOCKS_AT_ONCE = 16
 """Finding an offset in a large compressed file takes long, and must not hold up the current one."""
@@ -52,7 +51,12 @@ class OpenFile:
             if (status.st_size, status.st_mtime) != (self._seen.size, self._seen.modified_at):
                 content = self._unpack_anew()
                 head = self._plain_head() if content is None else _head_in(content.read1)
-                self._seen = SeenFile(str(self.path), status.st_ino, status.st_size, status.st_mtime, head, content is not None)
+                if os.fstat(self._file.fileno()).st_size < status.st_size:
+                    # It has just been truncated. With the old size, the new lines would seem truncated and be read twice.
+                    return self.look(is_listed=is_listed)
+                self._seen = SeenFile(
+                    str(self.path), status.st_ino, status.st_size, status.st_mtime, head, content is not None
+                )
         return self._seen._replace(path=str(self.path), is_listed=is_listed)
 
     def _unpack_anew(self) -> BufferedIOBase | None:

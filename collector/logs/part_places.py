@@ -3,7 +3,7 @@
 Anybody can invent a host or a path. So a part never loses its place to a newcomer, but only by being idle.
 """
 
-from collections.abc import Container, Iterable, Mapping
+from collections.abc import Iterable, Mapping
 from typing import NamedTuple
 
 from fivenines_core.wire.traffic import OTHER
@@ -16,7 +16,7 @@ IDLE_SECONDS = 4 * 86_400
 
 
 class Place(NamedTuple):
-    """When a part's first and latest requests were read."""
+    """When a part's first and latest requests were read, to within a visit."""
 
     first_at: int
     last_at: int
@@ -34,8 +34,6 @@ class PartPlaces:
         self._size = size
         self._always_named = {OTHER, *published}
         self._places = dict(list((saved or {}).items())[:size])
-        self._active: set[str] = set()
-        """The parts with requests since the places were last brought up to date."""
         self.has_overflowed = False
         self.admissions = 0
 
@@ -48,19 +46,19 @@ class PartPlaces:
 
     def admit(self, requests: Mapping[str, int], now: float) -> None:
         """Take in the number of each part's requests. Of the new parts, the busiest get the free places."""
-        self._active |= requests.keys() & self._places.keys()
+        for part in requests:
+            place = self._places.get(part)
+            if place and now - place.last_at >= VISIT_SECONDS:
+                self._places[part] = Place(place.first_at, int(now))
         new = [part for part in requests if part not in self._places and part not in self._always_named]
         if len(self._places) + len(new) > self._size:
-            self._places = {part: place for part, place in self.current(now).items() if not place.is_idle(now)}
+            self._places = {part: place for part, place in self._places.items() if not place.is_idle(now)}
             new.sort(key=requests.__getitem__, reverse=True)
         free = self._size - len(self._places)
         self._places |= dict.fromkeys(new[:free], Place(int(now), int(now)))
         self.admissions += len(new[:free])
         self.has_overflowed |= len(new) > free
 
-    def current(self, now: float) -> dict[str, Place]:
+    def current(self) -> dict[str, Place]:
         """Return each named part's place."""
-        for part in self._active:
-            self._places[part] = Place(self._places[part].first_at, int(now))
-        self._active = set()
         return self._places

@@ -1,9 +1,8 @@
 """Count the lines that a log's files had before counting began. This runs in a worker of its own (shell)."""
 
-from collector.logs.open_file import Lines
-from contextlib import closing
 import time
 from collections.abc import Collection, Iterator, Mapping
+from contextlib import closing
 from dataclasses import replace
 from functools import cached_property
 from math import inf
@@ -20,7 +19,7 @@ from collector.logs.following import positions_in
 from collector.logs.interval_sums import IntervalSums
 from collector.logs.judging import Judge, Requests
 from collector.logs.listing import Listing
-from collector.logs.open_file import OpenFile
+from collector.logs.open_file import Lines, OpenFile
 from collector.logs.parsing import LogParser, are_too_many_unreadable, formats_for
 from collector.logs.part_places import PartPlaces
 from collector.logs.positions import find_again
@@ -41,7 +40,8 @@ class PastLines:
         self._log = log
         self._published = published
         self._positions = positions_in(bookmarks)
-        self._judge = Judge(log, None, PartPlaces(HIGHEST_PARTS_MAX, published), PatternTimeLimit())
+        self._time_limit = PatternTimeLimit()
+        self._judge = Judge(log, None, PartPlaces(HIGHEST_PARTS_MAX, published), self._time_limit)
         self._parser = LogParser(self._judge.fields, formats_for(log.format))
         self._sums = IntervalSums()
         self._requests_by_part = np.zeros(HIGHEST_PARTS_MAX + len(published) + 1, np.int64)
@@ -75,7 +75,9 @@ class PastLines:
         lines, _ = self._lines_and_unreadable()
         if lines and self._named_since == inf:
             part = f" and has a {self._log.part}" if self._log.part else ""
-            raise LogFileError(f"none of the {lines:,} earlier lines counts{part}; correct the settings, or remove past")
+            raise LogFileError(
+                f"none of the {lines:,} earlier lines counts{part}; correct the settings, or remove past"
+            )
 
     def _read_file(self, file: OpenFile, end: int, now: float) -> Iterator[float]:
         lines_before, unreadable_before = self._lines_and_unreadable()
@@ -85,6 +87,7 @@ class PastLines:
             if further is None:
                 raise LogFileError(f"{file.path} was rotated while it was read; reading begins again")
             read = further
+            self._time_limit.begin_block()
             for conventions, columns in self._parser.parse(Blocks(b"").feed(read.data)):
                 self._add(self._judge.judge(conventions, columns, now + FUTURE_SECONDS))
             yield file.fraction_before(read.offset)

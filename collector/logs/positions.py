@@ -53,14 +53,20 @@ class SeenFile(NamedTuple):
     is_packed: bool = False
     is_listed: bool = True
 
+    @property
+    def origin(self) -> str:
+        """Its path before any rotation."""
+        return before_rotation(self.path)
+
 
 class Position(msgspec.Struct, frozen=True, array_like=True):
     """The bytes before ``offset`` are dealt with. Those before ``past_end`` were there before counting began.
 
-    ``inode`` and ``size`` are those of the file in which it was last found.
+    ``origin``, ``inode`` and ``size`` are those of the file in which it was last found.
     """
 
     head: Head
+    origin: str
     inode: int
     size: int
     offset: int
@@ -70,6 +76,7 @@ class Position(msgspec.Struct, frozen=True, array_like=True):
 
 def find_again(positions: Mapping[str, Position], files: Collection[SeenFile]) -> dict[str, SeenFile]:
     """Return the file of each position that has one, by the position's name. No two get the same."""
+    current = _current_paths(files)
     by_first_line = defaultdict(list)
     for file in files:
         by_first_line[file.head[:1]].append(file)
@@ -77,7 +84,9 @@ def find_again(positions: Mapping[str, Position], files: Collection[SeenFile]) -
         (_rank(file, position), name, file)
         for name, position in positions.items()
         for file in by_first_line[position.head[:1]]
-        if begin_alike(position.head, file.head) and not _was_truncated(file, position)
+        if begin_alike(position.head, file.head)
+        and not _was_truncated(file, position)
+        and (file.inode == position.inode or not _is_from_another_log(file, position.origin, current))
     ]
     found: dict[str, SeenFile] = {}
     taken: set[SeenFile] = set()
@@ -90,7 +99,7 @@ def find_again(positions: Mapping[str, Position], files: Collection[SeenFile]) -
 
 def _rank(file: SeenFile, position: Position) -> tuple[bool, ...]:
     """Return a key that sorts the best file first. A compressed one may be unfinished, and a deleted one replaced."""
-    return file.is_packed, not file.is_listed, file.inode != position.inode
+    return file.origin != position.origin, file.is_packed, not file.is_listed, file.inode != position.inode
 
 
 def _was_truncated(file: SeenFile, position: Position) -> bool:
@@ -98,23 +107,35 @@ def _was_truncated(file: SeenFile, position: Position) -> bool:
     return file.inode == position.inode and file.size < position.size and not is_rotated(file)
 
 
+def _current_paths(files: Collection[SeenFile]) -> set[str]:
+    return {file.path for file in files if not is_rotated(file)}
+
+
+def _is_from_another_log(file: SeenFile, origin: str, current: set[str]) -> bool:
+    """Return whether a file belongs to another server's log, which may begin with the same health checks."""
+    is_named_alike = file.origin.startswith(origin) or origin.startswith(file.origin)  # as access.log.bak is
+    return not is_named_alike and {file.origin, origin} <= current
+
+
 def new_files(files: Collection[SeenFile], known: Collection[SeenFile]) -> Iterator[SeenFile]:
     """Yield the files that have lines, and are neither known nor the copy of another."""
+    current = _current_paths(files)
     originals = defaultdict(list)
     for file in known:
         originals[file.head[:1]].append(file)
     for file in sorted(set(files).difference(known), key=lambda each: (each.is_packed, is_rotated(each), each.path)):
-        if file.head and not any(_is_copy(file, original) for original in originals[file.head[:1]]):
+        if file.head and not any(_is_copy(file, original, current) for original in originals[file.head[:1]]):
             originals[file.head[:1]].append(file)
             yield file
 
 
-def _is_copy(file: SeenFile, original: SeenFile) -> bool:
-    # The current logs of two servers may well begin with the same health check.
-    may_be_copy = is_rotated(file) or file.path.startswith(original.path)
-    return may_be_copy and begin_alike(file.head, original.head)
+def _is_copy(file: SeenFile, original: SeenFile, current: set[str]) -> bool:
+    if _is_from_another_log(file, original.origin, current):
+        return False
+    is_backup = file.path != original.origin and file.path.startswith(original.origin)
+    return (is_rotated(file) or is_backup) and begin_alike(file.head, original.head)
 
 
 def is_rotated(file: SeenFile) -> bool:
     """Return whether a file's name shows that it is no longer the current one."""
-    return not file.is_listed or before_rotation(file.path) != file.path
+    return not file.is_listed or file.origin != file.path

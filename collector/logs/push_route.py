@@ -1,14 +1,17 @@
 """Receive the lines of access logs at ``POST /v1/logs/SERVICE`` (shell)."""
 
 import asyncio
+import gzip
+import io
+import zlib
 from collections.abc import Sequence
 from http import HTTPStatus
 
 from aiohttp import web
 
-from collector.clients.payloads import RequestRejectedError, inflate
+from collector.clients.payloads import RequestRejectedError
 from collector.config import CollectorConfig
-from collector.ingest.batch import STATUS, RejectedError, RejectionReason
+from collector.ingest.batch import RejectedError, RejectionReason
 from collector.ingest.body import BodyReader
 from collector.logs.files import LogFileError
 from collector.logs.pushed_log import PushedLog, TooManyBatchesError
@@ -69,10 +72,26 @@ class PushRoute:
             raise
         encoding = request.headers.get("Content-Encoding", "identity").lower()
         async with self._unpacking:
-            lines = await asyncio.to_thread(inflate, body, encoding, BODY_BYTES_MAX)
+            lines = await asyncio.to_thread(_unpacked, body, encoding)
         if lines.count(b"\n") > LINES_MAX:
             raise RequestRejectedError(HTTPStatus.REQUEST_ENTITY_TOO_LARGE, "oversized", f"at most {LINES_MAX} lines")
         return lines
+
+
+def _unpacked(body: bytes, encoding: str) -> bytes:
+    """Return the lines of a body. Its gzip may have several members, as after ``cat *.gz``."""
+    if encoding == "identity":
+        return body
+    if encoding != "gzip":
+        raise RequestRejectedError(HTTPStatus.UNSUPPORTED_MEDIA_TYPE, "content_encoding", "send gzip or identity")
+    try:
+        lines = gzip.GzipFile(fileobj=io.BytesIO(body)).read(BODY_BYTES_MAX + 1)
+    except (gzip.BadGzipFile, EOFError, zlib.error) as error:
+        raise RequestRejectedError(HTTPStatus.BAD_REQUEST, "malformed", "the gzip is damaged or cut off") from error
+    if len(lines) > BODY_BYTES_MAX:
+        detail = f"unpacked, at most {BODY_BYTES_MAX} bytes"
+        raise RequestRejectedError(HTTPStatus.REQUEST_ENTITY_TOO_LARGE, "oversized", detail)
+    return lines
 
 
 def _refusal(request: web.Request, status: int, code: str, detail: str) -> web.Response:

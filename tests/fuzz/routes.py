@@ -4,6 +4,7 @@ A route that this collector does not have (it answers 404) is left out. ``refuse
 ``reason``, whose words are the ``error`` of the answers; None where a door counts in another way.
 """
 
+import gzip
 import random
 import time
 from collections.abc import Callable
@@ -14,6 +15,7 @@ import pyarrow as pa
 from collector.export import message
 from fivenines_core.wire import codec as wire
 from tests.collector.bulk import frames
+from tests.collector.logs.stored_log import lines
 from tests.collector.samples import make_batch, make_health
 
 
@@ -73,6 +75,18 @@ def exclusion(rng: random.Random, _number: int) -> bytes:
     return wire.encode({"start": start, "end": start + 60, "where": {"zone": "fuzz"}, "reason": "fuzz", "who": "fuzz"})
 
 
+def log_lines(rng: random.Random, _number: int) -> bytes:
+    """A few lines of an access log, for invented hosts."""
+    hosts = " ".join(f"h{rng.randrange(10**6)}" for _ in range(rng.randint(1, 5)))
+    name = rng.choice(("nginx", "apache", "nginx json"))
+    return lines(hosts, time.time(), name=name, status=rng.choice((200, 404, 499, 503))).encode()
+
+
+def packed_log_lines(rng: random.Random, number: int) -> bytes:
+    """Two gzip members with such lines."""
+    return gzip.compress(log_lines(rng, number)) + gzip.compress(log_lines(rng, number))
+
+
 ROUTES: tuple[Route, ...] = (
     Route(path="/v1/batches", valid=batch, refused="collector_refused_total"),
     Route(
@@ -81,6 +95,8 @@ ROUTES: tuple[Route, ...] = (
     Route(path="/v1/otlp/v1/metrics", valid=otlp),
     Route(path="/v1/exclusions", valid=exclusion),
     Route(path="/v1/write", valid=remote_write, kind="application/x-protobuf", encoding="snappy"),
+    Route(path="/v1/logs/fuzz", valid=log_lines, kind="text/plain"),
+    Route(path="/v1/logs/fuzz?source=clients", valid=packed_log_lines, kind="text/plain", encoding="gzip"),
 )
 QUESTIONS = (
     "/v1/feed?after={n}&limit={n}", "/v1/feed?after={s}", "/v1/intervals?start={n}&end={n}&by={s}", "/v1/intervals?start=0&end={n}&version={n}",

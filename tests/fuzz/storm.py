@@ -73,6 +73,7 @@ async def collector(folder: Path) -> AsyncIterator[tuple[asyncio.subprocess.Proc
     (folder / "token").write_text(TOKEN)
     section = {
         "port": port, "data_dir": str(folder / "data"), "token_file": str(folder / "token"), "request_seconds": REQUEST_SECONDS,
+        "logs": [{"service": "fuzz", "part": "host"}],
     }  # fmt: skip
     (folder / "fivenines.yaml").write_text(yaml.safe_dump({"collector": section}))
     process = await asyncio.create_subprocess_exec(
@@ -218,7 +219,8 @@ def _note(report: Report, route: Route, attack: Attack, answers: list[tuple[int,
         report.silent += 1
     for status, body in answers:
         report.statuses[status] += 1
-        if status >= 500 and status != 503:
+        has_worker_failed = status == 503 and b"not_counted" in body
+        if (status >= 500 and status != 503) or has_worker_failed:
             report.wrong.append(f"{attack.name} at {route.path}: {status} {body[:200]!r}")
         if attack.good and status not in (200, 201, 202, 204, 409):
             report.wrong.append(f"a good body was refused at {route.path}: {status} {body[:200]!r}")

@@ -17,7 +17,7 @@ async def test_malformed_input_is_rejected_counted_and_leaves_the_collector_unch
     """
     report = await storm(tmp_path, seconds=15, seed=20)
     assert report.wrong == [], report.summary()
-    assert "/v1/batches" in report.routes
+    assert {"/v1/batches", "/v1/logs/fuzz"} <= set(report.routes)
     assert report.statuses[200] > 0
     assert report.refused.total() > 100
     assert report.growth_bytes() < GROWTH_BYTES_MAX, report.summary()

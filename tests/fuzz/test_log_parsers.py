@@ -1,0 +1,10 @@
+"""A moment of what ``make fuzz`` does to the parsers of access logs."""
+
+import pytest
+
+from tests.fuzz.log_parsers import check_mutated_lines
+
+
+@pytest.mark.parametrize("seed", "abcde")
+def test_mutated_lines_are_accounted_for_and_hide_no_failure(seed: str) -> None:
+    check_mutated_lines(seed)
