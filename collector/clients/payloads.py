@@ -1,5 +1,7 @@
 """Decompress and parse the bodies of OTLP and remote-write requests, with limits on their size (pure)."""
 
+import gzip
+import io
 import zlib
 from collections.abc import Iterator
 from email.message import Message
@@ -74,20 +76,19 @@ def _limit_samples(series: Iterator[Series]) -> Iterator[Series]:
 
 
 def inflate(body: bytes, encoding: str, bytes_max: int = INFLATED_BYTES_MAX) -> bytes:
-    """Decompress ``body`` if its encoding is gzip."""
+    """Decompress ``body`` if its encoding is gzip, which may have several members."""
     if encoding == "identity":
         return body
     if encoding != "gzip":
         raise RequestRejectedError(415, "content_encoding", "Content-Encoding: gzip or identity")
-    inflater = zlib.decompressobj(wbits=31)
     try:
-        inflated = inflater.decompress(body, bytes_max)
-    except zlib.error as error:
-        raise RequestRejectedError(400, "malformed", f"not gzip: {error}") from error
-    if inflater.unconsumed_tail:
+        inflated = gzip.GzipFile(fileobj=io.BytesIO(body)).read(bytes_max + 1)
+    except (gzip.BadGzipFile, zlib.error) as error:
+        raise RequestRejectedError(400, "malformed", "not gzip, or damaged") from error
+    except EOFError as error:
+        raise RequestRejectedError(400, "malformed", "gzip ends too early") from error
+    if len(inflated) > bytes_max:
         raise RequestRejectedError(413, "oversized", f"inflated, at most {bytes_max} bytes")
-    if not inflater.eof:
-        raise RequestRejectedError(400, "malformed", "gzip ends too early")
     return inflated
 
 

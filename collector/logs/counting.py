@@ -11,7 +11,7 @@ from collector.config.logs import LoggedRequests
 from collector.config.selector import matchers_in
 from collector.ingest.batch import FUTURE_SECONDS
 from collector.ingest.submission import Bookmark, ScrapeSubmission
-from collector.logs.condition import Condition, Problem
+from collector.logs.condition import RECENT_LINES, Condition, Problem
 from collector.logs.judging import NO_TIME_LIMIT, Judge, Requests, TimeLimit
 from collector.logs.log_format import HOST
 from collector.logs.parsing import STRAY_LINES, UNREADABLE_SHARE_MAX, LogParser, formats_for
@@ -28,6 +28,8 @@ LINES_AT_ONCE = 100_000
 SLOTS_AT_ONCE = 500
 """A backlog is submitted in pieces of about this size."""
 OUTAGE_SHARE = 0.1
+OLD_LINES_SECONDS = 30
+"""A line that was too old to page is pointed out for this long."""
 SAVED_PLACES_PER_SECOND = 200
 SAVE_PLACES_SECONDS = 600
 """The places of parts are saved this often. A new one is saved sooner, if that is not too much to write."""
@@ -77,6 +79,10 @@ class LineCounter:
         self._statuses: StatusCounts | None = None
         self._requests: list[Requests] = []
         self._slots: set[float] = set()
+        self._lines_without = dict.fromkeys(sorted(self._judge.absent_fields), 0)
+        """For each field in the settings, the lines since the last one that had it."""
+        self._host_remedy = ""
+        self._old_lines_at = -inf
 
     @property
     def _lines(self) -> int:
@@ -91,6 +97,9 @@ class LineCounter:
         """Count a block of lines. Those from before ``oldest`` are unreadable."""
         self._judge.times.follow_clock(now)
         for conventions, columns in self._parser.parse(block):
+            self._host_remedy = conventions.host_remedy
+            for field, lines in self._lines_without.items():
+                self._lines_without[field] = 0 if any(columns[field]) else lines + len(columns[field])
             judged = self._judge.judge(conventions, columns, now + FUTURE_SECONDS, oldest)
             requests = judged._replace(ended_at=np.minimum(judged.ended_at, now))  # the server's clock may be ahead
             self._requests.append(requests)
@@ -119,7 +128,7 @@ class LineCounter:
             unreadable=unreadable,
             statuses=self._statuses,
             problem=self.condition.problem(now) or self._missing_field(),
-            warnings=tuple(self._warnings()),
+            warnings=tuple(self._warnings(now)),
         )
 
     def _take_readable(self) -> Requests | None:
@@ -150,6 +159,7 @@ class LineCounter:
         watched = self.condition.watch(seconds, now)
         times = TrafficTimes(service=self._log.service, watched=tuple(watched))
         if now - seconds[0] > FRESH_SECONDS:
+            self._old_lines_at = now
             times = replace(times, read_back=tuple(clip(watched, -inf, now - FRESH_SECONDS)), changed_since=seconds[0])
         return ScrapeSubmission(zone="", by_part=tuple(by_part), traffic_times=times)
 
@@ -163,7 +173,13 @@ class LineCounter:
             yield Bookmark(self._log.name, _PLACES, msgpack.encode((self._naming, self._places.current())))
 
     def _absent_fields(self) -> list[str]:
-        return sorted(self._judge.absent_fields) if self._parser.seen else []
+        """Return the fields that no line has had, or that have gone, as when someone restores an older format."""
+        never_seen = self._judge.absent_fields
+        return [
+            field
+            for field, lines in self._lines_without.items()
+            if lines >= (1 if field in never_seen else RECENT_LINES)
+        ]
 
     def _missing_field(self) -> Problem | None:
         """Return a problem if a field is absent that every line should have. A header may be missing all night."""
@@ -171,8 +187,14 @@ class LineCounter:
         missing = (field for field in self._absent_fields() if field in required)
         return next((Problem("no_such_field", _absence_of(field)) for field in missing), None)
 
-    def _warnings(self) -> Iterator[str]:
+    def _warnings(self, now: float) -> Iterator[str]:
         yield from map(_absence_of, self._absent_fields())
+        if HOST in self._absent_fields() and self._host_remedy:
+            yield self._host_remedy
+        if self._log.total and self._parser.seen and not self.condition.arrived_at:
+            yield "total has matched no line so far"
+        if now - self._old_lines_at < OLD_LINES_SECONDS:
+            yield "some of the latest lines were too old to page; if that lasts, check each server's clock and shipper"
         if self.condition.unreadable > STRAY_LINES and not self.condition.is_unreadable:
             yield "some of the latest lines are not counted, since they have no known format, or a wrong time"
         if self._judge.has_slow_pattern:
@@ -187,4 +209,4 @@ def _shows_an_outage(parts: PartReadings) -> bool:
 
 
 def _absence_of(field: str) -> str:
-    return f"no line has the field {field}; `fivenines config check --ask` shows what to change"
+    return f"no line has the field {field}; have the server log it, or correct the settings"

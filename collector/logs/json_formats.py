@@ -1,6 +1,5 @@
 """Parse logs that have a JSON object on each line, and list the usual names of their fields (pure)."""
 
-from collector.logs.log_format import DURATION
 import re
 from collections.abc import Mapping, Sequence
 from itertools import compress
@@ -8,7 +7,7 @@ from typing import Any
 
 import msgspec
 
-from collector.logs.log_format import METHOD, PATH, STATUS, TIME, Columns, Conventions, Parsed
+from collector.logs.log_format import DURATION, METHOD, PATH, STATUS, TIME, Columns, Conventions, Parsed
 
 _Object = dict[str, Any]
 _decode = msgspec.json.Decoder(_Object).decode

@@ -1,26 +1,20 @@
 """Give each request in a log its time, its part and its verdict (pure)."""
 
-from fivenines_core.wire.traffic import UNSPLIT
-from collector.logs.verdicts import NO_RESPONSE
-from collector.logs.part_places import PartPlaces
-from collector.config.logs import LoggedRequests
-from itertools import count
-from http import HTTPStatus
-from contextlib import AbstractContextManager, nullcontext
-from collections.abc import Iterable, Mapping
-from collections import defaultdict
 import re
-from collections.abc import Callable, Hashable, Sequence
+from collections import defaultdict
+from collections.abc import Callable, Hashable, Iterable, Mapping
+from contextlib import AbstractContextManager, nullcontext
 from datetime import tzinfo
 from functools import lru_cache
-from itertools import compress
+from http import HTTPStatus
+from itertools import count
 from math import nan
 from typing import NamedTuple, TypeVar
 
 import numpy as np
 from numpy.typing import NDArray
 
-from collector.config.scrape import SortedRequests
+from collector.config.logs import LoggedRequests
 from collector.config.selector import match_any, matchers_in, parse_alternatives
 from collector.ingest.named_parts import NamedParts
 from collector.logs.line_times import LineTimes
@@ -36,8 +30,9 @@ from collector.logs.log_format import (
     Columns,
     Conventions,
 )
-from collector.logs.verdicts import COUNTED, PATIENCE_SECONDS, Verdict, common_status, verdict_of
-from fivenines_core.wire.traffic import OTHER
+from collector.logs.part_places import PartPlaces
+from collector.logs.verdicts import COUNTED, NO_RESPONSE, PATIENCE_SECONDS, Verdict, common_status, verdict_of
+from fivenines_core.wire.traffic import OTHER, UNSPLIT
 
 OWN_USER_AGENT = "fivenines-canary"
 REMEMBERED_VALUES = 30_000
@@ -121,7 +116,8 @@ class Judge:
             is_open_ended = status == HTTPStatus.SWITCHING_PROTOCOLS  # a WebSocket lasts as long as its user stays
             verdict[(verdict == Verdict.GOOD) & (seconds >= limit) & ~is_open_ended] = Verdict.TOO_SLOW
         if OWN_USER_AGENT in columns[USER_AGENT]:
-            verdict[[agent == OWN_USER_AGENT for agent in columns[USER_AGENT]]] = Verdict.OWN_PROBE
+            is_ours = np.array([agent == OWN_USER_AGENT for agent in columns[USER_AGENT]])
+            verdict[is_ours & (verdict != Verdict.OTHER_SERVICE)] = Verdict.OWN_PROBE
         verdict[~((oldest <= ended_at) & (ended_at <= now))] = Verdict.UNREADABLE
         return Requests(ended_at, verdict, self._parts_of(columns, np.isin(verdict, COUNTED), now), status, seconds)
 

@@ -3,7 +3,7 @@
 import glob
 import stat
 from collections.abc import Iterable, Iterator
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager
 from fnmatch import fnmatchcase
 from pathlib import Path
 
@@ -21,7 +21,9 @@ def paths_of(pattern: Path) -> list[Path]:
         if pattern.is_dir():
             raise LogFileError(f"{pattern} is a folder; name its log, as in {pattern / 'access.log'}")
         folders = glob.glob(f"{pattern.parent}/", recursive=True) or [str(pattern.parent)]  # noqa: PTH207 -- it may be absolute
-        return sorted(path for folder in folders for path in Path(folder).iterdir() if _matches(path.name, pattern.name))
+        return sorted(
+            path for folder in folders for path in Path(folder).iterdir() if _matches(path.name, pattern.name)
+        )
 
 
 def _matches(name: str, pattern: str) -> bool:
@@ -71,7 +73,9 @@ class Listing:
                 if not found:
                     self.unmatched.append(pattern)
         if len(paths) > FILES_MAX:
-            self.problems.append(f"the log has {len(paths):,} files, but at most {FILES_MAX:,} are followed; move old ones away")
+            self.problems.append(
+                f"the log has {len(paths):,} files, but at most {FILES_MAX:,} are followed; move old ones away"
+            )
             return []
         return paths
 

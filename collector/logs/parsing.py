@@ -3,14 +3,11 @@
 The format may change in the middle of a file, as when someone adds the host to it.
 """
 
-from collector.logs.text_formats import custom_format
-from collector.logs.json_formats import custom_json_format
-from collections.abc import Mapping
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 
-from collector.logs.json_formats import JSON_FORMATS
+from collector.logs.json_formats import JSON_FORMATS, custom_json_format
 from collector.logs.log_format import Columns, Conventions, LogFormat
-from collector.logs.text_formats import TEXT_FORMATS
+from collector.logs.text_formats import TEXT_FORMATS, custom_format
 
 KNOWN_FORMATS: tuple[LogFormat, ...] = (*TEXT_FORMATS, *JSON_FORMATS)
 UNREADABLE_SHARE_MAX = 0.2

@@ -1,15 +1,12 @@
 """Receive the lines of access logs at ``POST /v1/logs/SERVICE`` (shell)."""
 
 import asyncio
-import gzip
-import io
-import zlib
 from collections.abc import Sequence
 from http import HTTPStatus
 
 from aiohttp import web
 
-from collector.clients.payloads import RequestRejectedError
+from collector.clients.payloads import RequestRejectedError, inflate
 from collector.config import CollectorConfig
 from collector.ingest.batch import RejectedError, RejectionReason
 from collector.ingest.body import BodyReader
@@ -22,6 +19,7 @@ BODY_BYTES_MAX = 10 * 1024 * 1024
 """The limit before and after unpacking. Vector's default batch just fits."""
 LINES_MAX = 200_000
 ARRIVING_BYTES_MAX = 64 * 1024 * 1024
+UNPACKED_AT_ONCE = 8
 _TOO_FAST = (HTTPStatus.TOO_MANY_REQUESTS, "busy", "lines arrive faster than they are counted; send the batch again")
 
 
@@ -33,7 +31,7 @@ class PushRoute:
         self._renames = Renames(config.renamed)
         self._body_seconds = config.request_seconds
         self._body_reader = BodyReader(BODY_BYTES_MAX, ARRIVING_BYTES_MAX)
-        self._unpacking = asyncio.Lock()
+        self._unpacking = asyncio.Semaphore(UNPACKED_AT_ONCE)
 
     async def post(self, request: web.Request) -> web.Response:
         """Count a batch, and answer once it is stored."""
@@ -71,27 +69,16 @@ class PushRoute:
                 raise TooManyBatchesError from error
             raise
         encoding = request.headers.get("Content-Encoding", "identity").lower()
-        async with self._unpacking:
-            lines = await asyncio.to_thread(_unpacked, body, encoding)
+        lines = body if encoding == "identity" else await self._unpacked(body, encoding)
         if lines.count(b"\n") > LINES_MAX:
             raise RequestRejectedError(HTTPStatus.REQUEST_ENTITY_TOO_LARGE, "oversized", f"at most {LINES_MAX} lines")
         return lines
 
-
-def _unpacked(body: bytes, encoding: str) -> bytes:
-    """Return the lines of a body. Its gzip may have several members, as after ``cat *.gz``."""
-    if encoding == "identity":
-        return body
-    if encoding != "gzip":
-        raise RequestRejectedError(HTTPStatus.UNSUPPORTED_MEDIA_TYPE, "content_encoding", "send gzip or identity")
-    try:
-        lines = gzip.GzipFile(fileobj=io.BytesIO(body)).read(BODY_BYTES_MAX + 1)
-    except (gzip.BadGzipFile, EOFError, zlib.error) as error:
-        raise RequestRejectedError(HTTPStatus.BAD_REQUEST, "malformed", "the gzip is damaged or cut off") from error
-    if len(lines) > BODY_BYTES_MAX:
-        detail = f"unpacked, at most {BODY_BYTES_MAX} bytes"
-        raise RequestRejectedError(HTTPStatus.REQUEST_ENTITY_TOO_LARGE, "oversized", detail)
-    return lines
+    async def _unpacked(self, body: bytes, encoding: str) -> bytes:
+        if self._unpacking.locked():
+            raise TooManyBatchesError
+        async with self._unpacking:
+            return await asyncio.to_thread(inflate, body, encoding, BODY_BYTES_MAX)
 
 
 def _refusal(request: web.Request, status: int, code: str, detail: str) -> web.Response:

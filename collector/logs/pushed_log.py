@@ -1,8 +1,8 @@
 """Have the batches of one pushed log counted in turn, and each of them once (shell)."""
 
-from collections import deque
 import asyncio
 import hashlib
+from collections import deque
 from collections.abc import Mapping
 from functools import partial
 from typing import NamedTuple
@@ -60,7 +60,9 @@ class PushedLog:
     def __init__(self, source: LogSource) -> None:
         self.source = source
         late_seconds = source.ledger.config.late_seconds
-        self._worker = Worker(lambda: partial(PushedLines, source.log, source.bookmarks, source.published, late_seconds))
+        self._worker = Worker(
+            lambda: partial(PushedLines, source.log, source.bookmarks, source.published, late_seconds)
+        )
         self._keys = _Keys(source.log.name, source.bookmarks)
         self._waiting: asyncio.Queue[_Batch] = asyncio.Queue(WAITING_BATCHES_MAX)
         self._waiting_bytes = 0

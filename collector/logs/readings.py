@@ -1,6 +1,5 @@
 """Sum the requests of a log into the readings of the ledger, as if a counter had been scraped (pure)."""
 
-from collections import Counter
 from collections.abc import Iterator, Sequence
 from http import HTTPStatus
 

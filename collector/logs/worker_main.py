@@ -1,13 +1,13 @@
 """The program of a :class:`collector.logs.worker.Worker` (shell)."""
 
-from collections.abc import Callable
-from functools import partial
 import gc
 import os
 import pickle
 import sys
 import traceback
+from collections.abc import Callable
 from contextlib import suppress
+from functools import partial
 from typing import Any
 
 from collector.logs.files import LogFileError

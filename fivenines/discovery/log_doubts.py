@@ -5,6 +5,7 @@ Each *doubt* gives the cause and the remedy. None quotes a line, which may hold 
 
 import re
 from collections.abc import Collection, Iterator
+from math import ceil
 
 from collector.config.selector import Matcher, format_matchers, match_any, parse_alternatives
 from collector.logs.log_format import DURATION, PATH, STATUS, USER_AGENT
@@ -14,6 +15,7 @@ from fivenines.discovery.log_sample import LogSample
 from fivenines.log_report.remedies import describe_absent, describe_untimed
 from fivenines_core.model.masking import without_secrets
 from fivenines_core.wire.status_counts import StatusCounts
+from fivenines_core.wire.traffic import HIGHEST_PARTS_MAX
 
 _HEALTH_CHECKERS = ("kube-probe", "ELB-HealthChecker", "GoogleHC", "Envoy/HC", "Consul Health Check")
 """The beginnings of their user agents."""
@@ -29,7 +31,8 @@ def doubts_about_log(sample: LogSample, probed_paths: Collection[str], *, has_sl
     yield from errors_that_count_as_good(sample.statuses)
     if sample.lines_with(*COUNTED):
         yield from _doubts_about_parts(sample)
-        yield from _health_checks(sample)
+        for matcher in _health_checks(sample):
+            yield f"health checks or scrapes count as requests, and make an outage look smaller; {_exclusion(*matcher)}"
         yield from _own_probes(sample, probed_paths)
     elif sample.lines_with(Verdict.OTHER_SERVICE) and not sample.lines_with(*LEFT_OUT):
         yield "total matches none of these lines; a host is in lower case and without its port, and a pattern needs =~"
@@ -60,14 +63,25 @@ def _doubts_about_parts(sample: LogSample) -> Iterator[str]:
         )
 
 
-def _health_checks(sample: LogSample) -> Iterator[str]:
-    doubt = "health checks or scrapes count as requests, and make an outage look smaller"
+def settings_for(sample: LogSample) -> dict[str, object]:
+    """Return the settings that a new source needs from its start, since its past is read only once."""
+    settings: dict[str, object] = {}
+    if health_checks := list(_health_checks(sample)):
+        settings["excluded"] = [format_matchers((matcher,)) for matcher in health_checks]
+    # A sample lacks the quiet tenants. Whole paths have no limit, so they are left to the doubt.
+    are_whole_paths = sample.log.part == PATH and not sample.log.part_pattern
+    if 2 * sample.parts > sample.log.parts_max and not are_whole_paths:
+        settings["parts_max"] = min(HIGHEST_PARTS_MAX, 1000 * ceil(2 * sample.parts / 1000))
+    return settings
+
+
+def _health_checks(sample: LogSample) -> Iterator[Matcher]:
     found = (path for path in sample.paths if re.fullmatch(MONITORING_PATHS, path))
     # A stranger may have written anything after /actuator.
     if paths := {re.sub("^/actuator.*", "/actuator.*", path) for path in found}:
-        yield f"{doubt}; {_exclusion(PATH, '=~', '|'.join(sorted(paths)))}"
-    elif agents := [f"{name}.*" for name in _HEALTH_CHECKERS if _has_agent(sample, name)]:
-        yield f"{doubt}; {_exclusion(USER_AGENT, '=~', '|'.join(agents))}"
+        yield Matcher(PATH, "=~", "|".join(sorted(paths)))
+    if agents := [f"{name}.*" for name in _HEALTH_CHECKERS if _has_agent(sample, name)]:
+        yield Matcher(USER_AGENT, "=~", "|".join(agents))
 
 
 def _has_agent(sample: LogSample, name: str) -> bool:

@@ -19,7 +19,8 @@ SAMPLED_FILES_MAX = 64
 
 def sample_log(log: LoggedRequests, now: float) -> LogSample:
     """Return the newest lines of a log's files. Raises :class:`~collector.logs.files.LogFileError`."""
-    sample = LogSample(log, PatternTimeLimit())
+    time_limit = PatternTimeLimit()
+    sample = LogSample(log, time_limit)
     with closing(Listing(log.files)) as listing:
         files = listing.look()
         if listing.problems:
@@ -28,6 +29,7 @@ def sample_log(log: LoggedRequests, now: float) -> LogSample:
             raise LogFileError(f"no file matches {listing.unmatched[0]}")
         newest = _newest_of_each_rotation(files)[:SAMPLED_FILES_MAX]
         for seen in newest:
+            time_limit.begin_block()
             sample.add(_last_lines(files[seen], seen, SAMPLE_BYTES // len(newest)), now)
         sample.file_warnings = listing.warnings[:1]  # the other rotated files mostly have the same cause
     return sample

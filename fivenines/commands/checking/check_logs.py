@@ -12,7 +12,7 @@ from collector.logs.log_format import PATH
 from collector.logs.parsing import are_too_many_unreadable
 from fivenines.commands.checking.check_counters import CounterCheckResult
 from fivenines.config import Config
-from fivenines.discovery.log_doubts import doubts_about_log
+from fivenines.discovery.log_doubts import doubts_about_log, settings_for
 from fivenines.discovery.log_sample import LogSample
 from fivenines.discovery.log_tail import sample_log
 from fivenines.log_report.remedies import describe_absent, describe_unreadable
@@ -44,6 +44,14 @@ def check_log(log: LoggedRequests, config: Config, new_checks: Iterable[Kind] = 
     has_slow = log.service in map(owner_of, config.cfa.objectives.slow)
     doubts += doubts_about_log(sample, probed_paths, has_slow=has_slow)
     return result(_summary(sample), breakdown=sample.statuses, doubts=tuple(doubts))
+
+
+def further_settings(log: LoggedRequests) -> dict[str, object]:
+    """Return the settings that a log's newest lines call for. If it cannot be read, :func:`check_log` says why."""
+    try:
+        return settings_for(sample_log(log, time.time()))
+    except LogFileError:
+        return {}
 
 
 def _summary(sample: LogSample) -> str:

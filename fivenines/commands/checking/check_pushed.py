@@ -74,8 +74,6 @@ def _with_log_state(result: CounterCheckResult, state: ScrapeState) -> CounterCh
     doubts = [*state.warnings, *result.doubts]
     if state.statuses:
         doubts += errors_that_count_as_good(state.statuses)
-    if state.warnings:
-        doubts.append("pushed lines are not kept; for remedies, try a copy with `fivenines report --log FILE --part …`")
     return msgspec.structs.replace(result, problem=state.detail, breakdown=state.statuses, doubts=tuple(doubts))
 
 

@@ -159,7 +159,8 @@ def _source_lines(service: ServiceDetail) -> Iterator[Text]:
             yield _line(f"{'':<9}{card.warning}", "yellow")
     for figures in service.sources:
         for warning in figures.warnings:
-            yield Text(escape_for_terminal(f"{figures.name.capitalize()}: {warning}"), "yellow")
+            for line in f"{figures.name.capitalize()}: {warning}".splitlines():
+                yield Text(escape_for_terminal(line), "yellow")
     if not service.sources:
         for source, counters in service.requests_by_source.items():
             failed = f"{counters.bad:,} of {counters.good + counters.bad:,} requests failed"

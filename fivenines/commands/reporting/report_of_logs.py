@@ -1,6 +1,5 @@
 """The option ``--log`` of ``fivenines report``: read access logs, say what they hold, and return their report (shell)."""
 
-from collector.logs.parsing import formats_for
 import asyncio
 import json
 import re
@@ -14,8 +13,7 @@ from cfa.reports.model.period import Period
 from cfa.reports.model.report import Report
 from collector.logs.files import LogFileError, find_files
 from collector.logs.judging import Judge
-from collector.logs.parsing import KNOWN_FORMATS, LogParser
-from collector.logs.text_formats import custom_format
+from collector.logs.parsing import LogParser, formats_for
 from fivenines.commands.reporting.log_options import LogOptions
 from fivenines.commands.shared.output import align_columns
 from fivenines.commands.shared.progress import progress_bar, spinner

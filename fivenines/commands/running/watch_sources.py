@@ -14,6 +14,7 @@ from canary.kinds.kind import Kind
 from collector.config.logs import LoggedRequests
 from collector.config.selector import parse_selector
 from fivenines.commands.checking.check_counters import CounterCheckResult, check_counters
+from fivenines.commands.checking.check_logs import check_log, further_settings
 from fivenines.commands.shared.options import FINDING, fail
 from fivenines.commands.shared.progress import spinner
 from fivenines.config import Config, ConfigError, parse
@@ -76,16 +77,18 @@ def _new_settings(service: str, options: SourceOptions, config: Config) -> dict[
     for key, source in found.items():
         settings = _as_literal_text(source.settings | _part_settings(source, options))
         alone = _parse(service, key, settings)
+        existing = getattr(config.services.get(service), key, None)
+        proposed = {"past"}
         if alone.collector.logs:
-            _try_log(source, alone.collector.logs[0], config, options)
+            proposed |= {"excluded", "parts_max"}
+            settings |= further_settings(alone.collector.logs[0])
+            _try_log(source, _parse(service, key, settings).collector.logs[0], config, options)
         else:
             _try_counters(source, alone, anyway=options.anyway)
-        existing = getattr(config.services.get(service), key, None)
+        typed = getattr(alone.services[service], key)
         if existing is None:
             new[key] = settings
-        elif existing.model_dump(exclude={"past"}) == getattr(alone.services[service], key).model_dump(
-            exclude={"past"}
-        ):
+        elif existing.model_dump(exclude=proposed) == typed.model_dump(exclude=proposed):
             typer.echo(f"{service} has these {key} already.")
         else:
             # Replacing them would change what the service's past and present figures mean.
@@ -168,8 +171,6 @@ def _parse(service: str, key: str, settings: dict[str, Any]) -> Config:
 
 def _try_log(source: FoundSource, log: LoggedRequests, config: Config, options: SourceOptions) -> None:
     """Judge a log's newest lines as the collector will, and show the result."""
-    from fivenines.commands.checking.check_logs import check_log  # noqa: PLC0415 -- only if there is a log
-
     if log.files:
         with spinner("reading the log"):
             result = check_log(log, config, options.checks)
@@ -178,6 +179,8 @@ def _try_log(source: FoundSource, log: LoggedRequests, config: Config, options: 
         typer.echo(f"Warning: {result.message}" if result.problem else f"Found {result.message}")
         if result.breakdown:
             typer.echo("\n".join(f"  {line}" for line in result.breakdown.lines()))
+        if log.excluded:
+            typer.echo(f"Health checks are left out: {' and '.join(log.excluded)}")
         for doubt in result.doubts:
             typer.echo(f"Warning: {doubt}")
     else:

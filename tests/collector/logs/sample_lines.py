@@ -1,11 +1,10 @@
 """One request as each server logs it, and a way to judge lines."""
 
-from collector.config.logs import LoggedRequests
 from datetime import UTC, datetime
 from string import Template
 from typing import NamedTuple
 
-from collector.config.scrape import SortedRequests
+from collector.config.logs import LoggedRequests
 from collector.logs.blocks import Blocks
 from collector.logs.judging import Judge
 from collector.logs.parsing import KNOWN_FORMATS, LogParser

@@ -67,6 +67,28 @@ def test_a_mapping_names_the_keys_of_json_lines():
     assert (log.good, log.failed) == (once("a"), once("b c"))
 
 
+def test_a_host_that_vanishes_from_the_format_is_a_problem_until_it_is_back():
+    log = Pushed()
+    log.serve("a", 0)
+    counted = log.serve("a " * 100, 5, name="combined")
+    assert counted.problem.code == "no_such_field"
+    assert "log_format tenants" in counted.warnings[-1]
+    assert log.serve("a", 10).problem is None
+
+
+def test_the_probes_of_another_service_watch_nothing():
+    log = Pushed(total='host="a"')
+    assert log.serve("b", 0, agent="fivenines-canary").warnings == ("total has matched no line so far",)
+    assert log.watched == []
+
+
+def test_one_late_server_among_punctual_ones_is_pointed_out():
+    log = Pushed()
+    (warning,) = log.push(lines("a") + lines("b", BEGIN - 3600)).warnings
+    assert "too old to page" in warning
+    assert log.serve("a", 60).warnings == ()
+
+
 def test_a_log_without_hosts_is_a_problem_but_its_failures_count():
     log = Pushed()
     assert log.serve("a", 0, name="combined", status=503).problem.code == "no_such_field"

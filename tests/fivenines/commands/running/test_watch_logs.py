@@ -55,6 +55,13 @@ def test_a_log_is_recognised_and_written_with_its_past(name):
     assert written() == {"log": str(LOG.absolute()), "past": "30d", "part": "host"}
 
 
+def test_health_checks_and_many_tenants_are_allowed_for_before_the_past_is_read():
+    LOG.write_text(line(path="/healthz") + "".join(line(host=f"t{number}.test") for number in range(300)))
+    assert "Warning" not in watch("access.log", "--part", "host")
+    assert (written()["excluded"], written()["parts_max"]) == (['path=~"/healthz"'], 1000)
+    assert "has these clients already" in watch("access.log", "--part", "host")
+
+
 def test_only_the_newest_lines_are_read():
     LOG.write_text(line(status=500) + line() * (SAMPLE_BYTES // len(line())) + line(status=503) + line()[:30])
     output = watch("access.log")
