@@ -5,7 +5,7 @@ from pathlib import Path
 SIMULATED = ("alerts", "drills", "store", "model", "sharpness", "twins", "worlds")
 """These parts only compute, so they can run at idle priority, for however long it takes."""
 
-LIVE = ("kills", "deployments", "installations", "traffic", "programs", "stack")
+LIVE = ("kills", "deployments", "installations", "traffic", "logs", "programs", "stack")
 """These parts wait for real processes and real clocks, and must not be starved."""
 
 PARTS = (*SIMULATED, *LIVE)

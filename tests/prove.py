@@ -32,6 +32,7 @@ WORKERS = dict.fromkeys(SIMULATED, "auto") | {
     "deployments": "3",
     "installations": "2",
     "traffic": "0",
+    "logs": "0",
     "programs": "2",
     "stack": "0",
 }
