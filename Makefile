@@ -48,7 +48,7 @@ wheel: .venv/run.ok  ## install the wheel with the newest and the lowest allowed
 prove: .venv/dev.ok  ## all proofs; skips the parts that have passed on this source, and ends with a table
 	@exec $(BIN)/python -m tests.prove
 
-prove-%: .venv/dev.ok  ## one part: alerts, drills, store, model, sharpness, twins, worlds, kills, deployments, installations, traffic, programs or stack
+prove-%: .venv/dev.ok  ## one part: alerts, drills, store, model, sharpness, twins, worlds, kills, deployments, installations, traffic, logs, programs or stack
 	@exec $(BIN)/python -m tests.prove $*
 
 simulate: .venv/dev.ok  ## simulate the store under faults for SEEDS=100 seeds, each twice, and check every invariant

@@ -10,6 +10,7 @@ import msgspec
 from collector.logs.log_format import DURATION, METHOD, PATH, STATUS, TIME, Columns, Conventions, Parsed
 
 _Object = dict[str, Any]
+_WRAPPED = re.compile(r'^\{(?:"date":[0-9.]++,)?"log":".*', re.MULTILINE)
 _decode = msgspec.json.Decoder(_Object).decode
 
 
@@ -81,6 +82,18 @@ def _as_text(value: object) -> str:
     if isinstance(value, list) and value:  # Caddy has a list for each header
         value = value[0]
     return str(value) if isinstance(value, str | int | float) else ""
+
+
+def unwrapped(block: str) -> str:
+    """Take lines out of the objects in which Fluent Bit and Docker pass them on, as in ``{"log":"…"}``."""
+    return _WRAPPED.sub(_wrapped_line, block) if _WRAPPED.match(block) else block
+
+
+def _wrapped_line(match: re.Match[str]) -> str:
+    line = _object_in(match[0]).get("log", "")
+    # A single word is no request, but may be the name of the log in a line that is one.
+    is_line = isinstance(line, str) and not line.isidentifier() and line.strip()
+    return " ".join(line.splitlines()) if is_line else match[0]
 
 
 def custom_json_format(keys: Mapping[str, str]) -> JsonFormat:

@@ -5,7 +5,7 @@ The format may change in the middle of a file, as when someone adds the host to 
 
 from collections.abc import Iterator, Mapping, Sequence
 
-from collector.logs.json_formats import JSON_FORMATS, custom_json_format
+from collector.logs.json_formats import JSON_FORMATS, custom_json_format, unwrapped
 from collector.logs.log_format import Columns, Conventions, LogFormat
 from collector.logs.text_formats import TEXT_FORMATS, custom_format
 
@@ -39,6 +39,7 @@ class LogParser:
 
     def parse(self, block: str) -> Iterator[tuple[Conventions, Columns]]:
         """Yield the lines of each format in a block."""
+        block = unwrapped(block)
         lines_by_format = {}
         for log_format in self._formats:
             columns, rest = log_format.parse(block, self._fields)

@@ -18,6 +18,7 @@ from cfa.config import CfaConfig
 from cfa.config.alerts import Alerts
 from cfa.config.destinations import LOG_NAME, destinations_by_name
 from collector.config import CollectorConfig
+from collector.config.logs import LoggedRequests
 from collector.config.scrape import PushedRequests, ServiceCounters
 from collector.config.selector import parse_alternatives, parse_selector
 from fivenines_core.model.inventory import DEFAULT_REMIND_SECONDS, Inventory, MonitoredCheck, MonitoredService
@@ -95,14 +96,19 @@ def _part_labels(collector: CollectorConfig) -> dict[str, dict[TrafficSource, st
     for counters in collector.service_counters:
         labels.setdefault(counters.service, {})[counters.counted_by] = counters.part or ""
     for log in collector.logs:
-        # People know Caddy's request.headers.X_Tenant and nginx's http_x_tenant as the tenant.
-        label = (log.part or "").rpartition(".")[2].lower().removeprefix("http_").removeprefix("x_")
-        labels.setdefault(log.service, {})[log.counted_by] = label
+        labels.setdefault(log.service, {})[log.counted_by] = _label_of_field(log)
     for source in collector.customers.pushed_sources:
         # People know the attribute http.route as the route.
         label = (source.part or "").removesuffix(".id").removesuffix(".name").rpartition(".")[2]
         labels.setdefault(source.service, {}).setdefault(source.counted_by, label)
     return labels
+
+
+def _label_of_field(log: LoggedRequests) -> str:
+    """Return what people call a log's parts. Caddy's request.headers.X_Tenant and nginx's http_x_tenant are the tenant."""
+    if log.part == "host" and log.part_pattern:  # "host acme is down" would sound like a machine
+        return "tenant"
+    return (log.part or "").rpartition(".")[2].lower().removeprefix("http_").removeprefix("x_")
 
 
 def _probed_parts(canary: CanaryConfig, collector: CollectorConfig) -> dict[str, str]:

@@ -1,5 +1,6 @@
 """Each format is recognised from its lines, and gives the same fields."""
 
+import json
 import random
 from zoneinfo import ZoneInfo
 
@@ -89,3 +90,9 @@ def test_every_damaged_line_is_accounted_for_once(seed):
 
     assert len(requests) == sum(1 for text in data.split(b"\n") if text.strip(b" \t\r\0"))
     assert {Verdict.GOOD, Verdict.FAILED, Verdict.UNREADABLE} <= {request.verdict for request in requests}
+
+
+@pytest.mark.parametrize("name", ["haproxy", "caddy"])
+@pytest.mark.parametrize("wrapper", ['{"date":1709546402.1,"log":%s}', '{"log":%s,"stream":"stdout"}'])
+def test_a_line_counts_alike_inside_the_object_of_a_shipper(name, wrapper):
+    assert judged(wrapper % json.dumps(line(name)) + "\n") == judged(line(name))
