@@ -116,7 +116,7 @@ JSON_FORMATS = (
         sign="request.method",
     ),
     JsonFormat(
-        Conventions("Traefik's JSON", 1e-9, is_time_of_start=True),
+        Conventions("Traefik's JSON", 1e-9, is_time_of_start=True, may_be_traefik=True),
         {
             "time": "StartUTC StartLocal",
             "status": "DownstreamStatus",
@@ -141,7 +141,7 @@ JSON_FORMATS = (
     JsonFormat(
         Conventions("JSON", host_remedy='In nginx, add "host":"$host" to its log_format.'),
         {
-            "time": "time_iso8601 time_local time timestamp @timestamp msec",
+            "time": "time_iso8601 time_local time timestamp @timestamp msec date",
             "status": "status status_code response_status response",
             "duration": "request_time",  # the unit of a "duration" is unknown
             "host": "http_host vhost host server_name",

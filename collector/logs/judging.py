@@ -112,6 +112,10 @@ class Judge:
         gave_up = verdict == Verdict.GAVE_UP
         verdict[gave_up & np.isnan(seconds)] = Verdict.GAVE_UP_UNTIMED
         verdict[gave_up & (seconds < PATIENCE_SECONDS)] = Verdict.LEFT_AT_ONCE
+        if conventions.may_be_traefik and "0" in columns[STATUS]:
+            # Traefik logs a WebSocket with the status 0 and a duration. For a caller that gave up, it logs 499.
+            is_websocket = np.array([each == "0" for each in columns[STATUS]]) & ~np.isnan(seconds)
+            verdict[gave_up & is_websocket] = Verdict.NO_REQUEST
         if limit := self._settings.fails_after_seconds:
             is_open_ended = status == HTTPStatus.SWITCHING_PROTOCOLS  # a WebSocket lasts as long as its user stays
             verdict[(verdict == Verdict.GOOD) & (seconds >= limit) & ~is_open_ended] = Verdict.TOO_SLOW

@@ -22,6 +22,7 @@ class Conventions:
     is_time_of_start: bool = False
     host_remedy: str = ""
     """How to make the server log the host."""
+    may_be_traefik: bool = False
 
 
 class Parsed(NamedTuple):

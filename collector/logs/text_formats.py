@@ -161,7 +161,10 @@ DURATION_REMEDY = _NGINX_LINES + (
 _HAPROXY_REMEDY = "Add this line to the frontend, before any other capture:\n  capture request header Host len 100"
 
 TEXT_FORMATS = (
-    TextFormat(Conventions("the common or combined format", host_remedy=_NGINX_REMEDY), _COMMON + _AFTER_COMMON),
+    TextFormat(
+        Conventions("the common or combined format", host_remedy=_NGINX_REMEDY, may_be_traefik=True),
+        _COMMON + _AFTER_COMMON,
+    ),
     TextFormat(Conventions("the combined format with a host"), rf"(?P<host>[^ ,\n]++) {_COMMON}{_AFTER_COMMON}"),
     TextFormat(Conventions("HAProxy's format", 0.001, is_time_of_start=True, host_remedy=_HAPROXY_REMEDY), _HAPROXY),
     TextFormat(Conventions("Envoy's format", 0.001, is_time_of_start=True), _ENVOY),

@@ -21,7 +21,7 @@ class Verdict(IntEnum):
     EXCLUDED = 6
     OWN_PROBE = 7
     NO_REQUEST = 8
-    """Envoy and AWS log plain TCP connections in the same format."""
+    """Envoy and AWS log plain TCP connections in the same format, and Traefik logs WebSockets without a status."""
     UNREADABLE = 9
     TOO_SLOW = 10
     OTHER_SERVICE = 11

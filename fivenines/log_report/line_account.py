@@ -13,7 +13,7 @@ _LEFT_OUT = {
     Verdict.CALLERS_FAULT: "4xx",
     Verdict.LEFT_AT_ONCE: "the caller left within a second",
     Verdict.EXCLUDED: "--excluded",
-    Verdict.NO_REQUEST: "TCP connections",
+    Verdict.NO_REQUEST: "TCP connections or WebSockets",
     Verdict.OWN_PROBE: "probes of fivenines",
 }
 
