@@ -38,6 +38,7 @@ OWN_USER_AGENT = "fivenines-canary"
 REMEMBERED_VALUES = 30_000
 VALUE_LENGTH_MAX = 1024
 DURATION_MAX_SECONDS = 30 * 86_400
+_NO_STATUS = frozenset({"0", "-"})
 _PORT = re.compile(r"\.?(:[0-9]*)?$")
 _ADDRESS = re.compile(r"[0-9]+(\.[0-9]+){3}($|[:, ])|\[?[0-9a-fA-F]*:[0-9a-fA-F]*:")
 _ORIGIN = re.compile(r"^[a-z]+://[^/]*")
@@ -112,10 +113,10 @@ class Judge:
         gave_up = verdict == Verdict.GAVE_UP
         verdict[gave_up & np.isnan(seconds)] = Verdict.GAVE_UP_UNTIMED
         verdict[gave_up & (seconds < PATIENCE_SECONDS)] = Verdict.LEFT_AT_ONCE
-        if conventions.may_be_traefik and "0" in columns[STATUS]:
-            # Traefik logs a WebSocket with the status 0 and a duration. For a caller that gave up, it logs 499.
-            is_websocket = np.array([each == "0" for each in columns[STATUS]]) & ~np.isnan(seconds)
-            verdict[gave_up & is_websocket] = Verdict.NO_REQUEST
+        if conventions.may_be_traefik and not _NO_STATUS.isdisjoint(columns[STATUS]):
+            # Traefik logs a duration but no status for a WebSocket, and older versions also for a scanner's 404.
+            lacks_status = np.array([each in _NO_STATUS for each in columns[STATUS]]) & ~np.isnan(seconds)
+            verdict[lacks_status & (verdict != Verdict.OTHER_SERVICE)] = Verdict.NO_REQUEST
         if limit := self._settings.fails_after_seconds:
             is_open_ended = status == HTTPStatus.SWITCHING_PROTOCOLS  # a WebSocket lasts as long as its user stays
             verdict[(verdict == Verdict.GOOD) & (seconds >= limit) & ~is_open_ended] = Verdict.TOO_SLOW
@@ -127,7 +128,7 @@ class Judge:
 
     def _verdict_and_status(self, values: tuple[str, ...]) -> tuple[int, int]:
         logged_status, flags, method, *_ = values
-        if method == "-" and logged_status in ("0", "-"):
+        if method == "-" and logged_status in _NO_STATUS:
             return Verdict.NO_REQUEST, 0
         status = common_status(logged_status, flags)
         verdict = verdict_of(status)

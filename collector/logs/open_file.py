@@ -49,7 +49,7 @@ class OpenFile:
         with explaining_errors(self.path):
             status = os.fstat(self._file.fileno())
             if (status.st_size, status.st_mtime) != (self._seen.size, self._seen.modified_at):
-                content = self._unpack_anew()
+                content = self._unpack_from_start()
                 head = self._plain_head() if content is None else _head_in(content.read1)
                 if os.fstat(self._file.fileno()).st_size < status.st_size:
                     # It has just been truncated. With the old size, the new lines would seem truncated and be read twice.
@@ -59,7 +59,7 @@ class OpenFile:
                 )
         return self._seen._replace(path=str(self.path), is_listed=is_listed)
 
-    def _unpack_anew(self) -> BufferedIOBase | None:
+    def _unpack_from_start(self) -> BufferedIOBase | None:
         """Return a stream from the start of a compressed file, or None for a plain one."""
         self._content = None
         self._unfinished = b""
@@ -100,7 +100,7 @@ class OpenFile:
         content = self._content
         self._content = None  # after an error, the stream is of no use
         if content is None or content.tell() - len(self._unfinished) > offset:
-            content = self._unpack_anew()
+            content = self._unpack_from_start()
         if content is None:
             raise EOFError
         if content.tell() < offset:

@@ -16,7 +16,7 @@ IDLE_SECONDS = 4 * 86_400
 
 
 class Place(NamedTuple):
-    """When a part's first and latest requests were read, to within a visit."""
+    """The times at which a part's first and latest requests were read, to within a visit."""
 
     first_at: int
     last_at: int

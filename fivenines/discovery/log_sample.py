@@ -63,5 +63,5 @@ class LogSample:
 
     @property
     def statuses(self) -> StatusCounts:
-        """What counts as what."""
+        """The statuses that count as good, as failed, and not at all."""
         return StatusCounts.summed(list(map(status_counts, self._requests)))

@@ -63,8 +63,10 @@ def test_a_given_format_needs_no_quotes(template, text, field):
     assert judged(f"1709546402.000|{text}\n", part=field, formats=[custom_format(f"$msec|{template}")]) == [good("ann")]
 
 
-@pytest.mark.parametrize(("status", "verdict"), [(0, Verdict.NO_REQUEST), (499, Verdict.GAVE_UP)])
+@pytest.mark.parametrize(
+    ("status", "verdict"), [(0, Verdict.NO_REQUEST), ("-", Verdict.NO_REQUEST), (499, Verdict.GAVE_UP)]
+)
 def test_a_websocket_of_traefik_is_no_caller_that_gave_up(status, verdict):
     text = f'192.0.2.7 - - [04/Mar/2024:10:00:02 +0000] "GET /live HTTP/1.1" {status} 0 "-" "-" 7 "web" "http://web" 9000ms'
-    as_json = f'{{"StartUTC":"2024-03-04T10:00:02Z","DownstreamStatus":{status},"Duration":9000000000}}'
+    as_json = f'{{"StartUTC":"2024-03-04T10:00:02Z","DownstreamStatus":"{status}","Duration":9000000000}}'
     assert [request.verdict for request in judged(f"{text}\n{as_json}\n")] == [verdict, verdict]
