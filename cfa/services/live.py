@@ -153,7 +153,9 @@ class LiveUptime:
         with_counters |= {name for name, service in inventory.services.items() if service.part_labels}
         with_counters |= evaluator.recorder.watched.traffic.keys()
         basis = _Basis(self._exclusions, has_counted_services=bool(with_counters))
-        if basis == self._basis and time.monotonic() - self._counted_at < COUNTS_REFRESH_SECONDS:
+        read_back = deepcopy(evaluator.recorder.watched.read_back)
+        is_unchanged = basis == self._basis and self._shares is not None and read_back == self._shares.read_back
+        if is_unchanged and time.monotonic() - self._counted_at < COUNTS_REFRESH_SECONDS:
             return
         already_read = self._read if basis == self._basis else []
 
@@ -186,6 +188,7 @@ class LiveUptime:
         final_until = max((until for _, until in already_read), default=start)
         self._shares.keep(start, final_until)
         self._shares.merge(book.shares)
+        self._shares.read_back = read_back
 
         self._read = clip(union([*already_read, *needed]), start, end - UNSEALED_SECONDS)
         self._basis = basis

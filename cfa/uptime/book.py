@@ -20,7 +20,7 @@ from cfa.uptime.evidence import UptimeEvidence
 from cfa.uptime.ledger.estimate import CHECKS, CLIENTS, TABLE_PROBES, TRAFFIC_SOURCES, LedgerShares
 from cfa.uptime.ledger.interval_shares import NO_SHARES, IntervalShares
 from cfa.uptime.planned import PlannedWork, excluded_spans, planned_work
-from cfa.uptime.read_back import limits_of_service
+from cfa.uptime.read_back import limits_of_service, measured_outside
 from cfa.uptime.record import RecordedOutage, WatchedTime
 from cfa.uptime.run_tally import RunTally
 from cfa.uptime.timeline import Timeline
@@ -172,6 +172,7 @@ class UptimeBook:
         if not self._has_traffic(service, sources):
             return evidence
         settings = self.inventory.services.get(service)
+        read_back = self.record.watched.read_back
         counted = self.shares.services.get(service, {})
         requests = {source: counts for source, counts in counted.items() if TRAFFIC_SOURCES.get(source) in sources}
         intervals_with_counts = union(span for counts in requests.values() for span in counts.watched)
@@ -182,7 +183,8 @@ class UptimeBook:
             excluded_time=excluded_spans(self._exclusions, self.inventory.renames, service),
             all_outages=self._outages(service),
             late_time=union(span for name in names for span in self.record.watched.late.get(name, ())),
-            read_back_time=union(span for name in names for span in self.record.watched.read_back.get(name, ())),
+            outages=[measured_outside(each, _read_back_by([each.source], names, read_back)) for each in outages],
+            read_back_time=_read_back_by(sources, names, read_back),
             outage_limits=list(limits_of_service(settings.objective)) if settings else (),
             revised_at=self.revised_at,
             repeated_time=self.record.watched.repeated,
@@ -230,7 +232,13 @@ class UptimeBook:
         # A single second is the trace of a pushed count that did not say what time it covers.
         recorded_intervals = union(whole_intervals(since, until) for since, until in recorded if until - since > 1)
         unrecorded = subtract(intervals_with_counts, recorded_intervals)
-        return clip(union([*recorded, *unrecorded]), self.record.since, self.at)
+        watched = clip(union([*recorded, *unrecorded]), self.record.since, self.at)
+        if self.shares.read_back is None:
+            return watched
+        # Time that was read back would look flawless until its counts have come from the ledger too.
+        announced = _read_back_by(ALL_SOURCES, names, self.record.watched.read_back)
+        loaded = _read_back_by(ALL_SOURCES, names, self.shares.read_back)
+        return subtract(watched, subtract(announced, union([*loaded, *intervals_with_counts])))
 
     def _lone_client_times(self, service: str) -> list[Span]:
         of_clients = (outage for outage in self._outages(service) if outage.source == "clients")
@@ -310,3 +318,7 @@ class UptimeBook:
 
 def _is_of_lone_client(outage: RecordedOutage) -> bool:
     return outage.source == "clients" and {stretch.share for stretch in outage.stretches} == {0}
+
+
+def _read_back_by(sources: Iterable[str], names: list[str], read_back: dict[str, dict[str, list[Span]]]) -> list[Span]:
+    return union(span for source in sources for name in names for span in read_back.get(name, {}).get(source, ()))

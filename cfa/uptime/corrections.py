@@ -19,13 +19,17 @@ from cfa.uptime.evidence import UptimeEvidence
 from cfa.uptime.excluded_parts import with_excluded_parts_apart
 from cfa.uptime.late_counts import LATE_SUMMARY, as_counted, split_off_late
 from cfa.uptime.ledger.estimate import CLIENTS, TRAFFIC_SOURCES
-from cfa.uptime.ledger.interval_shares import START, IntervalShares, at_most, worst_shares
+from cfa.uptime.ledger.interval_shares import SHARE, START, IntervalShares, at_most, worst_shares
 from cfa.uptime.older_releases import with_earlier_figures
 from cfa.uptime.pieces import Piece, split_at_planned_work, worst_at_each_moment
 from cfa.uptime.read_back import READ_BACK_SUMMARY, outage_intervals
 from cfa.uptime.record import RecordedOutage
 from cfa.uptime.scattered import as_first_dated, less_charged, without_excluded, without_explained, without_lone_client
 from fivenines_core.model.spans import Span, Stretch, clip, seconds_between, subtract
+from fivenines_core.wire.interval import INTERVAL_SECONDS
+
+MIN_LISTED_SECONDS = 0.5
+"""A recorded outage may leave next to nothing of an interval."""
 
 
 class LedgerDowntime(NamedTuple):
@@ -171,7 +175,7 @@ def _charge_scattered(
     listed: set[float] = set()
     for counts in evidence.requests.values():
         listed |= outage_intervals(counts, evidence.read_back_time, evidence.outage_limits)
-    is_listed = np.isin(timely[START], list(listed))
+    is_listed = np.isin(timely[START], list(listed)) & (timely[SHARE] >= MIN_LISTED_SECONDS / INTERVAL_SECONDS)
     read_back = timely[:, is_listed]
     timely = timely[:, ~is_listed]
 

@@ -18,7 +18,7 @@ from cfa.uptime.ledger.estimate import TRAFFIC_SOURCES
 from cfa.uptime.ledger.part_counts import PartCounts, PartRequests
 from cfa.uptime.part_outages import TrafficOutages
 from cfa.uptime.planned import PlannedWork
-from cfa.uptime.read_back import limits_of_part
+from cfa.uptime.read_back import limits_of_part, outage_shares, shares_of_part
 from cfa.uptime.record import RecordedOutage
 from cfa.uptime.scattered import MAX_UNREAD_SECONDS
 from cfa.uptime.timeline import Timeline, Uptime
@@ -73,6 +73,10 @@ class PartBook:
             outages=[each for each in near if each.source == "checks"],
             outage_limits=list(limits_of_part(self._settings.objective)),
         )
+        self._read_back_outages = {
+            source: outage_shares(own, evidence.read_back_time, evidence.outage_limits)
+            for source, own in evidence.requests.items()
+        }
         self._unexplained = list(unexplained_outages(book, service, period))
         self._needs_requests = period[1] > book.revised_at and not self._have_checks_failed()
         """True if a part without requests has no uptime. Periods before the upgrade keep that of the checks."""
@@ -106,7 +110,11 @@ class PartBook:
             outages=[*self._shared.outages, *measured, *dead, *unexplained],
             inferred_outages=inferred,
             planned=list(self._planned_work_of(part)),
-            requests={source: own.shares() for source, own in requests.items() if own.starts.size},
+            requests={
+                source: shares_of_part(own, self._read_back_outages.get(source, {}))
+                for source, own in requests.items()
+                if own.starts.size
+            },
             traffic_time=self._shared.traffic_time if has_requests or unexplained else (),
             lone_client_share=1.0,  # a small client may make all the requests of one tenant
         )

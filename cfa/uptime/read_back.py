@@ -1,12 +1,13 @@
-"""Find the outages in times that were read afterwards: the runs of intervals that would have paged (pure).
+"""Find the outages in times that were read afterwards, from a log or Prometheus (pure).
 
-This decides only what is listed as an outage. The downtime is the same either way.
+Only the ledger's five-minute counts know these times. An outage in them is a run of intervals that would have paged.
 """
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from typing import NamedTuple
 
 import numpy as np
+from msgspec import structs
 
 from cfa.statistics.paging_limits import (
     DEAD_SHARE,
@@ -18,8 +19,10 @@ from cfa.statistics.paging_limits import (
     serious_share,
 )
 from cfa.uptime.ledger.estimate import MIN_REQUESTS, SourceCounts
-from cfa.uptime.ledger.interval_shares import Floats, are_inside
-from fivenines_core.model.spans import Span, length, union
+from cfa.uptime.ledger.interval_shares import SHARE, Floats, are_inside, columns_between, value_at
+from cfa.uptime.ledger.part_counts import PartRequests
+from cfa.uptime.record import FailedRequests, RecordedOutage
+from fivenines_core.model.spans import Span, Stretch, clip, length, subtract, union
 from fivenines_core.wire.interval import INTERVAL_SECONDS, whole_intervals
 
 READ_BACK_SUMMARY = "estimated from requests that were read afterwards"
@@ -94,3 +97,51 @@ def _runs(starts: Floats, failed: Floats, limit: Limit) -> set[float]:
     is_unbroken = runs[:, -1] - runs[:, 0] < limit.intervals * INTERVAL_SECONDS
     has_enough = np.convolve(failed, np.ones(limit.intervals), "valid") >= limit.failures
     return set(runs[is_unbroken & has_enough].ravel().tolist())
+
+
+def measured_outside(outage: RecordedOutage, read_back: Sequence[Span]) -> RecordedOutage:
+    """Return a recorded outage without the time that its source has read back.
+
+    If requests fail before and after a stop of fivenines, the record takes them to have failed throughout.
+    """
+    if not clip(read_back, outage.started_at, outage.ended_at):
+        return outage
+
+    def stretches(own: Sequence[Stretch]) -> tuple[Stretch, ...]:
+        return tuple(Stretch(*span, each.share) for each in own for span in subtract([each.span], read_back))
+
+    def failed(own: Sequence[FailedRequests]) -> tuple[FailedRequests, ...]:
+        return tuple(each for each in own if not (each.is_everything and clip(read_back, each.start, each.end)))
+
+    return structs.replace(
+        outage,
+        stretches=stretches(outage.stretches),
+        parts={part: left for part, own in outage.parts.items() if (left := stretches(own))},
+        failed_by_part={part: failed(own) for part, own in outage.failed_by_part.items()},
+    )
+
+
+def outage_shares(counts: SourceCounts, read_back: Sequence[Span], limits: Sequence[Limit]) -> dict[float, float]:
+    """Return the failed share of each of the :func:`outage_intervals`."""
+    return {start: value_at(counts.failures, start) for start in outage_intervals(counts, read_back, limits)}
+
+
+def shares_of_part(own: PartRequests, of_service: Mapping[float, float]) -> SourceCounts:
+    """Return a part's failures. In an outage of its service, it is not spared for having few requests.
+
+    If all requests fail for five minutes, a tenant with three of them is down for five minutes, and not for 30 s.
+    """
+    counts = own.shares()
+    if not of_service:
+        return counts
+    for index in np.flatnonzero((own.requests < MIN_REQUESTS) & np.isin(own.starts, list(of_service))):
+        start = float(own.starts[index])
+        may_be_chance = own.failed[index] == 1 and of_service[start] < DOWN_SHARE
+        if may_be_chance:
+            continue
+        share = min(own.failed[index] / own.requests[index], of_service[start])
+        for column in columns_between(counts.failures, start, start + 1):
+            factor = max(1.0, share / counts.failures[SHARE, column])
+            counts.failures[SHARE, column] *= factor
+            counts.flagged[SHARE, columns_between(counts.flagged, start, start + 1)] *= factor
+    return counts

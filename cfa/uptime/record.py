@@ -123,8 +123,8 @@ class WatchedTime(msgspec.Struct):
     """
     late: dict[str, list[Span]] = {}
     """The spans of ``traffic`` whose failed requests were counted only afterwards."""
-    read_back: dict[str, list[Span]] = {}
-    """The spans of ``traffic`` that were read afterwards from a log or Prometheus, and so have no recorded outages."""
+    read_back: dict[str, dict[str, list[Span]]] = {}
+    """By service and source, the spans that were read afterwards from a log or Prometheus. No outage has measured them."""
     refused_probes: dict[str, dict[str, list[Span]]] = {}
     """By service and route, the intervals in which probes failed with a status, such as 401, that is no server error."""
     revised_at: Timestamp | None = None
@@ -158,7 +158,7 @@ class WatchedTime(msgspec.Struct):
         self.services = _clipped(self.services, start, end)
         self.traffic = _clipped(self.traffic, start, end)
         self.late = _clipped(self.late, start, end)
-        self.read_back = _clipped(self.read_back, start, end)
+        self.read_back = {name: _clipped(sources, start, end) for name, sources in self.read_back.items()}
         self.refused_probes = {name: _clipped(routes, start, end) for name, routes in self.refused_probes.items()}
         if self.revised_at is not None:
             self.revised_at = min(self.revised_at, end)

@@ -80,7 +80,8 @@ class UptimeRecorder:
         for since, until in times.watched:
             self.record_traffic(times.service, since, until)
         for since, until in times.read_back:
-            insert(self.watched.read_back.setdefault(times.service, []), since, until, max_gap=BLIND_SECONDS)
+            by_source = self.watched.read_back.setdefault(times.service, {})
+            insert(by_source.setdefault(times.source, []), since, until, max_gap=BLIND_SECONDS)
         if times.changed_since is not None:
             self._changed_at[times.changed_since // DAY_SECONDS * DAY_SECONDS] = at
 

@@ -19,6 +19,10 @@ BUSY_PAUSE_SECONDS = 60
 """A log is *busy* if it has had so many lines without such a pause, for at least ``SILENT_SECONDS``."""
 LATE_SECONDS = 30
 """Lines may all be too old to page for this long, as while a shipper catches up."""
+LOST_SECONDS = 4
+LOST_FAILURES = 10
+"""A writer is missed this soon after so many failures, because 20 seconds of good requests may end an alert."""
+WRITER_SECONDS = 600
 KEPT_SPANS = 20
 UNREADABLE_FILE = "unreadable_file"
 
@@ -30,8 +34,26 @@ class Problem(NamedTuple):
     detail: str
 
 
+class _Failing(NamedTuple):
+    """The failed ``requests`` in a writer's latest batches, of which each had some. The last one arrived ``at``."""
+
+    requests: int
+    at: float
+
+
+class _Late(NamedTuple):
+    """From ``since`` to ``until``, even the newest lines in a writer's batches were too old to page."""
+
+    since: float
+    until: float
+    lag_seconds: float
+
+
 class Condition(msgspec.Struct):
-    """The state of a log. It is saved with the counts, so that a restart is no all-clear."""
+    """The state of a log. It is saved with the counts, so that a restart is no all-clear.
+
+    A *writer* is one of its current files, or a shipper. Each may stand for a server of its own.
+    """
 
     lines: float = 0.0
     unreadable: float = 0.0
@@ -40,7 +62,8 @@ class Condition(msgspec.Struct):
     arrived_at: float = 0.0
     lag_seconds: float = 0.0
     """When the service's lines last arrived, and the age of the newest of them."""
-    late_since: float | None = None
+    failing_writers: dict[str, _Failing] = {}
+    late_writers: dict[str, _Late] = {}
     busy_since: float = 0.0
     busy_lines: int = 0
 
@@ -62,14 +85,29 @@ class Condition(msgspec.Struct):
             self.busy_lines = 0
         self.busy_lines += lines
         self.arrived_at = now
+        oldest = now - WRITER_SECONDS
+        self.failing_writers = {writer: each for writer, each in self.failing_writers.items() if each.at > oldest}
+        self.late_writers = {writer: each for writer, each in self.late_writers.items() if each.until > oldest}
+
+    def note_writer(self, writer: str, failures: int, lag_seconds: float, now: float) -> None:
+        """Take in a writer's batch: its failed requests, and the age of its newest line."""
+        earlier = self.failing_writers.pop(writer, _Failing(0, now))
+        if failures:
+            self.failing_writers[writer] = _Failing(earlier.requests + failures, now)
+        late = self.late_writers.pop(writer, _Late(now, now, lag_seconds))
+        if lag_seconds > FRESH_SECONDS:
+            self.late_writers[writer] = _Late(late.since, now, lag_seconds)
+
+    def lost_writers(self) -> list[str]:
+        """Return those that fell silent while they failed. The others' good lines prove no recovery."""
+        silent = {
+            writer: each for writer, each in self.failing_writers.items() if self.arrived_at - each.at >= LOST_SECONDS
+        }
+        return sorted(writer for writer, each in silent.items() if each.requests >= LOST_FAILURES)
 
     def watch(self, seconds: Sequence[float], now: float) -> list[Span]:
         """Take in the seconds that have a line, in order. Return the times that are watched now, and were not before."""
         self.lag_seconds = now - seconds[-1]
-        if self.lag_seconds <= FRESH_SECONDS:
-            self.late_since = None
-        elif self.late_since is None:
-            self.late_since = now
         before = list(self.watched)
         for second in seconds:
             insert(self.watched, second, second + 1, max_gap=SILENT_SECONDS - 1)
@@ -86,12 +124,12 @@ class Condition(msgspec.Struct):
         if self.is_unreadable:
             share = failed_percent(self.unreadable / self.lines)
             return Problem("unreadable_lines", f"{share} of the latest lines have no known format, or a wrong time")
-        if self.late_since is not None and self.arrived_at - self.late_since >= LATE_SECONDS:
-            lag = duration(self.lag_seconds)
-            return Problem(
-                "late_lines",
-                f"lines are read {lag} after their time, too late to page; there is a backlog, or a wrong clock or time zone",
-            )
+        for writer, late in self.late_writers.items():
+            if late.until - late.since >= LATE_SECONDS:
+                delay = (
+                    f"the lines of {writer} are read {duration(late.lag_seconds)} after their time, too late to page"
+                )
+                return Problem("late_lines", f"{delay}; there is a backlog, or a wrong clock or time zone")
         was_busy = self.busy_lines >= BUSY_LINES and self.arrived_at - self.busy_since >= SILENT_SECONDS
         if was_busy and now - self.arrived_at >= SILENT_SECONDS:
             return Problem("no_lines", "the log was busy, and has had no line of this service for over five minutes")

@@ -1,5 +1,6 @@
 """Turn the lines that arrive in a log into submissions for the ledger (pure)."""
 
+from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
 from math import inf
@@ -13,11 +14,11 @@ from collector.ingest.batch import FUTURE_SECONDS
 from collector.ingest.submission import Bookmark, ScrapeSubmission
 from collector.logs.condition import RECENT_LINES, Condition, Problem
 from collector.logs.judging import NO_TIME_LIMIT, Judge, Requests, TimeLimit
-from collector.logs.log_format import HOST
+from collector.logs.log_format import DURATION, HOST
 from collector.logs.parsing import STRAY_LINES, UNREADABLE_SHARE_MAX, LogParser, formats_for
 from collector.logs.part_places import PartPlaces, Place
 from collector.logs.readings import readings, series_of, slots_of, status_counts
-from collector.logs.verdicts import Verdict
+from collector.logs.verdicts import FAILURES, Verdict
 from fivenines_core.model.late_counts import FRESH_SECONDS
 from fivenines_core.model.spans import clip
 from fivenines_core.wire.observation import Outcome
@@ -28,6 +29,7 @@ LINES_AT_ONCE = 100_000
 SLOTS_AT_ONCE = 500
 """A backlog is submitted in pieces of about this size."""
 OUTAGE_SHARE = 0.1
+OUTAGE_FAILURES = 3
 OLD_LINES_SECONDS = 30
 """A line that was too old to page is pointed out for this long."""
 SAVED_PLACES_PER_SECOND = 200
@@ -48,6 +50,7 @@ class Counted:
     statuses: StatusCounts | None
     problem: Problem | None
     warnings: tuple[str, ...]
+    lost_writers: tuple[str, ...] = ()
     has_more: bool = False
 
     def with_bookmarks(self, bookmarks: Iterable[Bookmark]) -> "Counted":
@@ -83,6 +86,8 @@ class LineCounter:
         """For each field in the settings, the lines since the last one that had it."""
         self._host_remedy = ""
         self._old_lines_at = -inf
+        self._newest_by_writer: dict[str, float] = {}
+        self._failures_by_writer = Counter[str]()
 
     @property
     def _lines(self) -> int:
@@ -93,8 +98,8 @@ class LineCounter:
         """True if it is time to :meth:`take` the counts."""
         return self._lines >= LINES_AT_ONCE or len(self._slots) >= SLOTS_AT_ONCE
 
-    def add(self, block: str, oldest: float, now: float) -> None:
-        """Count a block of lines. Those from before ``oldest`` are unreadable."""
+    def add(self, block: str, writer: str, oldest: float, now: float) -> None:
+        """Count lines from one file or shipper. Those from before ``oldest`` are unreadable."""
         self._judge.times.follow_clock(now)
         for conventions, columns in self._parser.parse(block):
             self._host_remedy = conventions.host_remedy
@@ -103,8 +108,12 @@ class LineCounter:
             judged = self._judge.judge(conventions, columns, now + FUTURE_SECONDS, oldest)
             requests = judged._replace(ended_at=np.minimum(judged.ended_at, now))  # the server's clock may be ahead
             self._requests.append(requests)
-            seconds = np.unique(requests.ended_at[requests.verdict != Verdict.UNREADABLE])
-            self._slots.update(slots_of(seconds, now).tolist())
+            is_own = ~np.isin(requests.verdict, (Verdict.UNREADABLE, Verdict.OTHER_SERVICE))
+            if is_own.any():
+                times = np.unique(requests.ended_at[is_own])
+                self._slots.update(slots_of(times, now).tolist())
+                self._newest_by_writer[writer] = max(float(times[-1]), self._newest_by_writer.get(writer, -inf))
+                self._failures_by_writer[writer] += int(np.isin(requests.verdict, FAILURES).sum())
 
     def take(self, now: float) -> Counted:
         """Return the counts since the last call, which must then be stored."""
@@ -114,7 +123,9 @@ class LineCounter:
         submission = ScrapeSubmission(zone="")
         if lines:
             self.condition.note_lines(lines, unreadable)
-            is_doubtful = self.condition.is_unreadable and unreadable > UNREADABLE_SHARE_MAX * lines
+            self._note_writers(now)
+            is_unreadable = self.condition.is_unreadable and unreadable > UNREADABLE_SHARE_MAX * lines
+            is_doubtful = is_unreadable or self._missing_field() is not None
             if requests:
                 submission = self._submission(requests, now, is_doubtful=is_doubtful)
             if is_doubtful:
@@ -129,7 +140,13 @@ class LineCounter:
             statuses=self._statuses,
             problem=self.condition.problem(now) or self._missing_field(),
             warnings=tuple(self._warnings(now)),
+            lost_writers=tuple(self.condition.lost_writers()),
         )
+
+    def _note_writers(self, now: float) -> None:
+        for writer, newest in self._newest_by_writer.items():
+            self.condition.note_writer(writer, self._failures_by_writer.pop(writer), now - newest, now)
+        self._newest_by_writer = {}
 
     def _take_readable(self) -> Requests | None:
         columns = [np.concatenate(pieces) for pieces in zip(*self._requests, strict=True)]
@@ -149,7 +166,7 @@ class LineCounter:
             for parts in readings(requests, list(self._judge.parts), series_of(self._log), now)
         ]
         if is_doubtful:
-            # The unreadable lines may be the failures, so the others prove no health. They may still prove an outage.
+            # The failures may be hidden in what is missing, so the rest proves no health. It may still prove an outage.
             return ScrapeSubmission(zone="", by_part=tuple(filter(_shows_an_outage, by_part)))
         own_times = requests.ended_at[requests.verdict != Verdict.OTHER_SERVICE]
         seconds = np.unique(np.floor(own_times)).tolist()
@@ -157,7 +174,7 @@ class LineCounter:
             return ScrapeSubmission(zone="")
         self.condition.note_own_lines(len(own_times), now)
         watched = self.condition.watch(seconds, now)
-        times = TrafficTimes(service=self._log.service, watched=tuple(watched))
+        times = TrafficTimes(service=self._log.service, source=self._log.counted_by, watched=tuple(watched))
         if now - seconds[0] > FRESH_SECONDS:
             self._old_lines_at = now
             times = replace(times, read_back=tuple(clip(watched, -inf, now - FRESH_SECONDS)), changed_since=seconds[0])
@@ -174,16 +191,17 @@ class LineCounter:
 
     def _absent_fields(self) -> list[str]:
         """Return the fields that no line has had, or that have gone, as when someone restores an older format."""
-        never_seen = self._judge.absent_fields
-        return [
-            field
-            for field, lines in self._lines_without.items()
-            if lines >= (1 if field in never_seen else RECENT_LINES)
-        ]
+        absent = []
+        for field, lines in self._lines_without.items():
+            # A request may well lack a header, even that with the host, but it always has a duration.
+            has_gone = lines > STRAY_LINES if field == DURATION else lines >= RECENT_LINES
+            if has_gone or (lines and field in self._judge.absent_fields):
+                absent.append(field)
+        return absent
 
     def _missing_field(self) -> Problem | None:
         """Return a problem if a field is absent that every line should have. A header may be missing all night."""
-        required = {HOST, *(matcher.label for matcher in matchers_in(self._log.total))}
+        required = {HOST, DURATION, *(matcher.label for matcher in matchers_in(self._log.total))}
         missing = (field for field in self._absent_fields() if field in required)
         return next((Problem("no_such_field", _absence_of(field)) for field in missing), None)
 
@@ -193,6 +211,8 @@ class LineCounter:
             yield self._host_remedy
         if self._log.total and self._parser.seen and not self.condition.arrived_at:
             yield "total has matched no line so far"
+        for writer in self.condition.lost_writers():
+            yield f"{writer} has had no lines since its requests failed"
         if now - self._old_lines_at < OLD_LINES_SECONDS:
             yield "some of the latest lines were too old to page; if that lasts, check each server's clock and shipper"
         if self.condition.unreadable > STRAY_LINES and not self.condition.is_unreadable:
@@ -202,10 +222,15 @@ class LineCounter:
 
 
 def _shows_an_outage(parts: PartReadings) -> bool:
-    """Return whether more of a part's requests have failed than background errors explain."""
+    """Return whether more of the service's requests, or of a part's, have failed than background errors explain."""
     good = parts.counts.get(Outcome.SUCCESS, {})
     failed = parts.counts.get(Outcome.SERVER_FAULT, {})
-    return any(count >= OUTAGE_SHARE * (count + good.get(part, 0)) for part, count in failed.items())
+    counts = [(count, good.get(part, 0)) for part, count in failed.items()]
+    counts.append((sum(failed.values()), sum(good.values())))
+    return any(
+        failures > successes or failures >= max(OUTAGE_FAILURES, OUTAGE_SHARE * (failures + successes))
+        for failures, successes in counts
+    )
 
 
 def _absence_of(field: str) -> str:

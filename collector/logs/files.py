@@ -75,7 +75,7 @@ def explaining_errors(path: Path) -> Iterator[None]:
         yield
     except PermissionError as error:
         user = _user_name()
-        remedy = f"add the user to the group that owns it, which on Debian is: sudo usermod -aG adm {user}"
+        remedy = f"let a group read it, and add the user to that group; for Debian's logs: sudo usermod -aG adm {user}"
         raise LogFileError(f"the user {user} may not read {path}; {remedy}") from error
     except (EOFError, zlib.error, lzma.LZMAError, gzip.BadGzipFile) as error:
         raise LogFileError(f"{path} is damaged or cut off; unpack what is left of it, or leave it out") from error

@@ -14,7 +14,6 @@ from collector.logs.source import LogSource
 from collector.logs.worker import Worker
 from collector.past.reading import PastReading, PastSource, PastUnreadableError
 from fivenines_core.wire.series import ScrapeState
-from fivenines_core.wire.traffic import VANTAGE_OF
 
 
 class FollowedLog:
@@ -25,7 +24,7 @@ class FollowedLog:
         log = source.log
         late_seconds = source.ledger.config.late_seconds
         self._worker = Worker(lambda: partial(FileLines, log, source.bookmarks, source.published, late_seconds))
-        past_source = PastSource(log.name, log.service, VANTAGE_OF[log.counted_by], log.past_seconds)
+        past_source = PastSource(log.name, log.service, log.counted_by, log.past_seconds)
         self._past = PastReading(past_source, _LogHistory(source), source.ledger)
 
     def state(self) -> ScrapeState | None:

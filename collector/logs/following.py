@@ -103,21 +103,21 @@ class Follower:
         seen = self._found.get(name)
         return seen is not None and self._positions[name].offset < (WHOLE if seen.is_packed else seen.size)
 
-    def next_block(self, now: float) -> str:
-        """Return some lines of the next of the ``unfinished`` files."""
+    def next_block(self, now: float) -> tuple[str, str]:
+        """Return some lines of the next of the ``unfinished`` files, and its path before any rotation."""
         name = self.unfinished.popleft()
         file = self._files[self._found[name]]
         lines = None
         with self.listing.noting_errors(file.path):
             lines = file.read(self._positions[name].offset)
         if lines is None:  # the next look finds the rest in the file's copy
-            return ""
+            return "", self._found[name].origin
         self._positions[name] = structs.replace(self._positions[name], offset=lines.offset)
         if lines.data:
             self._needed_at[file] = now
         if lines.has_more:
             self.unfinished.append(name)
-        return Blocks(b"").feed(lines.data)
+        return Blocks(b"").feed(lines.data), self._found[name].origin
 
     def finish(self, now: float) -> list[Bookmark]:
         """Close the files that are gone and read, and return the bookmarks to store with the lines since :meth:`look`."""

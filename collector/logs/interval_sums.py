@@ -69,6 +69,19 @@ class IntervalSums:
         self._settle()
         return sorted(start for cells, _, _ in self._by_day.values() for start in np.unique(_start_of(cells)).tolist())
 
+    def begin_with_named_parts(self, unnamed: int | None) -> None:
+        """Drop the first intervals, as long as all their requests have the part number ``unnamed``.
+
+        The server did not log the part yet, and every tenant would seem flawless in that time.
+        """
+        self._settle()
+        named = (cells[cells % _PART_NUMBERS != unnamed] for cells, _, _ in self._by_day.values())
+        first = min((int(_start_of(cells).min()) for cells in named if cells.size), default=self.first_at)
+        if first > self.first_at:
+            self.first_at = first
+            for day, table in self._by_day.items():
+                self._by_day[day] = table[:, _start_of(table[0]) >= first]
+
     def watched(self) -> list[Span]:
         """Return the watched times. A dead server logs nothing, so an interval without a request is not among them."""
         intervals = union((start, start + INTERVAL_SECONDS) for start in self.starts())

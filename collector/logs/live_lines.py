@@ -36,7 +36,8 @@ class FileLines:
         deadline = time.monotonic() + ROUND_SECONDS
         while follower.unfinished and not self._counter.is_full and time.monotonic() < deadline:
             self._time_limit.begin_block()
-            self._counter.add(follower.next_block(now), self._oldest, now)
+            block, path = follower.next_block(now)
+            self._counter.add(block, path, self._oldest, now)
         counted = self._counter.take(now).with_bookmarks(follower.finish(now))
 
         warnings = [*counted.warnings, *follower.listing.warnings]
@@ -68,11 +69,11 @@ class PushedLines:
         self._counter = LineCounter(log, bookmarks, published, self._time_limit)
         self._late_seconds = late_seconds
 
-    def count(self, body: bytes, now: float) -> Counted:
+    def count(self, body: bytes, now: float, shipper: str = "the shipper") -> Counted:
         """Count a batch. Its last line needs no line feed."""
         blocks = Blocks(b"")
         data = body + b"\n"
         for start in range(0, len(data), BLOCK_BYTES):
             self._time_limit.begin_block()
-            self._counter.add(blocks.feed(data[start : start + BLOCK_BYTES]), now - self._late_seconds, now)
+            self._counter.add(blocks.feed(data[start : start + BLOCK_BYTES]), shipper, now - self._late_seconds, now)
         return self._counter.take(now)

@@ -5,7 +5,6 @@ from collections.abc import Collection, Iterator, Mapping
 from contextlib import closing
 from dataclasses import replace
 from functools import cached_property
-from math import inf
 
 import numpy as np
 from numpy.typing import NDArray
@@ -45,8 +44,6 @@ class PastLines:
         self._parser = LogParser(self._judge.fields, formats_for(log.format))
         self._sums = IntervalSums()
         self._requests_by_part = np.zeros(HIGHEST_PARTS_MAX + len(published) + 1, np.int64)
-        self._named_since = inf
-        """The time of the first request with a part. Before the server logged that, every tenant would seem flawless."""
         self._steps: Iterator[float] | None = None
 
     def read_some(self, since: float, now: float) -> float:
@@ -72,8 +69,9 @@ class PastLines:
                 for fraction in self._read_file(files[seen], ends[seen], now):
                     yield (done_bytes + fraction * seen.size) / all_bytes
                 done_bytes += seen.size
+        self._sums.begin_with_named_parts(self._judge.parts.get(OTHER))
         lines, _ = self._lines_and_unreadable()
-        if lines and self._named_since == inf:
+        if lines and not self._requests_by_part.any():
             part = f" and has a {self._log.part}" if self._log.part else ""
             raise LogFileError(
                 f"none of the {lines:,} earlier lines counts{part}; correct the settings, or remove past"
@@ -104,16 +102,14 @@ class PastLines:
         self._sums.add(requests)
         named = requests.where(np.isin(requests.verdict, COUNTED) & (requests.part != self._judge.parts.get(OTHER)))
         self._requests_by_part += np.bincount(named.part, minlength=len(self._requests_by_part))
-        self._named_since = float(named.ended_at.min(initial=self._named_since))
 
     def counts(self, since: float, until: float) -> PastCounts:
         """Return the counts of a time, once all files have been read."""
-        first = max(since, interval_of(min(self._named_since, until)))
-        sums = self._sums.between(interval_of(first), until)
+        sums = self._sums.between(interval_of(since), until)
         parts, indexes = np.unique(self._stored_names[sums.part], return_inverse=True)
         series = [replace(series_of(self._log), table=f"{self._log.service}/{part}") for part in parts]
         rows = np.column_stack([sums.start, indexes, sums.good, sums.failed])
-        return PastCounts((since, until), clip(self._watched, first, until), series, rows)
+        return PastCounts((since, until), clip(self._watched, since, until), series, rows)
 
     @cached_property
     def _watched(self) -> list[Span]:

@@ -37,7 +37,8 @@ class PushRoute:
         """Count a batch, and answer once it is stored."""
         try:
             log = self._log_for(request)
-            counted = await log.push(await self._lines_of(request), request.headers.get("Idempotency-Key"))
+            lines = await self._lines_of(request)
+            counted = await log.push(lines, request.headers.get("Idempotency-Key"), f"the shipper at {request.remote}")
         except RequestRejectedError as error:
             return _refusal(request, error.status, error.reason, error.detail)
         except TooManyBatchesError:

@@ -32,6 +32,7 @@ class TooManyBatchesError(Exception):
 class _Batch(NamedTuple):
     body: bytes
     key: str | None
+    shipper: str
     result: asyncio.Future[Counted | LogFileError | None]
 
 
@@ -71,14 +72,14 @@ class PushedLog:
         """Return the log's state."""
         return self.source.state()
 
-    async def push(self, body: bytes, key: str | None) -> Counted | None:
+    async def push(self, body: bytes, key: str | None, shipper: str) -> Counted | None:
         """Return a batch's result once it is stored, or None if it had been before.
 
         Raises :class:`TooManyBatchesError` or :class:`~collector.logs.files.LogFileError`, having stored nothing.
         """
         if self._waiting.full() or self._waiting_bytes + len(body) > WAITING_BYTES_MAX:
             raise TooManyBatchesError
-        batch = _Batch(body, key, asyncio.get_running_loop().create_future())
+        batch = _Batch(body, key, shipper, asyncio.get_running_loop().create_future())
         self._waiting.put_nowait(batch)
         self._waiting_bytes += len(body)
         result = await batch.result
@@ -89,13 +90,13 @@ class PushedLog:
     async def run(self) -> None:
         """Count batches until cancelled. In between, an empty one finds out whether the log has fallen silent."""
         try:
-            await self._count(b"", None)
+            await self._count(b"")
             while True:
                 try:
                     async with asyncio.timeout(SLOT_SECONDS):
                         batch = await self._waiting.get()
                 except TimeoutError:
-                    await self._count(b"", None)
+                    await self._count(b"")
                 else:
                     await self._answer(batch)
         finally:
@@ -105,16 +106,16 @@ class PushedLog:
         self._waiting_bytes -= len(batch.body)
         if batch.result.cancelled():  # its shipper has given up, and will send it again
             return
-        result = await self._count(batch.body, batch.key)
+        result = await self._count(batch.body, batch.key, batch.shipper)
         if not batch.result.cancelled():
             batch.result.set_result(result)
 
-    async def _count(self, body: bytes, key: str | None) -> Counted | LogFileError | None:
+    async def _count(self, body: bytes, key: str | None = None, shipper: str = "") -> Counted | LogFileError | None:
         name = _name_of(body, key) if key else None
         if name in self.source.bookmarks:
             return None
         try:
-            counted = await self._worker.call(PushedLines.count, body, self.source.ledger.clock())
+            counted = await self._worker.call(PushedLines.count, body, self.source.ledger.clock(), shipper)
         except LogFileError as error:
             self.source.fail(error)
             return error

@@ -11,7 +11,7 @@ from collector.logs.files import LogFileError
 from collector.past.reading import LedgerAccess
 from fivenines_core.io.troubles import TROUBLES
 from fivenines_core.model.subject import owner_of, part_of
-from fivenines_core.wire.series import ScrapeState
+from fivenines_core.wire.series import Instances, ScrapeState
 from fivenines_core.wire.status_counts import StatusCounts
 from fivenines_core.wire.troubles import UNREADABLE_SECONDS, TroubleKind, service_component
 
@@ -93,6 +93,7 @@ class LogSource:
             up=self._problem is None,
             at=self.ledger.clock(),
             detail=self._problem.code if self._problem else "",
+            instances=Instances(unreadable=self._latest.lost_writers) if self._latest else None,
             statuses=self._latest.statuses if self._latest else None,
             warnings=tuple(dict.fromkeys(warnings))[:WARNINGS_MAX],
             is_log=True,

@@ -25,8 +25,8 @@ from collector.queries.ledger import LedgerReader
 from fivenines_core.model.formatting import duration
 from fivenines_core.model.spans import Span, clip, length, subtract, union
 from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of
-from fivenines_core.wire.observation import Vantage
 from fivenines_core.wire.series import TrafficTimes
+from fivenines_core.wire.traffic import VANTAGE_OF, TrafficSource
 
 logger = logging.getLogger("collector")
 
@@ -83,7 +83,7 @@ class PastSource(NamedTuple):
 
     name: str
     service: str
-    vantage: Vantage
+    counted_by: TrafficSource
     past_seconds: float
 
 
@@ -116,7 +116,7 @@ class PastReading:
             await self._ledger.writer.commit_pending()
             stored = await self._stored_counts(start, start + INTERVAL_SECONDS)
             # Another way of counting may just have been replaced, and the ledger does not show when it stopped.
-            until = start if stored.counted_by(self._source.vantage) else at
+            until = start if stored.counted_by(VANTAGE_OF[self._source.counted_by]) else at
         except (sqlite3.Error, OSError):  # counting must begin even if the ledger is damaged
             until = start
         return Bookmark(self._source.name, _PLANNED, msgpack.encode(_Planned(until, until)))
@@ -173,7 +173,7 @@ class PastReading:
         await self._ledger.writer.commit_pending()
         stored = await self._stored_counts(since - MONTH_SECONDS, self._ledger.clock())
         # If the past ends within an interval, all counts of that one came later.
-        counted = clip(stored.counted_by(self._source.vantage), since, interval_of(until))
+        counted = clip(stored.counted_by(VANTAGE_OF[self._source.counted_by]), since, interval_of(until))
         judged = self._judged(stored, since)
         bookmarks = [
             Bookmark(self._source.name, _PLANNED, msgpack.encode(_Planned(since, self._planned().until))),
@@ -232,6 +232,7 @@ class PastReading:
         since, _ = piece.span
         times = TrafficTimes(
             service=self._source.service,
+            source=self._source.counted_by,
             watched=tuple(piece.watched),
             read_back=tuple(piece.watched),
             changed_since=since if piece.rows.size else None,

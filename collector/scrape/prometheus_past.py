@@ -24,7 +24,6 @@ from collector.scrape.prometheus_response import QueryResponse, parse_response
 from collector.scrape.reader import FetchLimits, ScrapeResult
 from collector.scrape.series_tracker import FORGET_AFTER_SECONDS
 from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of
-from fivenines_core.wire.traffic import VANTAGE_OF
 
 SAMPLES_AT_ONCE = 150_000
 FIRST_INTERVALS = 12
@@ -42,7 +41,7 @@ class PrometheusPast:
     def __init__(self, counters: ServiceCounters, target: ScrapeTarget, network: Network, ledger: LedgerAccess) -> None:
         self._name = target.name
         self._bookmarks = ledger.bookmarks.of(target.name)
-        source = PastSource(target.name, counters.service, VANTAGE_OF[counters.counted_by], counters.past_seconds)
+        source = PastSource(target.name, counters.service, counters.counted_by, counters.past_seconds)
         self.reading = PastReading(source, PrometheusHistory(counters, target, network, ledger.config), ledger)
         self._has_begun = asyncio.Event()
 

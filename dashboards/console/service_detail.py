@@ -197,7 +197,9 @@ def explain_shortfall(
     locations = [row for row in figures.probing if row.availability is not None] if figures else []
     if 0 < len(failing := [row.location for row in locations if row.bad]) < len(locations):
         sentences.append(f"In the last {span}, only {few(failing)} saw failures.")
-    if incidents == 0 and service.traffic:
+    if incidents == 0 and service.traffic and service.uptime_estimated:
+        sentences.append("There was no incident. Some of the time was counted only afterwards, and could page nobody.")
+    elif incidents == 0 and service.traffic:
         sentences.append("There was no incident: the failures were too short or too scattered to page.")
     elif incidents == 0 and service.blips_total:
         sentences.append(

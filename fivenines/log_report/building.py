@@ -47,7 +47,9 @@ class LogLedger:
         counts = np.zeros((len(KINDS[kind]), len(sums.start)), np.int64)
         counts[OUTCOMES.index(Outcome.SUCCESS)] = sums.good
         counts[OUTCOMES.index(Outcome.SERVER_FAULT)] = sums.failed
-        totals = Totals(kind, self._keys[kind], sums.part, sums.start, np.ones_like(sums.start), counts)
+        numbers, key_of_rows = np.unique(sums.part, return_inverse=True)
+        keys = tuple(self._keys[kind][number] for number in numbers)
+        totals = Totals(kind, keys, key_of_rows, sums.start, np.ones_like(sums.start), counts)
         return merge_totals([totals.take(sums.failed > 0) if parts == "failing" else totals])
 
     async def unobserved(self, start: float, end: float) -> list[UnobservedRow]:  # noqa: ARG002 -- a ledger's interface
@@ -72,7 +74,7 @@ async def build_report(
     (service,) = config.inventory.services
     watched = sums.watched()
     record = UptimeRecord(
-        watched=WatchedTime(traffic={service: watched}, read_back={service: watched}, revised_at=NEVER)
+        watched=WatchedTime(traffic={service: watched}, read_back={service: {"clients": watched}}, revised_at=NEVER)
     )
     # It is computed as on the next day, because nothing in a log expires as the alarm engine's records do.
     order = Order(config, config.default_report, period, min(now, period.end + DAY_SECONDS), record=record)

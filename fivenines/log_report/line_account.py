@@ -6,7 +6,7 @@ from cfa.reports.model.period import Period
 from collector.logs.verdicts import COUNTED, FAILURES, Verdict
 from fivenines.log_report.reading import LogReading
 from fivenines.log_report.remedies import describe_untimed
-from fivenines_core.model.formatting import join_names
+from fivenines_core.model.formatting import duration, join_names
 from fivenines_core.wire.traffic import HIGHEST_PARTS_MAX
 
 _LEFT_OUT = {
@@ -45,6 +45,8 @@ def caveats(reading: LogReading, period: Period, now: float) -> Iterator[str]:
     if untimed := reading.lines_with(Verdict.GAVE_UP_UNTIMED):
         share = describe_untimed(untimed, reading.lines_with(*FAILURES))
         yield f"""{share} To leave them out, add --excluded 'status="499"'."""
+    if reading.unnamed_seconds:
+        yield f"The first {duration(reading.unnamed_seconds)} are left out, since no request in them has a part. Without --part, they count."
     if reading.judge.times.has_assumed_zone:
         yield f"The log's times have no offset, and are taken to be in {period.zone}. --time-zone sets that."
     if reading.judge.places.has_overflowed:

@@ -26,6 +26,8 @@ class LogReading:
     judge: Judge
     sums: IntervalSums = field(default_factory=IntervalSums)
     files: int = 0
+    unnamed_seconds: float = 0.0
+    """The time at the start that is left out, because none of its requests has a part."""
 
     def lines_with(self, *verdicts: Verdict) -> int:
         """Return the number of parsed lines with one of these verdicts."""
@@ -52,6 +54,9 @@ class LogReading:
             done_bytes += size
             self.files += 1
         self._require_requests()
+        first_at = self.sums.first_at
+        self.sums.begin_with_named_parts(self.judge.parts.get(OTHER))
+        self.unnamed_seconds = self.sums.first_at - first_at
 
     def _read_file(self, path: Path, now: float) -> Iterator[int]:
         """Read one file, and yield the position in it now and then."""

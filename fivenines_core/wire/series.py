@@ -10,6 +10,7 @@ from fivenines_core.wire.canary_report import CanaryReport
 from fivenines_core.wire.marks import Timestamp
 from fivenines_core.wire.observation import Connection, Level, Observation, OperationClass, Outcome, Vantage
 from fivenines_core.wire.status_counts import StatusCounts
+from fivenines_core.wire.traffic import TrafficSource
 
 LATENCY_BOUNDS_MS: tuple[float, ...] = (1, 2, 5, 10, 20, 50, 100, 200, 500, 1000, 2000, 5000)
 """Upper bounds of the latency buckets, suited to DynamoDB's single-digit-ms promise. One more holds the rest."""
@@ -125,6 +126,7 @@ class TrafficTimes:
     """
 
     service: str
+    source: TrafficSource
     watched: tuple[tuple[float, float], ...] = ()
     read_back: tuple[tuple[float, float], ...] = ()
     changed_since: float | None = None
@@ -173,7 +175,10 @@ class ServerState:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Instances:
-    """The number of a service's processes behind a Prometheus, and the ``instance`` of those that are not counted."""
+    """The number of a service's processes behind a Prometheus, and the ``instance`` of those that are not counted.
+
+    For a log, those are the files or shippers that fell silent while they failed, and the total is unknown.
+    """
 
     total: int = 0
     unreadable: tuple[str, ...] = ()

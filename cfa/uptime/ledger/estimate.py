@@ -136,6 +136,8 @@ class LedgerShares:
     def __init__(self, inventory: Inventory) -> None:
         self._inventory = inventory
         self.services: dict[str, dict[int, SourceCounts]] = {}
+        self.read_back: dict[str, dict[str, list[Span]]] | None = None
+        """The record's ``read_back`` at the time of reading, if the record may have grown since."""
 
     def _counts(self, service: str, source: int) -> SourceCounts:
         sources = self.services.setdefault(service, {})

@@ -6,7 +6,7 @@ import pytest
 from msgspec.structs import replace
 
 from cfa.services import live
-from cfa.uptime.record import WatchedTime
+from cfa.uptime.record import FailedRequests, WatchedTime
 from fivenines_core.wire.interval import interval_of
 from fivenines_core.wire.observation import Outcome, Vantage
 from fivenines_core.wire.series import FeedEntry, PartReadings, TrafficTimes
@@ -14,7 +14,7 @@ from fivenines_core.wire.totals import sum_rows
 from tests.cfa.detectors.traffic.story import TrafficStory
 from tests.cfa.uptime.uptime_support import ALWAYS, END, START, clients, outage, parts_of, servers, timeline_of
 
-READ_BACK = WatchedTime(traffic={"shop": ALWAYS}, read_back={"shop": ALWAYS})
+READ_BACK = WatchedTime(traffic={"shop": ALWAYS}, read_back={"shop": {"servers": ALWAYS}}, revised_at=START)
 
 
 def listed(timeline):
@@ -52,11 +52,32 @@ async def test_a_small_tenant_has_its_own_outage():
     assert listed(parts.timeline("acme")) == []
 
 
+async def test_a_quiet_tenant_gets_all_of_a_total_outage_but_not_that_of_another_tenant():
+    rows = [servers(0, 0, 300), servers(0, 0, 2, "shop/elm"), servers(5, 200, 100), servers(5, 1, 1, "shop/elm")]
+    assert listed((await parts_of(rows, watched=READ_BACK)).timeline("elm")) == [("counted", 10), ("estimated", 300)]
+
+
+@pytest.mark.parametrize("failed_in_gap", [0, 150, 300])
+async def test_the_counts_decide_what_a_stop_within_a_recorded_outage_has_cost(failed_in_gap):
+    rows = [servers(0, 0, 300), servers(1, 300 - failed_in_gap, failed_in_gap), servers(2, 0, 300)]
+    failed = tuple(FailedRequests(START + at, START + at + 300, 300) for at in (0, 600))
+    joined = FailedRequests(START + 300, START + 900, 300)  # a part keeps only the ends of a long outage apart
+    recorded = outage("servers", 0, 900, failed=failed, failed_by_part={"acme": (failed[0], joined)})
+    recorded = replace(recorded, parts={"acme": recorded.stretches})
+    watched = replace(READ_BACK, read_back={"shop": {"servers": [(START + 300, START + 600)]}})
+    service = await timeline_of(rows, [recorded], watched=watched)
+    parts = await parts_of(rows, [recorded], watched=watched)
+    assert service.uptime(START, END, 0.999).downtime_seconds == 600 + failed_in_gap
+    assert parts.uptime("acme").downtime_seconds == 600 + failed_in_gap
+
+
 def announce_outage(story, start):
     """Tell the engine of an interval in which all requests have failed."""
     spans = ((start, start + 300),)
     sums = PartReadings(series=servers(0, 0, 0, "api").series, at=start, counts={Outcome.SERVER_FAULT: {"acme": 9_000}})
-    times = TrafficTimes(service="api", watched=spans, read_back=spans, changed_since=start, past=(sums,))
+    times = TrafficTimes(
+        service="api", source="servers", watched=spans, read_back=spans, changed_since=start, past=(sums,)
+    )
     sender = {"host": "collector", "zone": "", "vantage": Vantage.SERVER}
     story._plan(
         story.evaluator.step(FeedEntry(cursor=0, received_at=story.evaluator.at, traffic_times=times, **sender))
@@ -69,7 +90,7 @@ def test_an_outage_that_has_just_been_read_back_opens_no_incident():
     start = int(story.evaluator.at) - 305
     announce_outage(story, start)
     story.play(60)
-    assert story.evaluator.recorder.watched.read_back == {"api": [(start, start + 300)]}
+    assert story.evaluator.recorder.watched.read_back == {"api": {"servers": [(start, start + 300)]}}
     assert (story.sent, story.downtime()) == ([], 0)
 
 
@@ -94,5 +115,6 @@ async def test_counts_that_had_seemed_final_are_read_again(monkeypatch):
     for days in (3, 9, 5):
         rows.append(replace(servers(0, 0, 9_000, "api/acme"), start=interval_of(now - days * 86_400)))
         announce_outage(story, rows[-1].start)
+        assert uptime.book().timeline("api").uptime(rows[-1].start, rows[-1].start + 300, 0.999).uptime is None
         await uptime.read_ledger()
         assert uptime.book().timeline("api").uptime(now - 30 * 86_400, now, 0.999).downtime_seconds == 300 * len(rows)

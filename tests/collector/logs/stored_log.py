@@ -110,10 +110,10 @@ class Pushed(StoredLog):
         self.settings |= changes
         self._lines = PushedLines(self.config, self.bookmarks, self.published, LATE_SECONDS)
 
-    def push(self, text, now=BEGIN):
+    def push(self, text, now=BEGIN, shipper="first"):
         """Count and store a batch."""
         body = text if isinstance(text, bytes) else text.encode()
-        return self.store(self._lines.count(body, now))
+        return self.store(self._lines.count(body, now, shipper))
 
     def serve(self, hosts, second, **values):
         """Count requests as soon as they end, so many seconds after ``BEGIN``."""

@@ -89,6 +89,30 @@ def test_one_late_server_among_punctual_ones_is_pointed_out():
     assert log.serve("a", 60).warnings == ()
 
 
+def test_a_shipper_that_falls_silent_while_it_fails_is_missed_until_it_is_back():
+    log = Pushed()
+    log.push(lines("a " * 10, status=503), shipper="second")
+    log.push(lines("a", status=500), shipper="one with a stray error")
+    log.restart()
+    assert log.serve("a", 5).lost_writers == ("second",)
+    assert log.push(lines("a", BEGIN + 10), BEGIN + 10, "second").lost_writers == ()
+
+
+def test_one_shipper_that_stays_late_is_a_problem():
+    log = Pushed()
+    for second in range(0, 35, 5):
+        log.push(lines("a", BEGIN + second - 150), BEGIN + second, "second")
+        problem = log.serve("a", second).problem
+    assert "the lines of second are read 2 min 30 s after" in problem.detail
+
+
+def test_successes_prove_nothing_once_the_durations_for_fails_after_are_gone():
+    log = Pushed(fails_after_seconds=5, part=None)
+    log.serve("a", 0)
+    assert log.serve("a " * 5, 5, name="combined").problem.code == "no_such_field"
+    assert (log.good.total(), log.watched) == (1, [(0, 1)])
+
+
 def test_a_log_without_hosts_is_a_problem_but_its_failures_count():
     log = Pushed()
     assert log.serve("a", 0, name="combined", status=503).problem.code == "no_such_field"

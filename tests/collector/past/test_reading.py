@@ -75,7 +75,8 @@ async def read_past(world, hours, vantage=Vantage.SERVER, *, now=NOW, fails_afte
     config = world.config.model_copy(update={"verdicts": {"shop": RULE}})
     history = History(vantage, fails_after)
     ledger = LedgerAccess(config, world.writer, world.reader, bookmarks, lambda: now)
-    past = PastReading(PastSource(name, "shop", vantage, hours * HOUR), history, ledger)
+    counted_by = "servers" if vantage is Vantage.SERVER else "clients"
+    past = PastReading(PastSource(name, "shop", counted_by, hours * HOUR), history, ledger)
     if not bookmarks.of(name):
         await bookmarks.store(ScrapeSubmission(zone="", bookmarks=(await past.beginning(NOW),)))
         await count(world, NOW + 1, vantage=vantage)

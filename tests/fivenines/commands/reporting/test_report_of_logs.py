@@ -56,7 +56,11 @@ def test_each_tenant_has_its_downtime_from_rotated_files_in_any_order():
     document, messages = report(lines[90:], "--name", "api", "--objective", "99.9")
 
     parts = document["parts"]
-    assert {part["part"]: part["downtime_seconds"] for part in parts} == {"acme": 360, "tiny": 30, "calm": 0}
+    assert {part["part"]: part["downtime_seconds"] for part in parts} == {
+        "acme": 360,
+        "tiny": round(300 * 15 / 63, 3),
+        "calm": 0,
+    }
     assert {(part["service"], part["objective"]) for part in parts} == {("api", 0.999)}
     assert "Read 183 lines from 2 files" in messages
     assert "acme 40 % 6 min 72 of 120" in messages
@@ -170,3 +174,9 @@ def test_a_refusal_names_the_cause_and_quotes_no_line(lines, options, message):
     assert "192.0.2.7" not in result.output
     assert "page=2" not in result.output
     assert not Path("reports").exists()
+
+
+def test_no_tenant_is_flawless_in_the_time_before_the_host_was_logged():
+    document, messages = report(five_minutes(0, host="192.0.2.1", failed=60) + five_minutes(5))
+    assert [(part["part"], part["watched_seconds"]) for part in document["parts"]] == [("acme", 300)]
+    assert "The first 5 min are left out" in messages
