@@ -9,12 +9,11 @@ import numpy as np
 from msgspec import msgpack
 
 from collector.config.logs import LoggedRequests
-from collector.config.selector import matchers_in
 from collector.ingest.batch import FUTURE_SECONDS
 from collector.ingest.submission import Bookmark, ScrapeSubmission
-from collector.logs.condition import RECENT_LINES, Condition, Problem
+from collector.logs.absent_fields import AbsentFields
+from collector.logs.condition import Condition, Problem
 from collector.logs.judging import NO_TIME_LIMIT, Judge, Requests, TimeLimit
-from collector.logs.log_format import DURATION, HOST
 from collector.logs.parsing import STRAY_LINES, UNREADABLE_SHARE_MAX, LogParser, formats_for
 from collector.logs.part_places import PartPlaces, Place
 from collector.logs.readings import readings, series_of, slots_of, status_counts
@@ -82,9 +81,7 @@ class LineCounter:
         self._statuses: StatusCounts | None = None
         self._requests: list[Requests] = []
         self._slots: set[float] = set()
-        self._lines_without = dict.fromkeys(sorted(self._judge.absent_fields), 0)
-        """For each field in the settings, the lines since the last one that had it."""
-        self._host_remedy = ""
+        self._absent = AbsentFields(log, self._judge.absent_fields)
         self._old_lines_at = -inf
         self._newest_by_writer: dict[str, float] = {}
         self._failures_by_writer = Counter[str]()
@@ -102,9 +99,7 @@ class LineCounter:
         """Count lines from one file or shipper. Those from before ``oldest`` are unreadable."""
         self._judge.times.follow_clock(now)
         for conventions, columns in self._parser.parse(block):
-            self._host_remedy = conventions.host_remedy
-            for field, lines in self._lines_without.items():
-                self._lines_without[field] = 0 if any(columns[field]) else lines + len(columns[field])
+            self._absent.add(conventions, columns)
             judged = self._judge.judge(conventions, columns, now + FUTURE_SECONDS, oldest)
             requests = judged._replace(ended_at=np.minimum(judged.ended_at, now))  # the server's clock may be ahead
             self._requests.append(requests)
@@ -125,7 +120,7 @@ class LineCounter:
             self.condition.note_lines(lines, unreadable)
             self._note_writers(now)
             is_unreadable = self.condition.is_unreadable and unreadable > UNREADABLE_SHARE_MAX * lines
-            is_doubtful = is_unreadable or self._missing_field() is not None
+            is_doubtful = is_unreadable or self._absent.problem() is not None
             if requests:
                 submission = self._submission(requests, now, is_doubtful=is_doubtful)
             if is_doubtful:
@@ -138,7 +133,7 @@ class LineCounter:
             lines=lines,
             unreadable=unreadable,
             statuses=self._statuses,
-            problem=self.condition.problem(now) or self._missing_field(),
+            problem=self.condition.problem(now) or self._absent.problem(),
             warnings=tuple(self._warnings(now)),
             lost_writers=tuple(self.condition.lost_writers()),
         )
@@ -189,26 +184,8 @@ class LineCounter:
             self._saved_admissions = self._places.admissions
             yield Bookmark(self._log.name, _PLACES, msgpack.encode((self._naming, self._places.current())))
 
-    def _absent_fields(self) -> list[str]:
-        """Return the fields that no line has had, or that have gone, as when someone restores an older format."""
-        absent = []
-        for field, lines in self._lines_without.items():
-            # A request may well lack a header, even that with the host, but it always has a duration.
-            has_gone = lines > STRAY_LINES if field == DURATION else lines >= RECENT_LINES
-            if has_gone or (lines and field in self._judge.absent_fields):
-                absent.append(field)
-        return absent
-
-    def _missing_field(self) -> Problem | None:
-        """Return a problem if a field is absent that every line should have. A header may be missing all night."""
-        required = {HOST, DURATION, *(matcher.label for matcher in matchers_in(self._log.total))}
-        missing = (field for field in self._absent_fields() if field in required)
-        return next((Problem("no_such_field", _absence_of(field)) for field in missing), None)
-
     def _warnings(self, now: float) -> Iterator[str]:
-        yield from map(_absence_of, self._absent_fields())
-        if HOST in self._absent_fields() and self._host_remedy:
-            yield self._host_remedy
+        yield from self._absent.warnings()
         if self._log.total and self._parser.seen and not self.condition.arrived_at:
             yield "total has matched no line so far"
         for writer in self.condition.lost_writers():
@@ -231,7 +208,3 @@ def _shows_an_outage(parts: PartReadings) -> bool:
         failures > successes or failures >= max(OUTAGE_FAILURES, OUTAGE_SHARE * (failures + successes))
         for failures, successes in counts
     )
-
-
-def _absence_of(field: str) -> str:
-    return f"no line has the field {field}; have the server log it, or correct the settings"

@@ -1,6 +1,7 @@
 """What the chart renders, and which values it refuses. This needs Helm, but no cluster."""
 
 import os
+import re
 import ssl
 import subprocess
 from pathlib import Path
@@ -175,3 +176,13 @@ def test_with_ipv6_the_probes_reach_the_canaries() -> None:
     objects = render(values() | {"listenHost": "::"})
     (container,) = pod_of(objects[f"StatefulSet/mon-canary-{min(ZONES)}"])["containers"]
     assert {"name": "FIVENINES_HEALTH_PORT", "value": "[::]:8091"} in container["env"]
+
+
+def test_the_centre_may_read_the_volume_of_logs() -> None:
+    guide = (ROOT / "docs/guide/logs.md").read_text(encoding="utf-8")
+    (chosen,) = map(yaml.safe_load, re.findall(r"# values.yaml\n([^`]+)", guide))
+    pod = pod_of(render(values() | chosen)["StatefulSet/mon-centre"])
+    assert {"name": "logs", **chosen["centre"]["logVolume"]} in pod["volumes"]
+    assert {"name": "logs", "mountPath": "/var/log/access", "readOnly": True} in pod["containers"][0]["volumeMounts"]
+    assert pod["securityContext"]["supplementalGroups"] == [4]
+    assert pod["securityContext"]["runAsNonRoot"]
