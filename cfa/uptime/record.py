@@ -10,7 +10,7 @@ from typing import Literal, NamedTuple
 import msgspec
 
 from cfa.uptime.charged_once import Measurement
-from fivenines_core.model.spans import Span, Stretch, clip, intersect, union
+from fivenines_core.model.spans import Span, Stretch, clip, intersect, subtract, union
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 from fivenines_core.wire.marks import NEVER, Scope, ServiceName, Timestamp
 from fivenines_core.wire.traffic import EvidenceSource
@@ -131,15 +131,22 @@ class WatchedTime(msgspec.Struct):
     """The upgrade from 86820ba9 or earlier, or None until the first result. Earlier counts keep the figures they had."""
 
     def of_service(self, service: str, since: float) -> list[Span]:
-        """Return the times from ``since`` on in which a service was watched, by any source."""
-        return union([*self._checked(service, since), *clip(self.traffic.get(service, []), since, inf)])
+        """Return the times from ``since`` on in which a service was watched live, by any source."""
+        return union([*self._checked(service, since), *clip(self._counted_live(service), since, inf)])
 
     def while_watched(self, service: str, downtime: Measurement) -> Measurement:
         """Return the parts of some downtime in which its own source had results for the service."""
         if not downtime.is_of_checks:
-            return downtime.within(self.traffic.get(service, []))
+            return downtime.within(self._counted_live(service))
         since = min((stretch.start for stretch in downtime.stretches), default=inf)
         return downtime.within(self._checked(service, since))
+
+    def _counted_live(self, service: str) -> list[Span]:
+        """Return the times whose requests an alert has seen. It knows nothing of those that were read back."""
+        traffic = self.traffic.get(service, [])
+        for read_back in self.read_back.get(service, {}).values():
+            traffic = subtract(traffic, read_back)
+        return traffic
 
     def _checked(self, service: str, since: float) -> list[Span]:
         """Return the times from ``since`` on in which a service's checks had results.

@@ -19,7 +19,8 @@ ACCOUNTING = (
         "responses count neither way."
     ),
     (
-        "Each five minutes cost their failed share as downtime, and are taken to have had at least 30 requests. A "
+        "Each five minutes cost their failed share as downtime, and are taken to have had at least 30 requests. In "
+        "an outage of the whole service, a quiet tenant gets its real share, up to that of the service. A "
         "tenant of which ten requests in a row fail, at most 15 minutes apart, is down for all that time."
     ),
     (

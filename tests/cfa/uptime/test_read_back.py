@@ -71,6 +71,13 @@ async def test_the_counts_decide_what_a_stop_within_a_recorded_outage_has_cost(f
     assert parts.uptime("acme").downtime_seconds == 600 + failed_in_gap
 
 
+def test_an_alert_does_not_claim_to_have_measured_a_stop():
+    watched = replace(READ_BACK, read_back={"shop": {"servers": [(START + 300, START + 600)]}})
+    measured = watched.while_watched("shop", outage("servers", 0, 900).measurement)
+    assert sum(stretch.seconds for stretch in measured.stretches) == 600
+    assert watched.of_service("shop", START) == [(START, START + 300), (START + 600, END)]
+
+
 def announce_outage(story, start):
     """Tell the engine of an interval in which all requests have failed."""
     spans = ((start, start + 300),)
