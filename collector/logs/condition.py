@@ -1,6 +1,7 @@
 """Judge from a log's latest lines whether it can be trusted, and which times it has watched (pure)."""
 
 from collections.abc import Sequence
+from math import inf
 from typing import NamedTuple
 
 import msgspec
@@ -22,7 +23,10 @@ LATE_SECONDS = 30
 LOST_SECONDS = 4
 LOST_FAILURES = 10
 """A writer is missed this soon after so many failures, because 20 seconds of good requests may end an alert."""
+RECOVERED_SECONDS = 10
+"""A writer still fails for this long after a failure, since a small batch may hold only other tenants' requests."""
 WRITER_SECONDS = 600
+"""A writer is forgotten after this long without a line."""
 KEPT_SPANS = 20
 UNREADABLE_FILE = "unreadable_file"
 
@@ -35,9 +39,10 @@ class Problem(NamedTuple):
 
 
 class _Failing(NamedTuple):
-    """The failed ``requests`` in a writer's latest batches, of which each had some. The last one arrived ``at``."""
+    """A writer's recent failed ``requests``, and when its last failure and its last batch arrived."""
 
     requests: int
+    failed_at: float
     at: float
 
 
@@ -91,9 +96,11 @@ class Condition(msgspec.Struct):
 
     def note_writer(self, writer: str, failures: int, lag_seconds: float, now: float) -> None:
         """Take in a writer's batch: its failed requests, and the age of its newest line."""
-        earlier = self.failing_writers.pop(writer, _Failing(0, now))
+        earlier = self.failing_writers.pop(writer, _Failing(0, -inf, now))
         if failures:
-            self.failing_writers[writer] = _Failing(earlier.requests + failures, now)
+            self.failing_writers[writer] = _Failing(earlier.requests + failures, now, now)
+        elif now - earlier.failed_at < RECOVERED_SECONDS:
+            self.failing_writers[writer] = earlier._replace(at=now)
         late = self.late_writers.pop(writer, _Late(now, now, lag_seconds))
         if lag_seconds > FRESH_SECONDS:
             self.late_writers[writer] = _Late(late.since, now, lag_seconds)

@@ -98,6 +98,13 @@ def test_a_shipper_that_falls_silent_while_it_fails_is_missed_until_it_is_back()
     assert log.push(lines("a", BEGIN + 10), BEGIN + 10, "second").lost_writers == ()
 
 
+def test_a_small_good_batch_just_before_a_shipper_stalls_is_no_recovery():
+    log = Pushed()
+    log.push(lines("a " * 10, status=503), shipper="second")
+    log.push(lines("b", BEGIN + 1), BEGIN + 1, "second")
+    assert log.serve("a", 6).lost_writers == ("second",)
+
+
 def test_one_shipper_that_stays_late_is_a_problem():
     log = Pushed()
     for second in range(0, 35, 5):
