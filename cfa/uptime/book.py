@@ -172,7 +172,7 @@ class UptimeBook:
         if not self._has_traffic(service, sources):
             return evidence
         settings = self.inventory.services.get(service)
-        read_back = self.record.watched.read_back
+        read_back = {source: _read_back_by([source], names, self.record.watched.read_back) for source in sources}
         counted = self.shares.services.get(service, {})
         requests = {source: counts for source, counts in counted.items() if TRAFFIC_SOURCES.get(source) in sources}
         intervals_with_counts = union(span for counts in requests.values() for span in counts.watched)
@@ -183,8 +183,8 @@ class UptimeBook:
             excluded_time=excluded_spans(self._exclusions, self.inventory.renames, service),
             all_outages=self._outages(service),
             late_time=union(span for name in names for span in self.record.watched.late.get(name, ())),
-            outages=[measured_outside(each, _read_back_by([each.source], names, read_back)) for each in outages],
-            read_back_time=_read_back_by(sources, names, read_back),
+            outages=[measured_outside(each, read_back[each.source]) for each in outages],
+            read_back_time=union(span for spans in read_back.values() for span in spans),
             outage_limits=list(limits_of_service(settings.objective)) if settings else (),
             revised_at=self.revised_at,
             repeated_time=self.record.watched.repeated,
