@@ -17,7 +17,9 @@ from aiohttp import web
 from aiohttp.typedefs import Handler
 from prometheus_client import CollectorRegistry
 
+from cfa.api.operators import OperatorApi
 from cfa.api.status_page import StatusPageApi
+from cfa.config import CfaConfig
 from cfa.config.fire_drill import FireDrill
 from cfa.engine.background import Work
 from cfa.engine.engine import Engine
@@ -26,6 +28,7 @@ from cfa.feeds.collector_client import CollectorClient
 from cfa.incidents.actions import OperatorAction
 from cfa.services.live import LiveUptime
 from cfa.state.database import EngineDatabase
+from cfa.uptime.terms import TermsHistory
 from fivenines_core.wire.api_subscriptions import (
     CONFIRM_PATH,
     REMOVE_SUBSCRIBER_PATH,
@@ -35,9 +38,11 @@ from fivenines_core.wire.api_subscriptions import (
 )
 
 if TYPE_CHECKING:
+    from cfa.customers.service import Customers
     from cfa.deployments.gate.routes import GateApi
     from cfa.deployments.mitigation.mitigator import CallHook, Mitigator
     from cfa.detectors.counters.routes import TablesApi
+    from cfa.excluding.routes import ExclusionsApi
     from cfa.fire_drills.runner import FireDrillRunner
     from cfa.reports.routes import ReportsApi
     from cfa.subscriptions.service import Subscriptions
@@ -62,6 +67,8 @@ class Features:
     clock: Callable[[], float]
     permit: Callable[[], float]
     call_hook: "CallHook | None"
+    operators: OperatorApi
+    terms: TermsHistory
     _has_drills: asyncio.Event = field(default_factory=asyncio.Event)
 
     def add_routes(self, router: web.UrlDispatcher) -> None:
@@ -77,6 +84,12 @@ class Features:
         router.add_get("/v1/report/outages", _on_request(lambda: self._reports.get_record))
         router.add_get("/v1/reports", _on_request(lambda: self._reports.list_reports))
         router.add_get("/v1/reports/{period}/{file}", _on_request(lambda: self._reports.get_file))
+        router.add_get("/v1/customers", _on_request(lambda: self._customers.api.list_customers))
+        router.add_post("/v1/customers/send", _on_request(lambda: self._customers.api.send))
+        router.add_get("/v1/incidents/{id}/exclusions", _on_request(lambda: self._exclusions.list_exclusions))
+        router.add_get("/v1/incidents/{id}/exclusions/preview", _on_request(lambda: self._exclusions.preview))
+        router.add_post("/v1/incidents/{id}/exclude", _on_request(lambda: self._exclusions.exclude))
+        router.add_post("/v1/incidents/{id}/include", _on_request(lambda: self._exclusions.include))
         router.add_get("/v1/tables", _on_request(lambda: self._tables.tables))
         router.add_get("/v1/tables/{name}", _on_request(lambda: self._tables.table))
         router.add_post(SUBSCRIBE_PATH, _on_request(lambda: self._subscriptions.api.subscribe))
@@ -195,6 +208,31 @@ class Features:
 
         return ScheduledReports(config, database, self.uptime.record, self.clock, self.permit).run
 
+    # --- customers and exclusions ---
+
+    @cached_property
+    def _customers(self) -> "Customers":
+        from cfa.customers.service import Customers
+
+        return Customers(self.engine, self.database, self.uptime, self.terms, self.clock)
+
+    async def customer_tasks(self, stack: AsyncExitStack) -> dict[str, Work]:
+        """Return the background tasks for customers' reports by name, if there are customers or ever were."""
+        if not self.engine.config.customers and not await self.database.run(self.database.has_customer_reports):
+            return {}
+        await self._customers.sent.load()
+        stack.push_async_callback(self._customers.drafts.close)
+        return {}
+
+    @cached_property
+    def _exclusions(self) -> "ExclusionsApi":
+        from cfa.excluding.routes import ExclusionsApi
+
+        def was_sent(customer: str, period: str) -> bool:
+            return bool(self._customers.sent.versions(customer, period))
+
+        return ExclusionsApi(self.engine, self.database, self.uptime, self.operators, was_sent)
+
     # --- subscriptions by mail ---
 
     @cached_property
@@ -235,6 +273,15 @@ class Features:
         self.registry.register(pipeline.metrics)
         engine.counter_pipeline = pipeline
         return pipeline.run_from_checkpoint
+
+
+async def with_generated_pages(config: CfaConfig, database: EngineDatabase) -> CfaConfig:
+    """Return the configuration with the customers' status pages, whose names are kept with the engine's state."""
+    if not config.customers:
+        return config
+    from cfa.customers.pages import with_customer_pages
+
+    return with_customer_pages(config, await database.run(database.page_key))
 
 
 def _on_request(find_handler: Callable[[], Handler]) -> Handler:

@@ -40,7 +40,7 @@ from cfa.engine.faults import FaultReporter
 from cfa.engine.rebuild import StatisticsRebuilder
 from cfa.engine.retention import delete_expired_periodically
 from cfa.engine.troubles import TroubleMonitor
-from cfa.features import Features
+from cfa.features import Features, with_generated_pages
 from cfa.feeds.collector_client import CollectorClient
 from cfa.feeds.port import Feed
 from cfa.people.links import LinkSigner
@@ -48,6 +48,7 @@ from cfa.services.live import LiveUptime
 from cfa.services.unreadable import unwatched_services
 from cfa.state.database import EngineDatabase
 from cfa.state.renamed_rows import rename_stored_services
+from cfa.uptime.terms import TermsHistory
 from fivenines_core.io.client_tls import collector_tls
 from fivenines_core.io.data_folder import data_folder
 from fivenines_core.io.disk_watch import watch_disk
@@ -195,6 +196,8 @@ async def build(
     config: CfaConfig, database: EngineDatabase, ports: Ports, pair: "PairMember | None" = None
 ) -> AsyncIterator[AlarmEngine]:
     """Build the alarm engine from stored state. ``pair`` is given if the engine is part of an active/standby pair."""
+    config = await with_generated_pages(config, database)
+    terms = await _record_terms(config, database, ports.clock())
     async with AsyncExitStack() as stack:
         feed = await ports.collectors(config, database, stack)
         clients = ports.destinations(config)
@@ -242,7 +245,17 @@ async def build(
         app = _build_application(engine, api, ledger_tls)
         store_name = api.services.catalogue.store
         features = Features(
-            engine, database, uptime, api.status_pages, registry, store_name, ports.clock, permit, ports.call_hook
+            engine,
+            database,
+            uptime,
+            api.status_pages,
+            registry,
+            store_name,
+            ports.clock,
+            permit,
+            ports.call_hook,
+            api.operators,
+            terms,
         )
         features.add_routes(app.router)
         if pair is not None:
@@ -254,11 +267,22 @@ async def build(
         jobs |= await features.load_tasks(lambda url: _connect(config, [url], stack)[url])
         if parts_on(config.status_pages):
             jobs["published-parts"] = api.status_pages.part_counts.keep_current
+        jobs |= await features.customer_tasks(stack)
         jobs |= features.pagerduty_tasks(ports.monotonic, stack)
         if heartbeat is not None:
             stack.push_async_callback(heartbeat.close)
             jobs["heartbeat"] = heartbeat.run
         yield AlarmEngine(engine, api, app, features, background, jobs)
+
+
+async def _record_terms(config: CfaConfig, database: EngineDatabase, now: float) -> TermsHistory:
+    """Store the objectives and contracts that have changed since the last start, and return those of all times."""
+    renames = config.inventory.renames
+    recorded = await database.run(database.terms)
+    changed = list(TermsHistory(recorded, renames).changes(config, now))
+    if changed:
+        await database.run(database.add_terms, changed)
+    return TermsHistory([*recorded, *changed], renames)
 
 
 async def _build_signer(config: CfaConfig, database: EngineDatabase) -> LinkSigner:

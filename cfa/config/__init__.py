@@ -20,7 +20,9 @@ from cfa.config.jobs import JobSettings
 from cfa.config.mitigation import MitigationConfig
 from cfa.config.report import ReportConfig
 from cfa.config.slow import SlowObjective
+from cfa.config.supplier import Supplier
 from fivenines_core.io.text_file import read_text_file
+from fivenines_core.model.contracts import Customer
 from fivenines_core.model.input_kinds import ListOf, Names
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.listening import without_wildcard
@@ -265,6 +267,9 @@ class CfaConfig(Frozen):
     status_pages: SkipJsonSchema[tuple[StatusPage, ...]] = (StatusPage(),)
     status_url: SkipJsonSchema[str | None] = None
     """All status pages, the main one first, and their public address. Both are derived from the top-level settings."""
+    customers: SkipJsonSchema[tuple[Customer, ...]] = ()
+    supplier: SkipJsonSchema[Supplier] = Supplier()
+    """Both are derived from the top-level settings."""
     removed: dict[str, float] = Field(
         {},
         description="Maps service=NAME or endpoint=NAME to the time at which that service or endpoint was removed "
@@ -336,13 +341,14 @@ class CfaConfig(Frozen):
     @property
     def has_customer_pages(self) -> bool:
         """True if there are status pages besides the main one."""
-        return len(self.status_pages) > 1
+        return len(self.status_pages) > 1 or bool(self.customers)
 
     @property
     def published_parts(self) -> tuple[str, ...]:
-        """The parts that pages and reports name. They are sorted, so that a new order restarts no collector."""
+        """The parts that pages, reports and customers name. They are sorted, so that a new order restarts no collector."""
         reported = {name for report in self.all_reports for name in report.only if is_part(name)}
-        return tuple(sorted(parts_on(self.status_pages) | reported))
+        of_customers = {name for customer in self.customers for name in customer.services if is_part(name)}
+        return tuple(sorted(parts_on(self.status_pages) | reported | of_customers))
 
     @property
     def mail_server(self) -> SmtpConfig | None:
@@ -350,6 +356,11 @@ class CfaConfig(Frozen):
         servers = [destination.smtp for destination in self.destinations]
         servers += [receiver.smtp for report in self.all_reports for receiver in report.to]
         return next(filter(None, servers), None)
+
+    @property
+    def customer_mail_server(self) -> SmtpConfig | None:
+        """The server through which customers get their mail."""
+        return self.mail_server
 
     @property
     def has_subscriptions(self) -> bool:

@@ -37,7 +37,7 @@ from cfa.statistics.intake import CanaryStatistics
 from cfa.statistics.observers import ObserverTrust
 from cfa.statistics.versions import VersionHistory
 from cfa.uptime.book import UptimeRecord
-from cfa.uptime.planned import PlannedWork
+from cfa.uptime.excuses import Excuse
 from cfa.uptime.recorder import UptimeRecorder
 from fivenines_core.wire.incident import Severity
 from fivenines_core.wire.marks import NEVER
@@ -216,7 +216,7 @@ class EvaluatorState:
         """The names of the tables and routes whose requests the ``counters`` detector follows."""
         return self.counters.counter_set.table_index.tables if self.counters else ()
 
-    def uptime_record(self, since: float, windows: Sequence[PlannedWork] = ()) -> UptimeRecord:
+    def uptime_record(self, since: float, windows: Sequence[Excuse] = ()) -> UptimeRecord:
         """Return a view of the uptime record in memory, with the outages that are still open."""
         recorder = self.recorder
         runs = {name: job.state.tally for name, job in self.jobs.jobs.items()}

@@ -18,7 +18,19 @@ from cfa.incidents.timeline import with_entry
 from fivenines_core.wire.incident import EventName, Severity, TimelineEntry
 from fivenines_core.wire.marks import ServiceName, Timestamp
 
-ActionKind = Literal["acknowledge", "note", "publish", "retract", "resolve", "mute", "expire", "notice", "end_notice"]
+ActionKind = Literal[
+    "acknowledge",
+    "note",
+    "publish",
+    "retract",
+    "exclude",
+    "include",
+    "resolve",
+    "mute",
+    "expire",
+    "notice",
+    "end_notice",
+]
 RejectionReason = Literal[
     "unknown_incident", "unknown_silence", "closed", "not_open", "exists", "too_many", "bad_value", "catching_up"
 ]
@@ -35,6 +47,8 @@ ANNOTATIONS: Mapping[ActionKind, tuple[EventName, str]] = {
     "note": ("noted", "note"),
     "publish": ("published", "published"),
     "retract": ("retracted", "retracted"),
+    "exclude": ("excluded", "excluded"),
+    "include": ("included", "included"),
 }
 """The event and reason of each action that only adds to the timeline, and so works on a closed incident too."""
 _TIMELINE_ENTRIES: Mapping[ActionKind, tuple[EventName, str]] = {
@@ -52,6 +66,9 @@ class OperatorAction:
     The kind ``mute`` creates the mute in the field ``mute``, and ``expire`` ends a mute early. ``publish`` shows
     ``text`` as a public update of an incident on the status page, and ``retract`` takes the latest update back. If
     ``services`` is not empty, an acknowledgement, an update or a notice applies only to those services.
+
+    ``exclude`` takes an incident's downtime out of the figures of ``services``, or of all, for the reason in ``text``.
+    ``include`` undoes that.
     """
 
     kind: ActionKind
@@ -66,6 +83,9 @@ class OperatorAction:
     """For an acknowledgement that is read from a pager: when it was given there."""
     worse_since: tuple[ServiceName, ...] = ()
     """For such an acknowledgement: the services that have got worse since it was given."""
+    public_reason: str = ""
+    folded: tuple[str, ...] = ()
+    """For an exclusion: the reason that customers read, and the incidents that were folded into its subject."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -107,7 +127,11 @@ def validate_fields(action: OperatorAction, at: float) -> ActionRejection | None
         return ActionRejection("bad_value", "a name must not contain tabs or other control characters")
     if action.kind in ("note", "publish", "notice") and not action.text.strip():
         return ActionRejection("bad_value", "the text must not be empty")
-    if action.services and action.kind not in ("acknowledge", "publish", "notice"):
+    if action.kind == "exclude" and not action.text.strip():
+        return ActionRejection("bad_value", "give the reason for the exclusion")
+    if len(action.public_reason) > MAX_TEXT_CHARACTERS:
+        return ActionRejection("bad_value", f"the public reason has at most {MAX_TEXT_CHARACTERS} characters")
+    if action.services and action.kind not in ("acknowledge", "publish", "notice", "exclude", "include"):
         return ActionRejection("bad_value", f"only acknowledge takes services; {action.kind} is for the whole incident")
     if action.mute is None:
         return None
@@ -175,6 +199,8 @@ def _validate_annotation(action: OperatorAction, incident: Incident) -> ActionRe
         if not incident.public_updates:
             return ActionRejection("bad_value", f"{incident.id} has no public update")
         return None
+    if action.kind == "include":
+        return None  # likewise
     notes = sum(entry.note is not None for entry in incident.timeline)
     if notes >= MAX_NOTES:
         return ActionRejection("too_many", f"{incident.id} has {notes} notes already")

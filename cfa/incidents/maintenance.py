@@ -1,4 +1,4 @@
-"""Reconstruct maintenance windows and notices from the journal of operator actions (pure).
+"""Reconstruct maintenance windows, notices and excluded incidents from the journal of operator actions (pure).
 
 The *journal* is the stored, numbered list of all operator actions. A *notice* is an operator's post on the status page.
 A *mute* is a silence or a scheduled maintenance, which may repeat; each occurrence of a maintenance is a *window*.
@@ -15,7 +15,9 @@ from typing import NamedTuple, Self
 import msgspec
 
 from cfa.incidents.actions import RecordedAction
+from cfa.incidents.exclusions import after_action
 from cfa.incidents.silence import Mute
+from fivenines_core.wire.exclusion import IncidentExclusion
 from fivenines_core.wire.notice import Notice
 
 
@@ -80,6 +82,7 @@ class MaintenanceLog:
     def __init__(self) -> None:
         self.applied = 0
         self.notices: dict[str, Notice] = {}
+        self.exclusions: list[IncidentExclusion] = []
         self._created: dict[int, tuple[float, Mute]] = {}
         """The time of creation and the mute of each maintenance, by the number of the action that created it."""
         self._numbers: dict[str, int] = {}
@@ -103,6 +106,8 @@ class MaintenanceLog:
                 self._add_notice(recorded)
             elif action.kind == "end_notice":
                 self._end_notice(action.subject, recorded.at)
+            elif action.kind in ("exclude", "include"):
+                self.exclusions = after_action(self.exclusions, action, recorded.at)
 
     def _add_mute(self, mute: Mute, recorded: RecordedAction) -> None:
         # The number is recorded for a silence too. If a silence reuses the id of an old maintenance, a later "expire"

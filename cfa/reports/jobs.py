@@ -10,7 +10,7 @@ import os
 import pickle
 import sys
 import tempfile
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 
 import msgspec
@@ -105,14 +105,13 @@ def copy(source: Path, files: list[str], to: Receiver) -> None:
                 stream.write((source / name).read_bytes())
 
 
-def main(job: str) -> None:
-    """Run one job with the pickled arguments from standard input."""
+def run_job(jobs: Mapping[str, Callable[..., None]]) -> None:
+    """Run the job that this program's argument names, with the pickled arguments from standard input."""
     os.nice(NICENESS)
     gc.freeze()
     gc.set_threshold(20_000)  # a report builds many objects that live to its end
-    jobs: dict[str, Callable[..., None]] = {"as_json": as_json, "as_html": as_html, "publish": publish, "copy": copy}
     try:
-        jobs[job](*pickle.load(sys.stdin.buffer))  # noqa: S301 -- a pipe from the parent
+        jobs[sys.argv[1]](*pickle.load(sys.stdin.buffer))  # noqa: S301 -- a pipe from the parent
     except FeedUnavailable as error:
         sys.exit(f"the collector's ledger: {error}")
     except (OSError, ValueError) as error:
@@ -120,4 +119,4 @@ def main(job: str) -> None:
 
 
 if __name__ == "__main__":
-    main(sys.argv[1])
+    run_job({"as_json": as_json, "as_html": as_html, "publish": publish, "copy": copy})

@@ -24,12 +24,12 @@ from cfa.services.reading import read_shares
 from cfa.services.refresh import BackgroundRefresh
 from cfa.state.database import EngineDatabase
 from cfa.uptime.book import UptimeBook, UptimeRecord
+from cfa.uptime.excuses import excluded_windows
 from cfa.uptime.ledger.estimate import LedgerShares
-from cfa.uptime.planned import excluded_windows
 from cfa.uptime.record import MEMORY_SECONDS
 from fivenines_core.model.spans import Span, clip, subtract, union
 from fivenines_core.model.subject import service_of
-from fivenines_core.wire.exclusion import LedgerExclusion
+from fivenines_core.wire.exclusion import IncidentExclusion, LedgerExclusion
 from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of
 
 logger = logging.getLogger("cfa.api")
@@ -85,15 +85,26 @@ class LiveUptime:
         await self._read_journal()
         is_in_memory = since >= self._engine.now() - MEMORY_SECONDS
         stored = () if is_in_memory else await self._database.run(self._database.outages, since)
+        terms = await self._database.run(self._database.terms)
         record = self._record(since, self._engine.now()).with_outages(stored)
         # The engine goes on changing its outages and watched times, so the report gets copies.
         outages = {service: dict(by_id) for service, by_id in record.outages.items()}
-        return msgspec.structs.replace(record, outages=outages, watched=deepcopy(record.watched))
+        return msgspec.structs.replace(record, outages=outages, watched=deepcopy(record.watched), terms=terms)
 
     def _record(self, since: float, at: float) -> UptimeRecord:
-        """Return the engine's record from ``since`` on, with the maintenance windows that do not count for uptime."""
+        """Return the engine's record from ``since`` on, with the windows and incidents that do not count."""
         windows = excluded_windows(self.maintenance.windows(since, at), self._engine.config.region)
-        return self._engine.evaluator.uptime_record(since, windows)
+        record = self._engine.evaluator.uptime_record(since, windows)
+        return msgspec.structs.replace(record, excluded=self.maintenance.exclusions)
+
+    async def ledger_exclusions(self) -> list[LedgerExclusion]:
+        """Return the ledgers' exclusions as they are this moment. Raises ``FeedUnavailable``."""
+        return await self._ledgers.excluded_times() if self._ledgers else []
+
+    async def incident_exclusions(self) -> list[IncidentExclusion]:
+        """Return the exclusions of incidents that are in force."""
+        await self._read_journal()
+        return self.maintenance.exclusions
 
     async def refresh(self) -> None:
         """Read new maintenance, start a read of the ledgers if one is due, and wait briefly for that read."""

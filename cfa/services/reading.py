@@ -18,9 +18,10 @@ import msgspec
 from cfa.incidents.maintenance import MaintenanceLog
 from cfa.services.ledgers import LedgerSource
 from cfa.state.action_rows import read_actions
+from cfa.state.customer_rows import read_terms
 from cfa.state.outage_rows import read_outages
 from cfa.uptime.book import UptimeBook, UptimeRecord
-from cfa.uptime.planned import excluded_windows
+from cfa.uptime.excuses import excluded_windows
 from cfa.uptime.record import RecordedOutage, WatchedTime
 from cfa.uptime.run_tally import RunTally
 from fivenines_core.io.read_only_database import connect_read_only
@@ -141,8 +142,16 @@ def read_record(path: Path, region: str, since: float, now: float) -> UptimeReco
             outages = read_outages(database, since)
             runs = _read_job_runs(database, stored.jobs.jobs)
             maintenance.extend(read_actions(database))
+            terms = read_terms(database)
     except (sqlite3.Error, msgspec.DecodeError, zlib.error) as error:
         raise OSError(f"cannot read the outages in {path}: {error}") from error
     windows = excluded_windows(maintenance.windows(since, now), region)
-    record = UptimeRecord(since=since, watched=stored.checks.watched, windows=windows, job_runs=runs)
+    record = UptimeRecord(
+        since=since,
+        watched=stored.checks.watched,
+        windows=windows,
+        job_runs=runs,
+        excluded=maintenance.exclusions,
+        terms=terms,
+    )
     return record.with_outages(outages).with_outages(stored.checks.open_outages)

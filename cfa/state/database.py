@@ -30,6 +30,8 @@ from cfa.incidents.incident import Incident
 from cfa.incidents.notification import Notification, PendingNotification
 from cfa.state.action_rows import SCHEMA as _ACTIONS
 from cfa.state.action_rows import ActionRows
+from cfa.state.customer_rows import SCHEMA as _CUSTOMERS
+from cfa.state.customer_rows import CustomerRows
 from cfa.state.feature_rows import SCHEMA as _FEATURES
 from cfa.state.feature_rows import FeatureRows
 from cfa.state.file import StateFile
@@ -68,7 +70,7 @@ CREATE TABLE IF NOT EXISTS snapshots (
     judgement BLOB NOT NULL, notices BLOB NOT NULL, answered BLOB NOT NULL);
 CREATE INDEX IF NOT EXISTS incidents_open ON incidents (id) WHERE closed_at IS NULL;
 CREATE TABLE IF NOT EXISTS merged (number INTEGER PRIMARY KEY, feed TEXT NOT NULL, cursor INTEGER NOT NULL);
-PRAGMA user_version = 6;
+PRAGMA user_version = 7;
 """
 _LATER_INDEXES = """
 CREATE INDEX IF NOT EXISTS outbox_second_route ON outbox (incident) WHERE origin IS NOT NULL;
@@ -118,7 +120,7 @@ class Commit:
     has_seen_restore: bool = False
 
 
-class EngineDatabase(OutboxRows, ActionRows, FeatureRows, PeopleRows, SubscriptionRows, ReplicaRows):
+class EngineDatabase(OutboxRows, ActionRows, FeatureRows, PeopleRows, SubscriptionRows, CustomerRows, ReplicaRows):
     """The database, accessed on its own thread so that a slow disk delays neither the API nor a delivery.
 
     Its methods block; call them as ``await store.run(store.apply, …)``.
@@ -347,7 +349,7 @@ def _create_schema(database: sqlite3.Connection) -> None:
     database.executescript(_SCHEMA)
     if "origin" not in {row[1] for row in database.execute("PRAGMA table_info(outbox)")}:
         database.execute("ALTER TABLE outbox ADD COLUMN origin TEXT")
-    database.executescript(_LATER_INDEXES + _ACTIONS + _FEATURES + _PEOPLE + _SUBSCRIPTIONS)
+    database.executescript(_LATER_INDEXES + _ACTIONS + _FEATURES + _PEOPLE + _SUBSCRIPTIONS + _CUSTOMERS)
     create_outages(database)
 
 

@@ -17,16 +17,17 @@ import msgspec
 from cfa.config.policy import SNAPSHOT_REST_SECONDS
 from cfa.incidents.silence import matches
 from cfa.uptime.evidence import UptimeEvidence
+from cfa.uptime.excuses import Excuse, excluded_spans, excused_incident, excused_times
 from cfa.uptime.ledger.estimate import CHECKS, CLIENTS, TABLE_PROBES, TRAFFIC_SOURCES, LedgerShares
 from cfa.uptime.ledger.interval_shares import NO_SHARES, IntervalShares
-from cfa.uptime.planned import PlannedWork, excluded_spans, planned_work
 from cfa.uptime.read_back import limits_of_service, measured_outside
 from cfa.uptime.record import RecordedOutage, WatchedTime
 from cfa.uptime.run_tally import RunTally
+from cfa.uptime.terms import Terms
 from cfa.uptime.timeline import Timeline
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.spans import Span, Stretch, clip, intersect, length, subtract, union
-from fivenines_core.wire.exclusion import LedgerExclusion
+from fivenines_core.wire.exclusion import IncidentExclusion, LedgerExclusion
 from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of, whole_intervals
 from fivenines_core.wire.marks import NEVER
 from fivenines_core.wire.traffic import ALL_SOURCES, EvidenceSource
@@ -47,10 +48,13 @@ class UptimeRecord(msgspec.Struct, frozen=True, kw_only=True):
     since: float = 0.0
     watched: WatchedTime = msgspec.field(default_factory=WatchedTime)
     outages: dict[str, dict[str, RecordedOutage]] = {}
-    windows: Sequence[PlannedWork] = ()
+    windows: Sequence[Excuse] = ()
     job_runs: dict[str, RunTally] = {}
     parts_counted_until: dict[str, float] = {}
     """By service, the time after which the running engine still expects counts by part."""
+    excluded: Sequence[IncidentExclusion] = ()
+    terms: Sequence[Terms] = ()
+    """The objectives and contracts of all times. Only the record for a report has them."""
 
     def runs_between(self, job: str, start: float, end: float) -> tuple[int, int] | None:
         """Return a job's runs on time and all its runs in these whole days, or None if none is recorded."""
@@ -83,13 +87,14 @@ class UptimeBook:
         self.has_ledger = shares is not None
         """False if the caller has yet to read the ledger."""
         self._exclusions = list(exclusions)
-        self.planned = planned_work(record.windows, self._exclusions, inventory.renames, at)
-        self._planned_by_pattern: dict[str, list[PlannedWork]] = {}
-        """The planned work by the pattern of its services. Each keeps only the rest of its scope, such as a zone."""
-        for work in self.planned:
+        self.excuses = excused_times(record.windows, self._exclusions, inventory.renames, at)
+        self.excuses += [excused_incident(each, inventory.renames) for each in record.excluded]
+        self._excuses_by_pattern: dict[str, list[Excuse]] = {}
+        """The excuses by the pattern of their services. Each keeps only the rest of its scope, such as a zone."""
+        for work in self.excuses:
             scope = dict(work.scope)
             pattern = scope.pop("service", "*")
-            self._planned_by_pattern.setdefault(pattern, []).append(msgspec.structs.replace(work, scope=scope))
+            self._excuses_by_pattern.setdefault(pattern, []).append(msgspec.structs.replace(work, scope=scope))
         self._scraped = {inventory.renames.name(name) for name in record.watched.traffic}
         """The services whose servers or clients the engine has watched."""
         self._running = clip(record.watched.running, record.since, ceil(at))
@@ -151,6 +156,12 @@ class UptimeBook:
         """Return a service's timeline, by the sources that count for its uptime."""
         return Timeline(self.evidence(service, self.sources_of(service)))
 
+    def common_timeline(self, service: str) -> Timeline | None:
+        """Return the timeline without the excuses of single parts, which other customers must not learn of, if any."""
+        evidence = self.evidence(service, self.sources_of(service))
+        common = [excuse for excuse in evidence.excuses if "table" not in excuse.scope]
+        return Timeline(replace(evidence, excuses=common)) if len(common) < len(evidence.excuses) else None
+
     def source_timeline(self, service: str, source: EvidenceSource, silent: Sequence[Span] = ()) -> Timeline:
         """Return a service's timeline by one source alone, which counted nothing in the ``silent`` times."""
         evidence = self.evidence(service, [source])
@@ -165,7 +176,7 @@ class UptimeBook:
         evidence = UptimeEvidence(
             service=service,
             outages=outages,
-            planned=self._planned_work_of(names),
+            excuses=self._excuses_of(names),
             checked_time=self._recorded_time(names) if "checks" in sources else [],
             estimated=self._estimated_shares(service) if "checks" in sources else NO_SHARES,
         )
@@ -244,20 +255,20 @@ class UptimeBook:
         of_clients = (outage for outage in self._outages(service) if outage.source == "clients")
         return union(stretch.span for outage in of_clients for stretch in outage.stretches if stretch.share == 0)
 
-    def _planned_work_of(self, names: list[str]) -> list[PlannedWork]:
-        """Return a service's own planned work, and the times in which work took down a service that it needs."""
-        planned = []
-        for pattern, works in self._planned_by_pattern.items():
+    def _excuses_of(self, names: list[str]) -> list[Excuse]:
+        """Return a service's own excuses, and the times in which work took down a service that it needs."""
+        excuses = []
+        for pattern, works in self._excuses_by_pattern.items():
             if any(matches("service", pattern, name) for name in names):
-                planned += works
-        for work in self.planned:
+                excuses += works
+        for work in self.excuses:
             for name in names:
                 if name in work.needs:
                     needed_services = work.needs[name]
                     down = self.down_spans(needed_services, work.start, work.end)
                     # An empty scope covers every failure of the service.
-                    planned += [PlannedWork(start, end, scope={}) for start, end in down]
-        return planned
+                    excuses += [Excuse(start, end, scope={}) for start, end in down]
+        return excuses
 
     def down_spans(self, services: Iterable[str], start: float, end: float) -> list[Span]:
         """Return the times in a period in which any of these services was down by any source, planned or not."""

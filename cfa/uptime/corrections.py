@@ -16,12 +16,13 @@ from cfa.uptime.beside_outages import flagged_outside, standing_errors, uncounte
 from cfa.uptime.charged_once import SHORT_BLIP_SECONDS, Measurement, charged_once
 from cfa.uptime.counted_downtime import SAME_FAULT_FACTOR
 from cfa.uptime.evidence import UptimeEvidence
+from cfa.uptime.excluded_incidents import ExcludedTime, at_usual_level, excluded_times, with_excluded_incidents_named
 from cfa.uptime.excluded_parts import with_excluded_parts_apart
 from cfa.uptime.late_counts import LATE_SUMMARY, as_counted, split_off_late
 from cfa.uptime.ledger.estimate import CLIENTS, TRAFFIC_SOURCES
 from cfa.uptime.ledger.interval_shares import SHARE, START, IntervalShares, at_most, worst_shares
 from cfa.uptime.older_releases import with_earlier_figures
-from cfa.uptime.pieces import Piece, split_at_planned_work, worst_at_each_moment
+from cfa.uptime.pieces import Piece, split_at_excuses, worst_at_each_moment
 from cfa.uptime.read_back import READ_BACK_SUMMARY, outage_intervals
 from cfa.uptime.record import RecordedOutage
 from cfa.uptime.scattered import as_first_dated, less_charged, without_excluded, without_explained, without_lone_client
@@ -33,14 +34,14 @@ MIN_LISTED_SECONDS = 0.5
 
 
 class LedgerDowntime(NamedTuple):
-    """Downtime that is known only by five-minute intervals: all of it, and what lies outside planned work.
+    """Downtime that is known only by five-minute intervals: all of it, and what has no excuse.
 
     It is ``estimated`` from failed probes or late counts, or ``counted`` from scattered failed requests.
     """
 
     kind: Literal["estimated", "counted"]
     total: IntervalShares
-    unplanned: IntervalShares
+    unexcused: IntervalShares
     summary: str = ""
 
 
@@ -50,6 +51,7 @@ class Charges(NamedTuple):
     outages: Sequence[RecordedOutage] = ()
     pieces: Sequence[Piece] = ()
     from_ledger: Sequence[LedgerDowntime] = ()
+    excluded_times: Sequence[ExcludedTime] = ()
 
 
 def charge(evidence: UptimeEvidence) -> Charges:
@@ -65,7 +67,8 @@ def charge(evidence: UptimeEvidence) -> Charges:
 
     # 2. A tenant with planned work is taken out of the outages of everybody, so that step 5 can excuse it.
     #    All are down 0–100, and a quarter of the failed requests are acme's. Work on acme then leaves 75 s.
-    outages = list(with_excluded_parts_apart([*evidence.outages, *inferred], evidence))
+    outages = with_excluded_incidents_named([*evidence.outages, *inferred], evidence.excuses)
+    outages = list(with_excluded_parts_apart(outages, evidence))
 
     # 3. An outage counts only while its own kind of source, checks or traffic, had results.
     #    Checks are down 0–100, but no canary ran 40–70. That leaves 70 s, even if the servers were read throughout.
@@ -75,9 +78,9 @@ def charge(evidence: UptimeEvidence) -> Charges:
     #    Servers have 0–300 at 0.1, and 30 single probes of a second each fail. That is 30 s, and not 57 s.
     downtime = charged_once(measurements)
 
-    # 5. Downtime within planned work is set apart, and does not count against the uptime.
+    # 5. Downtime within planned work or an exclusion is set apart, and does not count against the uptime.
     #    Down 0–100, with work planned for 0–60: 60 s are planned, and 40 s count.
-    pieces = split_at_planned_work(outages, downtime, evidence)
+    pieces = split_at_excuses(outages, downtime, evidence)
 
     # 6. At each moment, the failures of one source add up, and only the worst source counts.
     #    Checks have 0–60 at 1, servers two tenants 0–100 at 0.25, and clients 0–120 at 0.25: 60 + 20 + 5 = 85 s.
@@ -86,7 +89,7 @@ def charge(evidence: UptimeEvidence) -> Charges:
     # --- Estimated downtime: the ledger's failed probes, for the times in which no checks were recorded ---
 
     from_ledger = []
-    planned_time = evidence.wholly_planned_time
+    excused_time = evidence.wholly_excused_time
     estimated = evidence.estimated
     if estimated.failures.size:
         # 7. What servers and clients have recorded for the same time is taken off.
@@ -95,11 +98,16 @@ def charge(evidence: UptimeEvidence) -> Charges:
 
         # 8. Planned work is blamed first.
         #    The probes of 0–300 amount to 150 s, and work was planned for 0–120. Then 30 s count.
-        from_ledger.append(LedgerDowntime("estimated", estimated, unplanned=estimated.outside(planned_time)))
+        from_ledger.append(LedgerDowntime("estimated", estimated, unexcused=estimated.outside(excused_time)))
 
     if any(counts.failures.size for counts in evidence.requests.values()):
         from_ledger += _charge_scattered(evidence, outages, pieces, estimated.stretches([(-inf, inf)]))
-    return Charges(outages, pieces, from_ledger)
+
+    # 20. After steps 9 to 19 below, an excluded incident takes the unusual failures of its intervals with it.
+    #     Its outage is 400–460, and 300–600 adds 10 s. If 0–300 has 1 s and 600–900 has 2 s, then 2 s count.
+    times = excluded_times(outages, evidence)
+    from_ledger = [each._replace(unexcused=at_usual_level(each.unexcused, times)) for each in from_ledger]
+    return Charges(outages, pieces, from_ledger, times)
 
 
 def _charge_scattered(
@@ -111,8 +119,8 @@ def _charge_scattered(
     have had 30. So 30 failures in 1,000 requests are 9 s, and the failure of the only request is 10 s.
     """
     watched = evidence.traffic_time
-    planned_time = evidence.wholly_planned_time
-    planned_ids = {piece.outage.id for piece in pieces if piece.is_planned}
+    excused_time = evidence.wholly_excused_time
+    excused_ids = {piece.outage.id for piece in pieces if piece.is_excused}
     # What only a balancer saw is in no tenant's counts.
     in_ledger = [piece for piece in pieces if piece.outage.estimate != "unexplained"]
     retried = [piece for piece in in_ledger if not _is_short_blip(piece.outage)]
@@ -126,8 +134,8 @@ def _charge_scattered(
 
         # 9. Failures that are excluded for only a zone or a part are taken off, in proportion to the excluded time.
         #    0–300 has 30 s, of which 15 s are in a zone that is excluded for 0–60. That leaves 30 − 15 ÷ 5 = 27 s.
-        flagged = flagged_outside([outage for outage in counted if outage.id in planned_ids], counts)
-        failures = without_excluded(counts.failures, flagged, watched, evidence.excluded_time, planned_time)
+        flagged = flagged_outside([outage for outage in counted if outage.id in excused_ids], counts)
+        failures = without_excluded(counts.failures, flagged, watched, evidence.excluded_time, excused_time)
 
         # 10. A small client that fails alone is no downtime. It may have made a tenth of a service's requests, and all
         #     of a part's. If the clients count 15 % at such a time, the service is left with 5 %, or 15 s.
@@ -181,12 +189,12 @@ def _charge_scattered(
 
     # 19. Planned work excuses these failures in proportion to its time.
     #     0–300 has 30 s, and work was planned for 0–60. Then 24 s count.
-    unplanned = subtract(watched, planned_time)
+    unexcused = subtract(watched, excused_time)
     return [
-        LedgerDowntime("counted", IntervalShares(watched, timely), IntervalShares(unplanned, timely)),
-        LedgerDowntime("estimated", IntervalShares(watched, late), IntervalShares(unplanned, late), LATE_SUMMARY),
+        LedgerDowntime("counted", IntervalShares(watched, timely), IntervalShares(unexcused, timely)),
+        LedgerDowntime("estimated", IntervalShares(watched, late), IntervalShares(unexcused, late), LATE_SUMMARY),
         LedgerDowntime(
-            "estimated", IntervalShares(watched, read_back), IntervalShares(unplanned, read_back), READ_BACK_SUMMARY
+            "estimated", IntervalShares(watched, read_back), IntervalShares(unexcused, read_back), READ_BACK_SUMMARY
         ),
     ]
 

@@ -4,9 +4,9 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 
 from cfa.config.policy import LONE_CLIENT_SHARE
+from cfa.uptime.excuses import Excuse
 from cfa.uptime.ledger.estimate import SourceCounts
 from cfa.uptime.ledger.interval_shares import NO_SHARES, IntervalShares
-from cfa.uptime.planned import PlannedWork
 from cfa.uptime.read_back import Limit
 from cfa.uptime.record import RecordedOutage
 from fivenines_core.model.spans import Span, union
@@ -24,8 +24,8 @@ class UptimeEvidence:
     """The same, with the sources that do not count. They may still know whose requests have failed."""
     inferred_outages: Sequence[RecordedOutage] = ()
     """For a part, what it is taken to have had of the outages that do not name it (:mod:`cfa.uptime.part_outages`)."""
-    planned: Sequence[PlannedWork] = ()
-    """The excluded maintenance. Its scope is empty, unless it is limited to a zone, an address, a check or a part."""
+    excuses: Sequence[Excuse] = ()
+    """Planned work and exclusions. A scope is empty, unless it is limited to a zone, an address, a check or a part."""
     checked_time: Sequence[Span] = ()
     """The times in which the engine recorded the results of checks."""
     estimated: IntervalShares = NO_SHARES
@@ -60,9 +60,14 @@ class UptimeEvidence:
         return _joined(self.probed_time, self.traffic_time)
 
     @property
-    def wholly_planned_time(self) -> list[Span]:
+    def wholly_excused_time(self) -> list[Span]:
+        """The times in which no failure counts."""
+        return union((excuse.start, excuse.end) for excuse in self.excuses if excuse.is_for_everything)
+
+    @property
+    def planned_time(self) -> list[Span]:
         """The times of planned work on the whole service."""
-        return union((work.start, work.end) for work in self.planned if not work.scope)
+        return union((work.start, work.end) for work in self.excuses if work.is_for_everything and not work.note)
 
 
 def _joined(spans: Sequence[Span], others: Sequence[Span]) -> Sequence[Span]:

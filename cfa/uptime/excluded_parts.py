@@ -1,4 +1,4 @@
-"""Take a part that has planned work out of the outages of the whole service (pure).
+"""Take a part that has planned work or an exclusion out of the outages of the whole service (pure).
 
 Work on a tenant excuses the outages within its scope. But the tenant's failed requests may also be in an outage of
 everybody, or in that of a balancer which knows no tenants. There they become a record of their own, with that scope.
@@ -9,7 +9,7 @@ from collections.abc import Iterator, Sequence
 from msgspec.structs import replace
 
 from cfa.uptime.evidence import UptimeEvidence
-from cfa.uptime.planned import PlannedWork
+from cfa.uptime.excuses import Excuse
 from cfa.uptime.record import RecordedOutage
 from cfa.uptime.scattered import LATE_SECONDS
 from fivenines_core.model.spans import Stretch, added_up, seconds_between, stretches_between
@@ -20,10 +20,10 @@ ECHO_FACTOR = 1.15
 
 def with_excluded_parts_apart(outages: Sequence[RecordedOutage], evidence: UptimeEvidence) -> Iterator[RecordedOutage]:
     """Yield the outages, with those of the whole divided where work on a part has touched them."""
-    on_parts = [work for work in evidence.planned if "table" in work.scope]
+    on_parts = [work for work in evidence.excuses if "table" in work.scope]
     for outage in outages:
         is_of_whole = outage.failed and "table" not in outage.scope
-        during = [work for work in on_parts if work.start < outage.ended_at and outage.started_at < work.end]
+        during = [work for work in on_parts if work.concerns(outage)]
         if is_of_whole and during:
             yield from _divided(outage, during, evidence.all_outages)
         else:
@@ -31,7 +31,7 @@ def with_excluded_parts_apart(outages: Sequence[RecordedOutage], evidence: Uptim
 
 
 def _divided(
-    outage: RecordedOutage, works: Sequence[PlannedWork], all_outages: Sequence[RecordedOutage]
+    outage: RecordedOutage, works: Sequence[Excuse], all_outages: Sequence[RecordedOutage]
 ) -> Iterator[RecordedOutage]:
     overlapping = [each for each in all_outages if each.failed and each.overlaps(outage)]
     of_other_source = [each for each in overlapping if each.source != outage.source]

@@ -14,10 +14,10 @@ from cfa.incidents.silence import matches
 from cfa.uptime.book import UptimeBook
 from cfa.uptime.dead_parts import dead_outages
 from cfa.uptime.evidence import UptimeEvidence
+from cfa.uptime.excuses import Excuse
 from cfa.uptime.ledger.estimate import TRAFFIC_SOURCES
 from cfa.uptime.ledger.part_counts import PartCounts, PartRequests
 from cfa.uptime.part_outages import TrafficOutages
-from cfa.uptime.planned import PlannedWork
 from cfa.uptime.read_back import limits_of_part, outage_shares, shares_of_part
 from cfa.uptime.record import RecordedOutage
 from cfa.uptime.scattered import MAX_UNREAD_SECONDS
@@ -109,7 +109,7 @@ class PartBook:
             self._shared,
             outages=[*self._shared.outages, *measured, *dead, *unexplained],
             inferred_outages=inferred,
-            planned=list(self._planned_work_of(part)),
+            excuses=list(self._excuses_of(part)),
             requests={
                 source: shares_of_part(own, self._read_back_outages.get(source, {}))
                 for source, own in requests.items()
@@ -131,9 +131,9 @@ class PartBook:
             if self._counts.was_active(self._settings.name, part, since):
                 yield outage
 
-    def _planned_work_of(self, part: str) -> Iterator[PlannedWork]:
+    def _excuses_of(self, part: str) -> Iterator[Excuse]:
         """Yield the work on the service, and that on this part. To a part, work on it is work on the whole."""
-        for work in self._shared.planned:
+        for work in self._shared.excuses:
             scope = dict(work.scope)
             pattern = scope.pop("table", None)
             if pattern is None or any(matches("table", pattern, f"{name}/{part}") for name in self._names):

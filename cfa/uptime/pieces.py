@@ -1,4 +1,4 @@
-"""Cut recorded outages into pieces that are planned or unplanned, and count no failure twice (pure)."""
+"""Cut recorded outages into pieces that are excused or unexcused, and count no failure twice (pure)."""
 
 from collections import deque
 from collections.abc import Iterable, Iterator, Sequence
@@ -7,43 +7,49 @@ from typing import NamedTuple
 
 from cfa.uptime.counted_downtime import SAME_FAULT_FACTOR
 from cfa.uptime.evidence import UptimeEvidence
+from cfa.uptime.excuses import Excuse
 from cfa.uptime.record import RecordedOutage
-from fivenines_core.model.spans import Span, Stretch, intersect, subtract, union
+from fivenines_core.model.spans import Span, Stretch, clip, subtract
 
 
 class Piece(NamedTuple):
-    """A stretch of an outage that is either wholly planned or wholly unplanned."""
+    """A stretch of an outage that is either wholly excused or wholly unexcused."""
 
     stretch: Stretch
     outage: RecordedOutage
-    is_planned: bool
+    excuse: Excuse | None = None
+
+    @property
+    def is_excused(self) -> bool:
+        """True if it does not count against the uptime."""
+        return self.excuse is not None
 
     def cut_to(self, spans: Iterable[Span]) -> "list[Piece]":
         """Return a copy of this piece for each span, with that span's start and end."""
-        return [Piece(Stretch(start, end, self.stretch.share), self.outage, self.is_planned) for start, end in spans]
+        return [Piece(Stretch(start, end, self.stretch.share), self.outage, self.excuse) for start, end in spans]
 
 
-def split_at_planned_work(
+def split_at_excuses(
     outages: Sequence[RecordedOutage], downtime: Sequence[Sequence[Stretch]], evidence: UptimeEvidence
 ) -> list[Piece]:
     """Return the ``downtime`` of each of the ``outages`` as pieces.
 
-    Work that is limited to a zone, an address, a check or a part excuses only the outages that lie within its scope.
+    An excuse that is limited to a zone, an address, a check or a part covers only the outages that lie within its scope.
+    Where an exclusion overlaps planned work, the time is planned work.
     """
-    wholly_planned = evidence.wholly_planned_time
-    limited_work = [work for work in evidence.planned if work.scope]
+    excuses = sorted(evidence.excuses, key=lambda excuse: excuse.note is not None)
     pieces = []
     for outage, stretches in zip(outages, downtime, strict=True):
-        covering = [(work.start, work.end) for work in limited_work if work.covers(outage.scope)]
-        excluded = union([*wholly_planned, *covering]) if covering else wholly_planned
+        covering = [excuse for excuse in excuses if excuse.concerns(outage) and excuse.covers(outage.scope)]
         for stretch in stretches:
             if stretch.share == 0 and outage.source != "checks":
                 continue  # only a lone client failed
             spans = [stretch.span]
-            if excluded:
-                pieces += Piece(stretch, outage, is_planned=True).cut_to(intersect(spans, excluded))
-                spans = subtract(spans, excluded)
-            pieces += Piece(stretch, outage, is_planned=False).cut_to(spans)
+            for excuse in covering:
+                excused = clip(spans, excuse.start, excuse.end)
+                pieces += Piece(stretch, outage, excuse).cut_to(excused)
+                spans = subtract(spans, excused)
+            pieces += Piece(stretch, outage).cut_to(spans)
     return pieces
 
 
@@ -51,14 +57,14 @@ def worst_at_each_moment(pieces: Sequence[Piece]) -> list[Piece]:
     """Return what counts of the pieces, in order. Those that still overlap have the same start and end, and add up."""
     kept = []
     for span, simultaneous in _moments(pieces):
-        unplanned = _worst([piece for piece in simultaneous if not piece.is_planned])
-        planned = [piece for piece in simultaneous if piece.is_planned]
-        # Work on one address does not excuse another's failure at the same time, so only the unplanned piece is kept.
+        unexcused = _worst([piece for piece in simultaneous if not piece.is_excused])
+        excused = [piece for piece in simultaneous if piece.is_excused]
+        # Work on one address does not excuse another's failure at the same time, so only the unexcused piece is kept.
         # Two tenants' failures are about different requests, and both stay.
-        if unplanned:
-            source = unplanned[0].outage.adds_to
-            planned = [piece for piece in planned if source and piece.outage.adds_to == source]
-        for piece in (*unplanned, *_worst(planned)):
+        if unexcused:
+            source = unexcused[0].outage.adds_to
+            excused = [piece for piece in excused if source and piece.outage.adds_to == source]
+        for piece in (*unexcused, *_worst(excused)):
             kept += piece.cut_to([span])
     return kept
 

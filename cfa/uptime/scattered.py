@@ -104,7 +104,7 @@ def without_excluded(
     for start, flagged_share in flagged.T.tolist():
         seen = _within_interval(watched, start)
         if not seen or _within_interval(planned, start):
-            continue  # the timeline divides such an interval into planned and unplanned downtime
+            continue  # the timeline divides such an interval into planned and unexcused downtime
         # History files have the flags, but not the times of the exclusions.
         excluded = _within_interval(exclusions, start) or seen
         excluded_fraction = length(intersect(seen, excluded)) / length(seen)

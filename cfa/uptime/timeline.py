@@ -4,7 +4,7 @@
 """
 
 from bisect import bisect_left, bisect_right
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from functools import cached_property
 from math import inf
@@ -15,8 +15,9 @@ from cfa.uptime.evidence import UptimeEvidence
 from cfa.uptime.pieces import Piece
 from cfa.uptime.same_outage import SameOutage, same_outages
 from cfa.uptime.scattered import LATE_SECONDS
+from fivenines_core.model.contracts import allowed_seconds
 from fivenines_core.model.formatting import failed_percent
-from fivenines_core.model.spans import Stretch, clip, length, union
+from fivenines_core.model.spans import Span, Stretch, clip, length, union
 from fivenines_core.wire.traffic import EvidenceSource
 
 MIN_WATCHED = 0.9
@@ -32,6 +33,7 @@ class Uptime:
     The uptime, the downtime and the remaining budget are None if the service was not watched in the period.
     ``downtime_allowed_seconds`` is for the whole period, and ``downtime_budget_remaining`` is the fraction of it left.
     ``planned_seconds`` is the length of planned work, and ``planned_downtime_seconds`` the downtime that it excuses.
+    ``excluded_downtime_seconds`` is the downtime that operators have taken out afterwards.
     ``uptime_estimated`` means that a part of the period has no record of outages, or has downtime that is an estimate.
     """
 
@@ -43,6 +45,7 @@ class Uptime:
     watched_seconds: float = 0.0
     planned_seconds: float = 0.0
     planned_downtime_seconds: float = 0.0
+    excluded_downtime_seconds: float = 0.0
     uptime_estimated: bool = False
 
 
@@ -61,17 +64,33 @@ class DowntimeRow:
     ended_at: float
     downtime_seconds: float
     planned_downtime_seconds: float
+    excluded_downtime_seconds: float = 0.0
     incident: str | None = None
     summary: str = ""
     is_ongoing: bool = False
     seen_by: tuple[EvidenceSource, ...] = ()
 
 
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ExclusionRow:
+    """The downtime that one exclusion takes out of a period. Customers never see ``incident``, ``by`` or ``reason``."""
+
+    service: str
+    began_at: float
+    ended_at: float
+    downtime_seconds: float
+    public_reason: str = ""
+    incident: str | None = None
+    by: str = ""
+    reason: str = ""
+
+
 class _Downtime(NamedTuple):
     """Seconds of downtime."""
 
-    unplanned: float = 0.0
-    planned: float = 0.0
+    unexcused: float
+    planned: float
+    excluded: float
 
 
 class Timeline:
@@ -80,7 +99,8 @@ class Timeline:
     def __init__(self, evidence: UptimeEvidence) -> None:
         self.service = evidence.service
         self.watched = evidence.watched_time
-        self.planned = evidence.wholly_planned_time
+        self.planned = evidence.planned_time
+        self._excuses = evidence.excuses
         self._estimated_times = (evidence.estimated.watched, evidence.read_back_time)
         self._late_time = evidence.late_time
         self._charges = charge(evidence)
@@ -89,31 +109,34 @@ class Timeline:
         """Yield the recorded pieces in a period, cut off at its edges."""
         first = bisect_right(self._charges.pieces, start, key=lambda piece: piece.stretch.end)
         stop = bisect_left(self._charges.pieces, end, key=lambda piece: piece.stretch.start)
-        for (since, until, share), outage, is_planned in self._charges.pieces[first:stop]:
-            yield Piece(Stretch(max(start, since), min(end, until), share), outage, is_planned)
+        for (since, until, share), outage, excuse in self._charges.pieces[first:stop]:
+            yield Piece(Stretch(max(start, since), min(end, until), share), outage, excuse)
 
     def _downtime(self, start: float, end: float) -> _Downtime:
         """Return a period's downtime from the shares and the recorded outages together, to the millisecond."""
-        unplanned = 0.0
-        planned = 0.0
-        for shares in self._charges.from_ledger:
-            seconds = _ledger_seconds(shares, start, end)
-            unplanned += seconds.unplanned
-            planned += seconds.planned
-        for piece in self._between(start, end):
-            if piece.is_planned:
-                planned += piece.stretch.seconds
-            else:
-                unplanned += piece.stretch.seconds
-        return _Downtime(round(unplanned, 3), round(planned, 3))
+        sums = [self._ledger_seconds(shares, start, end) for shares in self._charges.from_ledger]
+        sums.append(_recorded_seconds(self._between(start, end)))
+        return _Downtime(
+            unexcused=round(sum(each.unexcused for each in sums), 3),
+            planned=round(sum(each.planned for each in sums), 3),
+            excluded=round(sum(each.excluded for each in sums), 3),
+        )
+
+    def _ledger_seconds(self, shares: LedgerDowntime, start: float, end: float) -> _Downtime:
+        unexcused = shares.unexcused.seconds_in([(start, end)])
+        total = shares.total.seconds_in([(start, end)])
+        excluded = sum(
+            (_excused_in(shares, clip(each.spans, start, end)) for each in self._charges.excluded_times), 0.0
+        )
+        return _Downtime(unexcused, planned=max(0.0, total - unexcused - excluded), excluded=excluded)
 
     def uptime(self, start: float, end: float, objective: float) -> Uptime:
         """Return the figures of a period, which may end in the future."""
         watched = length(clip(self.watched, start, end))
-        allowed = round((1.0 - objective) * (end - start), 6)
+        allowed = allowed_seconds(objective, end - start)
         if not watched:
             return Uptime(uptime_verdict="not_enough_watched", downtime_allowed_seconds=allowed)
-        down, planned_down = self._downtime(start, end)
+        down, planned_down, excluded_down = self._downtime(start, end)
 
         # Downtime above the allowance misses the objective, however little was watched. Downtime within it proves
         # nothing unless most of the period was watched.
@@ -133,17 +156,23 @@ class Timeline:
             watched_seconds=watched,
             planned_seconds=length(clip(self.planned, start, end)) if self.planned else 0,
             planned_downtime_seconds=planned_down,
+            excluded_downtime_seconds=excluded_down,
             uptime_estimated=self._is_estimated(start, end),
         )
 
     def _is_estimated(self, start: float, end: float) -> bool:
         if any(times and clip(times, start, end) for times in self._estimated_times):
             return True
-        estimates = (shares.unplanned for shares in self._charges.from_ledger if shares.kind == "estimated")
-        if any(shares.seconds_in([(start, end)]) for shares in estimates):
-            return True
-        unplanned = (piece for piece in self._between(start, end) if not piece.is_planned)
-        return any(piece.outage.estimate or self._was_counted_late(piece) for piece in unplanned)
+        return self.estimated_seconds(start, end) > 0
+
+    def estimated_seconds(self, start: float, end: float) -> float:
+        """Return the downtime of a period that is an estimate."""
+        estimates = (shares.unexcused for shares in self._charges.from_ledger if shares.kind == "estimated")
+        of_ledger = sum(shares.seconds_in([(start, end)]) for shares in estimates)
+        pieces = (
+            piece for piece in self._between(start, end) if piece.outage.estimate or self._was_counted_late(piece)
+        )
+        return of_ledger + _recorded_seconds(pieces).unexcused
 
     def _was_counted_late(self, piece: Piece) -> bool:
         return piece.outage.source != "checks" and bool(clip(self._late_time, *piece.stretch.span))
@@ -155,39 +184,76 @@ class Timeline:
         return max((end for end in ends if now - end <= 2 * LATE_SECONDS), default=inf)
 
     def stretches(self, start: float, end: float) -> list[Stretch]:
-        """Return the unplanned downtime of a period, in order. Scattered failures may lie on top of an outage."""
+        """Return the unexcused downtime of a period, in order. Scattered failures may lie on top of an outage."""
         return sorted([*self.outage_stretches(start, end), *self.ledger_stretches("counted", start, end)])
 
     def outage_stretches(self, start: float, end: float) -> list[Stretch]:
-        """Return the unplanned downtime of a period without the scattered failures, in order."""
-        recorded = [piece.stretch for piece in self._between(start, end) if not piece.is_planned]
+        """Return the unexcused downtime of a period without the scattered failures, in order."""
+        recorded = [piece.stretch for piece in self._between(start, end) if not piece.is_excused]
         return sorted([*recorded, *self.ledger_stretches("estimated", start, end)])
 
     def ledger_stretches(self, kind: str, start: float, end: float) -> Iterator[Stretch]:
-        """Yield the unplanned downtime of a period that is ``estimated``, or ``counted``."""
+        """Yield the unexcused downtime of a period that is ``estimated``, or ``counted``."""
         for shares in self._charges.from_ledger:
             if shares.kind == kind:
-                yield from shares.unplanned.stretches([(start, end)])
+                yield from shares.unexcused.stretches([(start, end)])
 
     @cached_property
     def _outage_of_record(self) -> dict[str, SameOutage]:
         return same_outages(self._charges.outages)
 
     def rows(self, start: float, end: float) -> list[DowntimeRow]:
-        """Return the outages of a period in order, including those that were wholly planned."""
+        """Return the outages and the scattered failures of a period in order, including those that are excused."""
+        rows = self.outage_rows(start, end)
+        for shares in self._charges.from_ledger:
+            if shares.kind == "counted":
+                rows += self._ledger_rows(shares, start, end)
+        return sorted(rows, key=lambda row: row.began_at)
+
+    def outage_rows(self, start: float, end: float) -> list[DowntimeRow]:
+        """Return the :meth:`rows` without the scattered failures, of which a month may have thousands."""
         by_outage: dict[SameOutage, list[Piece]] = {}
         for piece in self._between(start, end):
             by_outage.setdefault(self._outage_of_record[piece.outage.id], []).append(piece)
         rows = [self._row(outage, pieces) for outage, pieces in by_outage.items()]
         for shares in self._charges.from_ledger:
-            rows += self._ledger_rows(shares, start, end)
+            if shares.kind == "estimated":
+                rows += self._ledger_rows(shares, start, end)
+        return sorted(rows, key=lambda row: row.began_at)
+
+    def exclusions(self, start: float, end: float) -> list[ExclusionRow]:
+        """Return the exclusions that take downtime out of a period. One for a part is listed only for that part."""
+        rows = []
+        for excuse in self._excuses:
+            if excuse.note is None or "table" in excuse.scope:
+                continue
+            recorded = [piece.stretch for piece in self._between(start, end) if piece.excuse is excuse]
+            intervals = next((each.spans for each in self._charges.excluded_times if each.excuse is excuse), ())
+            intervals = clip(intervals, start, end)
+            seconds = sum(stretch.seconds for stretch in recorded)
+            seconds += sum(_excused_in(shares, intervals) for shares in self._charges.from_ledger)
+            if not round(seconds, 3):
+                continue
+            times = [stretch.span for stretch in recorded] or intervals
+            rows.append(
+                ExclusionRow(
+                    service=self.service,
+                    began_at=max(excuse.start, min(since for since, _ in times)),
+                    ended_at=min(excuse.end, max(until for _, until in times)),
+                    downtime_seconds=round(seconds, 3),
+                    public_reason=excuse.note.public_reason,
+                    incident=excuse.incidents[0] if excuse.incidents else None,
+                    by=excuse.note.by,
+                    reason=excuse.note.reason,
+                )
+            )
         return sorted(rows, key=lambda row: row.began_at)
 
     def _ledger_rows(self, shares: LedgerDowntime, start: float, end: float) -> Iterator[DowntimeRow]:
         """Yield a row for each run of consecutive intervals with failures."""
         failed_intervals = shares.total.stretches([(start, end)])
         for since, until in union(stretch.span for stretch in failed_intervals):
-            down, planned = _ledger_seconds(shares, since, until)
+            down, planned, excluded = self._ledger_seconds(shares, since, until)
             yield DowntimeRow(
                 service=self.service,
                 kind=shares.kind,
@@ -196,21 +262,24 @@ class Timeline:
                 ended_at=until,
                 downtime_seconds=round(down, 6),
                 planned_downtime_seconds=round(planned, 6),
+                excluded_downtime_seconds=round(excluded, 6),
             )
 
     def _row(self, outage: SameOutage, pieces: Sequence[Piece]) -> DowntimeRow:
-        """Sum the pieces of one outage. Its times are those of its unplanned part, if it has one."""
+        """Sum the pieces of one outage. Its times are those of its unexcused part, if it has one."""
         main = outage.main
-        unplanned = [piece for piece in pieces if not piece.is_planned]
-        dated = unplanned or pieces
+        unexcused = [piece for piece in pieces if not piece.is_excused]
+        dated = unexcused or pieces
+        seconds = _recorded_seconds(pieces)
         kind: RowKind = "blip" if main.is_blip else "outage"
         return DowntimeRow(
             service=self.service,
             kind="estimated" if main.estimate == "dead" else kind,
             began_at=dated[0].stretch.start,
             ended_at=dated[-1].stretch.end,
-            downtime_seconds=round(sum(piece.stretch.seconds for piece in unplanned), 6),
-            planned_downtime_seconds=round(sum(piece.stretch.seconds for piece in pieces if piece.is_planned), 6),
+            downtime_seconds=round(seconds.unexcused, 6),
+            planned_downtime_seconds=round(seconds.planned, 6),
+            excluded_downtime_seconds=round(seconds.excluded, 6),
             incident=outage.incident,
             summary=self._summary(outage, dated),
             is_ongoing=any(record.is_ongoing for record in outage.records),
@@ -228,14 +297,26 @@ class Timeline:
         return f"an estimated {summary}" if any(map(self._was_counted_late, pieces)) else summary
 
 
-def _ledger_seconds(shares: LedgerDowntime, start: float, end: float) -> _Downtime:
-    unplanned = shares.unplanned.seconds_in([(start, end)])
-    total = shares.total.seconds_in([(start, end)])
-    return _Downtime(unplanned, planned=max(0.0, total - unplanned))
+def _recorded_seconds(pieces: Iterable[Piece]) -> _Downtime:
+    unexcused = 0.0
+    planned = 0.0
+    excluded = 0.0
+    for piece in pieces:
+        if piece.excuse is None:
+            unexcused += piece.stretch.seconds
+        elif piece.excuse.note is None:
+            planned += piece.stretch.seconds
+        else:
+            excluded += piece.stretch.seconds
+    return _Downtime(unexcused, planned, excluded)
 
 
-def _budget_remaining(down_seconds: float, allowed_seconds: float) -> float:
+def _excused_in(shares: LedgerDowntime, spans: Sequence[Span]) -> float:
+    return max(0.0, shares.total.seconds_in(spans) - shares.unexcused.seconds_in(spans))
+
+
+def _budget_remaining(down_seconds: float, budget_seconds: float) -> float:
     """Return the fraction of the allowed downtime that is left. An objective of 100 % has all of it or nothing."""
-    if allowed_seconds == 0:
+    if budget_seconds == 0:
         return 0.0 if down_seconds else 1.0
-    return round(1.0 - down_seconds / allowed_seconds, 9)
+    return round(1.0 - down_seconds / budget_seconds, 9)

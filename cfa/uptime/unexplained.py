@@ -90,7 +90,7 @@ def unexplained_outages(book: UptimeBook, service: str, period: Span) -> Iterato
 def _before_exclusions(book: UptimeBook, service: str, source: EvidenceSource) -> Timeline:
     evidence = book.evidence(service, [source])
     requests = {number: replace(counts, flagged=NO_FAILURES) for number, counts in evidence.requests.items()}
-    return Timeline(replace(evidence, planned=(), requests=requests))
+    return Timeline(replace(evidence, excuses=(), requests=requests))
 
 
 def _compare(

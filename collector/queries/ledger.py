@@ -388,7 +388,10 @@ class LedgerReader:
         """Return the exclusions in the form that reports read."""
         in_force = select_in_force(records := await self.exclusions())
         return [
-            LedgerExclusion(each.id or 0, each.start, each.end, dict(each.where), each in in_force) for each in records
+            LedgerExclusion(
+                each.id or 0, each.start, each.end, dict(each.where), each in in_force, each.who, each.reason
+            )
+            for each in records
         ]
 
     def _read_local_totals(

@@ -30,6 +30,9 @@ class StatusPage:
     title: str = "Service status"
     groups: tuple[ServiceGroup, ...] = ()
     logo_file: Path | None = None
+    customer: str | None = None
+    target: float | None = None
+    """The customer whose page it is, and the target of their contract. Only the running alarm engine fills them in."""
 
     @property
     def path(self) -> str:

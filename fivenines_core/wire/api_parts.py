@@ -21,6 +21,7 @@ class Part(msgspec.Struct, frozen=True, kw_only=True):
     watched_seconds: float = 0.0
     planned_seconds: float = 0.0
     planned_downtime_seconds: float = 0.0
+    excluded_downtime_seconds: float = 0.0
     uptime_estimated: bool = False
     requests: int = 0
     failed_requests: int = 0

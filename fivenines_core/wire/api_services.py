@@ -160,6 +160,7 @@ class Service(msgspec.Struct, frozen=True, kw_only=True):
     watched_seconds: float = 0.0
     planned_seconds: float = 0.0
     planned_downtime_seconds: float = 0.0
+    excluded_downtime_seconds: float = 0.0
     uptime_estimated: bool = False
     good: int = 0
     bad: int = 0

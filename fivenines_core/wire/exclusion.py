@@ -1,4 +1,4 @@
-"""The times that an operator has taken out of the ledger's figures, as other components read them (pure)."""
+"""The times and the incidents that an operator has taken out of the figures (pure)."""
 
 import msgspec
 
@@ -11,3 +11,20 @@ class LedgerExclusion(msgspec.Struct, frozen=True):
     end: float
     where: dict[str, str]
     in_force: bool
+    who: str = ""
+    reason: str = ""
+
+
+class IncidentExclusion(msgspec.Struct, frozen=True, kw_only=True):
+    """An incident whose downtime up to ``at`` does not count for one service or part, or with None for any.
+
+    Later downtime counts, so that a relapse is never excluded unseen. ``folded`` are the incidents that it has absorbed.
+    """
+
+    incident: str
+    service: str | None
+    at: float
+    by: str
+    reason: str
+    public_reason: str = ""
+    folded: tuple[str, ...] = ()

@@ -13,7 +13,7 @@ Span = tuple[Timestamp, Timestamp]
 Side = Literal["client", "server", "both"]
 EventName = Literal[
     "opened", "reopened", "updated", "paged", "closed", "folded", "acknowledged", "noted", "muted", "unmuted",
-    "published", "retracted",
+    "published", "retracted", "excluded", "included",
 ]  # fmt: skip
 Category = Literal["availability", "latency", "durability", "monitoring", "fire_drill"]
 Finding = Literal[

@@ -46,6 +46,7 @@ class Service(msgspec.Struct, frozen=True, kw_only=True):
     uptime_meets_objective: bool | None = None
     downtime_seconds: float | None = None
     planned_downtime_seconds: float = 0.0
+    excluded_downtime_seconds: float = 0.0
     availability: float | None = None
     meets_objective: bool | None = None
     watched_since: date | None = None

@@ -12,7 +12,7 @@ from cfa.reports.generating.compute import compute_report
 from cfa.reports.model.audience import OPERATORS, Audience
 from cfa.reports.model.report import Report, ReportedIncident
 from cfa.reports.rendering.page import render
-from cfa.uptime.planned import PlannedWork
+from cfa.uptime.excuses import Excuse
 from cfa.uptime.record import RecordedOutage
 from fivenines.config import load
 from fivenines_core.model.spans import Stretch
@@ -102,7 +102,7 @@ async def company_report(folder: Path, audience: Audience = OPERATORS, step: int
     (folder / "token").write_text("0123456789abcdef" * 2)
     config = load(folder / "fivenines.yaml").cfa
     names = [name for name, service in config.inventory.services.items() if service.checks]
-    work = PlannedWork(at(6, 2), at(6, 3), {"service": "shop"})
+    work = Excuse(at(6, 2), at(6, 3), {"service": "shop"})
     record = record_of(names, INCIDENTS, [(WEEK.start, at(7, 8))], [work]).with_outages(SHORT_AND_PLANNED)
     rows = [row for name in names for row in _rows(name, list(record.outages.get(name, {}).values()), step)]
     incidents = [ReportedIncident.of(one, config.inventory) for one in INCIDENTS]

@@ -11,7 +11,7 @@ from cfa.reports.generating.build import ReportTerms, build_report
 from cfa.reports.model.period import Period
 from cfa.reports.model.report import Report, ReportedIncident
 from cfa.uptime.book import UptimeRecord
-from cfa.uptime.planned import PlannedWork
+from cfa.uptime.excuses import Excuse
 from cfa.uptime.record import RecordedOutage, WatchedTime
 from fivenines_core.model.inventory import Inventory, MonitoredCheck, MonitoredService
 from fivenines_core.model.spans import Span, Stretch
@@ -130,7 +130,7 @@ INCIDENTS = (
 
 
 def record_of(
-    services: Sequence[str], incidents: Sequence[Incident], watched: list[Span], windows: Sequence[PlannedWork] = ()
+    services: Sequence[str], incidents: Sequence[Incident], watched: list[Span], windows: Sequence[Excuse] = ()
 ) -> UptimeRecord:
     """What an engine would have recorded of these incidents."""
     record = UptimeRecord(watched=WatchedTime(watched, dict.fromkeys(services, watched)), windows=windows)

@@ -7,7 +7,7 @@ from cfa.incidents.maintenance import MaintenanceLog
 from cfa.incidents.silence import Mute
 from cfa.services.catalogue import ServiceCatalogue
 from cfa.uptime.book import UptimeBook
-from cfa.uptime.planned import excluded_windows
+from cfa.uptime.excuses import excluded_windows
 from fivenines_core.model.status_page import main_page
 from tests.cfa.detectors.checks.story import Story
 from tests.cfa.world import START

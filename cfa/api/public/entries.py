@@ -14,7 +14,7 @@ from fivenines_core.wire import public_status as public
 from fivenines_core.wire.notice import Notice
 
 _ID_NAMESPACE = uuid.UUID("6f1d5c0e-52b7-4a43-9d3c-59a7f0c1e8b4")
-_NOT_FOR_EVERY_PAGE = ("acknowledged", "noted", "muted", "published", "retracted")
+_NOT_FOR_EVERY_PAGE = ("acknowledged", "noted", "muted", "published", "retracted", "excluded", "included")
 
 
 def _public_id(*parts: object) -> str:

@@ -10,7 +10,7 @@ from cfa.reports.figures.sources import source_histories
 from cfa.reports.model.incidents import Outage, ReportedIncident
 from cfa.reports.model.report import Downtime, Report, ServiceUptime
 from cfa.uptime.book import UptimeBook
-from cfa.uptime.timeline import DowntimeRow
+from cfa.uptime.timeline import DowntimeRow, ExclusionRow
 from fivenines_core.model.spans import clip, union
 
 MIN_EXPLAINED = 0.5
@@ -41,8 +41,15 @@ def add_uptime(
         name: title for row in rows for name in row.caused_by if (title := book.inventory.title_of(name)) != name
     }
     sources = tuple(each for line in lines for each in source_histories(book, line.service, report.start, report.end))
+    exclusions = tuple(row for line in lines for row in join.exclusions(line.service))
     return replace(
-        report, titles=titles, uptime=tuple(lines), downtime=tuple(rows), incidents=tuple(incidents), sources=sources
+        report,
+        exclusions=exclusions,
+        titles=titles,
+        uptime=tuple(lines),
+        downtime=tuple(rows),
+        incidents=tuple(incidents),
+        sources=sources,
     )
 
 
@@ -71,6 +78,9 @@ class _Join:
             removed=self._is_removed(service),
             planned=tuple(clip(timeline.planned, *self._span)),
         )
+
+    def exclusions(self, service: str) -> list[ExclusionRow]:
+        return self._timeline(service).exclusions(*self._span)
 
     def _is_removed(self, service: str) -> bool:
         """Return whether a service is neither configured here, nor checked by a canary with its own configuration."""
@@ -122,7 +132,7 @@ class _Join:
 
     def _downtime(self, service: str, start: float, end: float) -> float:
         uptime = self._timeline(service).uptime(start, end, objective=1.0)
-        return (uptime.downtime_seconds or 0.0) + uptime.planned_downtime_seconds
+        return (uptime.downtime_seconds or 0.0) + uptime.planned_downtime_seconds + uptime.excluded_downtime_seconds
 
     def charge(self, outages: Sequence[Outage], rows: Sequence[Downtime]) -> Iterator[Outage]:
         """Divide a service's downtime in one incident among its outages: each gets all until the next begins."""
@@ -142,4 +152,5 @@ class _Join:
                 outage,
                 downtime_seconds=sum((row.downtime_seconds for row in own), 0.0),
                 planned_downtime_seconds=sum((row.planned_downtime_seconds for row in own), 0.0),
+                excluded_downtime_seconds=sum((row.excluded_downtime_seconds for row in own), 0.0),
             )

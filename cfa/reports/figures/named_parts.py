@@ -31,6 +31,7 @@ def add_named_parts(
     by_id = {incident.id: incident for incident in incidents}
     lines = list(report.uptime)
     rows = list(report.downtime)
+    exclusions = [row for row in report.exclusions if row.service not in report.named_parts]
     for name in report.named_parts:
         parts = books[owner_of(name)]
         timeline = parts.timeline(part_of(name))
@@ -44,7 +45,8 @@ def add_named_parts(
                 has_requests=parts.has_requests(part_of(name)),
             )
         )
-        rows += _own_rows(name, timeline.rows(*span), by_id)
+        rows += own_rows(name, timeline.rows(*span), by_id)
+        exclusions += [replace(row, service=name) for row in timeline.exclusions(*span)]
     missing = (
         *report.missing,
         *missing_records(book, counts.services, report.span),
@@ -55,14 +57,16 @@ def add_named_parts(
         report,
         uptime=tuple(sorted(lines, key=least_budget_first)),
         downtime=tuple(rows),
-        titles=report.titles | {name: _title(name, report, book.inventory) for name in report.named_parts},
+        exclusions=tuple(exclusions),
+        titles=report.titles | {name: part_title(name, report, book.inventory) for name in report.named_parts},
         accounting=tuple(dict.fromkeys(notes)),
         missing=tuple(dict.fromkeys(missing)),
         provisional=report.provisional or book.at < report.end + SEALED_SECONDS,
     )
 
 
-def _own_rows(name: str, rows: Sequence[DowntimeRow], incidents: Mapping[str, ReportedIncident]) -> Iterator[Downtime]:
+def own_rows(name: str, rows: Sequence[DowntimeRow], incidents: Mapping[str, ReportedIncident]) -> Iterator[Downtime]:
+    """Yield the rows of a service or part, with nothing of their incidents but the updates that were addressed to it."""
     for row in rows:
         incident = incidents.get(row.incident or "")
         if incident and incident.folded_into:
@@ -71,7 +75,7 @@ def _own_rows(name: str, rows: Sequence[DowntimeRow], incidents: Mapping[str, Re
         yield replace(Downtime(**asdict(row)), service=name, incident=None, updates=updates)
 
 
-def _title(name: str, report: Report, inventory: Inventory) -> str:
+def part_title(name: str, report: Report, inventory: Inventory) -> str:
     """Return the service's title. The part's name is added where a reader could take it for another line."""
     title = inventory.title_of(owner_of(name))
     of_same_service = [other for other in report.services if owner_of(other) == owner_of(name)]

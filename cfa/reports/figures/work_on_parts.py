@@ -1,4 +1,4 @@
-"""Take the planned work on single parts out of a whole service's lines, as it concerns one tenant only (pure).
+"""Take the work on single parts and their exclusions out of a service's lines, as they concern one tenant (pure).
 
 The uptime and the downtime stay as they are. Only the mention of the downtime that such work has excused is removed.
 """
@@ -8,33 +8,38 @@ from dataclasses import replace
 
 from cfa.reports.model.report import Downtime, Report
 from cfa.uptime.book import UptimeBook
-from cfa.uptime.timeline import DowntimeRow, Timeline
+from cfa.uptime.timeline import DowntimeRow
 
 
 def without_work_on_parts(report: Report, book: UptimeBook) -> Report:
-    """Return a report of whole services with only the planned downtime that all their customers may know of."""
+    """Return a report of whole services with only the excused downtime that all their customers may know of."""
     lines = []
     rows: list[Downtime] = []
     for line in report.uptime:
         own_rows = [row for row in report.downtime if row.service == line.service]
-        evidence = book.evidence(line.service, book.sources_of(line.service))
-        common_work = [work for work in evidence.planned if "table" not in work.scope]
-        if len(common_work) == len(evidence.planned):
+        common = book.common_timeline(line.service)
+        if common is None:
             lines.append(line)
             rows += own_rows
             continue
-        common = Timeline(replace(evidence, planned=common_work))
         figures = common.uptime(report.start, report.end, line.objective)
-        lines.append(replace(line, planned_downtime_seconds=figures.planned_downtime_seconds))
-        rows += _with_planned_downtime_of(common.rows(report.start, report.end), own_rows)
+        lines.append(
+            replace(
+                line,
+                planned_downtime_seconds=figures.planned_downtime_seconds,
+                excluded_downtime_seconds=figures.excluded_downtime_seconds,
+            )
+        )
+        rows += _with_excused_downtime_of(common.rows(report.start, report.end), own_rows)
     return replace(report, uptime=tuple(lines), downtime=tuple(rows))
 
 
-def _with_planned_downtime_of(common: Sequence[DowntimeRow], rows: Sequence[Downtime]) -> Iterator[Downtime]:
-    """Yield the rows with no more planned downtime than the ``common`` ones have then. Empty rows are left out."""
-    excused = [row for row in common if row.planned_downtime_seconds]
+def _with_excused_downtime_of(common: Sequence[DowntimeRow], rows: Sequence[Downtime]) -> Iterator[Downtime]:
+    """Yield the rows with no more excused downtime than the ``common`` ones have then. Empty rows are left out."""
+    excused = [row for row in common if row.planned_downtime_seconds or row.excluded_downtime_seconds]
     for row in rows:
-        during = (other for other in excused if other.began_at < row.ended_at and row.began_at < other.ended_at)
-        seconds = min(row.planned_downtime_seconds, sum((other.planned_downtime_seconds for other in during), 0.0))
-        if row.downtime_seconds or seconds:
-            yield replace(row, planned_downtime_seconds=seconds)
+        during = [other for other in excused if other.began_at < row.ended_at and row.began_at < other.ended_at]
+        planned = min(row.planned_downtime_seconds, sum((other.planned_downtime_seconds for other in during), 0.0))
+        excluded = min(row.excluded_downtime_seconds, sum((other.excluded_downtime_seconds for other in during), 0.0))
+        if row.downtime_seconds or planned or excluded:
+            yield replace(row, planned_downtime_seconds=planned, excluded_downtime_seconds=excluded)

@@ -22,13 +22,17 @@ from msgspec import structs
 
 from cfa.config import CfaConfig
 from cfa.feeds.port import FeedUnavailable
+from cfa.reports.contracts.judging import judged_by_contract
+from cfa.reports.contracts.periods import contract_of_report
 from cfa.reports.figures.aggregate import IntervalAggregator
+from cfa.reports.figures.named_parts import add_named_parts
 from cfa.reports.figures.retention import without_expired
 from cfa.reports.figures.summary import ReportBins
 from cfa.reports.figures.trend_counts import TrendCounts
 from cfa.reports.figures.work_on_parts import without_work_on_parts
 from cfa.reports.generating.build import ReportTerms, assemble_report
-from cfa.reports.generating.parts import separate_small_parts, with_named_parts, with_parts
+from cfa.reports.generating.customers import CustomerFigures, read_lines
+from cfa.reports.generating.parts import separate_small_parts, with_parts
 from cfa.reports.generating.public import public_report
 from cfa.reports.generating.selection import SelectedLedger, select_incidents
 from cfa.reports.model.audience import OPERATORS, Audience
@@ -39,6 +43,7 @@ from cfa.reports.model.trend_model import DEFAULT_WEEKS
 from cfa.services.ledgers import LedgerSource
 from cfa.services.reading import add_totals, chunk_seconds, read_shares, split
 from cfa.uptime.book import UptimeBook, UptimeRecord
+from cfa.uptime.terms import TermsHistory
 from fivenines_core.model.part_detail import PartDetail
 from fivenines_core.model.status_page import is_part
 from fivenines_core.wire.counts import OUTCOMES
@@ -70,16 +75,31 @@ async def compute_report(
     names = dict.fromkeys(map(config.inventory.renames.name, audience.services))
     audience = replace(audience, services=tuple(names))
     record = without_expired(record or UptimeRecord(), now)
+    history = TermsHistory(record.terms, config.inventory.renames)
+    config = history.config_at(config, period.end)
     exclusions = await ledger.excluded_times()
     book = UptimeBook(config.inventory, record, now, exclusions)
     report = await _report_of_services(
         ReportTerms.of(config), period, ledger, incidents, book, counters=counters, audience=audience
     )
-    if report.named_parts:
-        # A part needs the counts of its whole service. In a book of their own, they reach nothing else in the report.
-        book_of_parts = UptimeBook(config.inventory, record, now, exclusions)
-        report = await with_named_parts(report, book_of_parts, ledger, incidents or ())
-    return public_report(report) if audience.public else report
+    # A part needs the counts of its whole service. In a book of their own, they reach nothing else in the report.
+    book_of_parts = UptimeBook(config.inventory, record, now, exclusions)
+    contract = contract_of_report(audience.services, config.customers, history, period) if audience.public else None
+    if contract:
+        with_uptime = {line.service for line in report.uptime}
+        judged = [name for name in audience.services if is_part(name) or name in with_uptime]
+        lines = await read_lines(book_of_parts, ledger, period, judged)
+        report = judged_by_contract(report, judged, contract, lines, {each.id: each for each in incidents or ()})
+    elif report.named_parts:
+        lines = await read_lines(book_of_parts, ledger, period, report.named_parts)
+        report = add_named_parts(report, book_of_parts, lines.counts, incidents or ())
+
+    if audience.public:
+        return public_report(replace(report, supplier=config.supplier.name))
+    if config.customers and not audience.services:
+        at_risk = await CustomerFigures(config, record, now).at_risk(ledger, period)
+        return replace(report, customers_at_risk=tuple(at_risk))
+    return report
 
 
 async def _report_of_services(

@@ -6,6 +6,7 @@ from dataclasses import dataclass, field, replace
 from cfa.config import CfaConfig
 from cfa.config.report import ReportConfig
 from cfa.reports.generating.compute import compute_report, incidents_needed_from
+from cfa.reports.generating.customers import record_needed_from
 from cfa.reports.generating.stored_incidents import load_incidents
 from cfa.reports.model.audience import Audience
 from cfa.reports.model.incidents import ReportedIncident
@@ -49,6 +50,6 @@ class Order:
 async def with_engine_state(order: Order, database: EngineDatabase, read_record: ReadRecord) -> Order:
     """Add the running engine's incidents and its record of outages."""
     period, since = order.period, incidents_needed_from(order.period, order.now)
-    record = await read_record(since)
+    record = await read_record(min(since, record_needed_from(order.config, period)))
     incidents = await load_incidents(database, order.config.inventory, since, period.end, titled_from=period.start)
     return replace(order, incidents=incidents, record=record)

@@ -4,24 +4,22 @@ The rest of the report reads the ledger with the small parts of large services a
 (:mod:`fivenines_core.model.part_detail`).
 """
 
-from collections.abc import Sequence
+from collections.abc import Iterator
 from dataclasses import replace
-from math import ceil
 
-from cfa.parts.reading import add_part_counts, read_part_counts
-from cfa.reports.figures.named_parts import add_named_parts
+from cfa.parts.reading import read_part_counts
 from cfa.reports.figures.summary import ReportBins, TimeBins
-from cfa.reports.generating.selection import SelectedLedger
-from cfa.reports.model.incidents import ReportedIncident
 from cfa.reports.model.report import Report
 from cfa.services.ledgers import LedgerSource
-from cfa.services.reading import chunk_seconds, read_shares, split
+from cfa.services.reading import chunk_seconds, split
 from cfa.uptime.book import UptimeBook
 from cfa.uptime.ledger.part_counts import PartCounts
-from cfa.uptime.part_book import divided_services, part_uptimes
+from cfa.uptime.part_book import PartBook, divided_services, part_uptimes
+from cfa.uptime.timeline import ExclusionRow
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.part_detail import small_parts_of
-from fivenines_core.model.subject import owner_of
+from fivenines_core.model.spans import Span
+from fivenines_core.model.subject import owner_of, part_of
 
 
 async def separate_small_parts(ledger: LedgerSource, bins: ReportBins, inventory: Inventory) -> None:
@@ -46,18 +44,15 @@ async def with_parts(report: Report, book: UptimeBook, ledger: LedgerSource) -> 
     with_totals = {line.scope for line in report.totals if line.scope_kind == "part"}
     without_figures = len(with_totals - {figure.scope for figure in report.figures})
     left_out = report.left_out | {"part": without_figures} if without_figures else report.left_out
-    return replace(report, parts=parts, left_out=left_out)
+    exclusions = (*report.exclusions, *_exclusions_of_parts(book, counts, (report.start, report.end)))
+    return replace(report, parts=parts, left_out=left_out, exclusions=exclusions)
 
 
-async def with_named_parts(
-    report: Report, book: UptimeBook, ledger: LedgerSource, incidents: Sequence[ReportedIncident]
-) -> Report:
-    """Return the report with a line for each part that it names. ``book`` must hold no counts yet."""
-    inventory = book.inventory
-    services = {owner_of(name) for name in report.named_parts}
-    selected = SelectedLedger(ledger, inventory, services)
-    until = min(report.end, ceil(book.at))
-    await read_shares(book, selected, report.start, until)
-    counts = PartCounts(services, inventory.renames, only=report.named_parts)
-    await add_part_counts(counts, selected, book, report.start, until)
-    return add_named_parts(report, book, counts, incidents)
+def _exclusions_of_parts(book: UptimeBook, counts: PartCounts, period: Span) -> Iterator[ExclusionRow]:
+    """Yield the exclusions of the parts that have one of their own."""
+    names = sorted({excuse.note.part for excuse in book.excuses if excuse.note and excuse.note.part})
+    services = {owner_of(name) for name in names}.intersection(counts.services)
+    books = {service: PartBook(book, counts, service, period) for service in services}
+    for name in names:
+        if parts := books.get(owner_of(name)):
+            yield from (replace(row, service=name) for row in parts.timeline(part_of(name)).exclusions(*period))

@@ -6,8 +6,9 @@ from typing import Any
 
 from cfa.reports.figures.accounting import UPTIME_NOTES
 from cfa.reports.model.incidents import ReportedIncident
-from cfa.reports.model.public_fields import DOWNTIME_FIELDS, PLACEHOLDERS, REPORT_FIELDS
+from cfa.reports.model.public_fields import DOWNTIME_FIELDS, EXCLUSION_FIELDS, PLACEHOLDERS, REPORT_FIELDS
 from cfa.reports.model.report import Downtime, Report
+from cfa.uptime.timeline import ExclusionRow
 
 
 def public_report(report: Report) -> Report:
@@ -24,6 +25,9 @@ def public_report(report: Report) -> Report:
         titles={name: title for name, title in report.titles.items() if name in listed},
         uptime=uptime,
         downtime=tuple(_public_row(row, incidents) for row in report.downtime if row.service in names),
+        exclusions=tuple(
+            ExclusionRow(**_values(row, EXCLUSION_FIELDS)) for row in report.exclusions if row.service in names
+        ),
         totals=totals,
         jobs=dict.fromkeys(report.jobs),
         accounting=UPTIME_NOTES,

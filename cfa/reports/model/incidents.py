@@ -46,6 +46,7 @@ class Outage:
     locations: tuple[str, ...] = ()
     downtime_seconds: float | None = None
     planned_downtime_seconds: float | None = None
+    excluded_downtime_seconds: float | None = None
     downtime_kind: str | None = None
 
     def overlaps(self, start: float, end: float) -> bool:
@@ -143,7 +144,7 @@ class ReportedIncident:
             title=title_of(incident, inventory) if titled else "",
             blip=incident.is_blip,
             is_job=incident.job is not None,
-            own_notes=tuple(text for event, text in notes if event not in ("published", "retracted")),
+            own_notes=tuple(text for event, text in notes if event not in ("published", "retracted", "excluded")),
             updates=tuple(entry.note for entry in incident.public_updates if entry.note),
             published=tuple(incident.public_updates),
             outages=tuple(outage for service in dict.fromkeys(services) for outage in _outages(incident, service)),

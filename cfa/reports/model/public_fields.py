@@ -12,12 +12,13 @@ import msgspec
 from cfa.reports.model.report import Provenance, Report
 
 REPORT_FIELDS = (
-    *("public", "title", "services", "titles", "objective"),
+    *("public", "title", "services", "titles", "objective", "supplier", "contract"),
     *("period", "start", "end", "until", "time_zone", "intervals", "computed_at", "provisional"),
-    *("uptime", "downtime", "totals", "jobs", "runs", "accounting", "missing"),
+    *("uptime", "downtime", "exclusions", "totals", "jobs", "runs", "accounting", "missing"),
 )
 _OF_EACH_OUTAGE = ("service", "began_at", "ended_at", "downtime_seconds", "planned_downtime_seconds")
-DOWNTIME_FIELDS = (*_OF_EACH_OUTAGE, "kind", "is_ongoing", "updates")
+DOWNTIME_FIELDS = (*_OF_EACH_OUTAGE, "excluded_downtime_seconds", "kind", "is_ongoing", "updates")
+EXCLUSION_FIELDS = ("service", "began_at", "ended_at", "downtime_seconds", "public_reason")
 OUTAGE_COLUMNS = (*_OF_EACH_OUTAGE, "downtime_kind")
 
 PLACEHOLDERS: dict[str, Any] = {
@@ -41,6 +42,7 @@ def to_document(report: Report) -> dict[str, Any]:
     if not report.public:
         return document
     document["downtime"] = [_only(DOWNTIME_FIELDS, row) for row in document["downtime"]]
+    document["exclusions"] = [_only(EXCLUSION_FIELDS, row) for row in document["exclusions"]]
     return _only(REPORT_FIELDS, document)
 
 

@@ -14,8 +14,10 @@ from cfa.reports.model.sla import Verdict
 from cfa.reports.model.sources import SourceHistory
 from cfa.reports.model.trend_model import Trends, WeekTrend
 from cfa.uptime.part_book import PartUptime
-from cfa.uptime.timeline import DowntimeRow, Uptime
+from cfa.uptime.timeline import DowntimeRow, ExclusionRow, Uptime
+from fivenines_core.model.contracts import CreditTier
 from fivenines_core.model.status_page import is_part
+from fivenines_core.wire.api_customers import CustomerRow
 
 View = Literal["sla", "requests", "customer"]
 """The ways of calculating availability.
@@ -259,10 +261,13 @@ class Provenance:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ServiceUptime(Uptime):
-    """A service's uptime in the period. ``planned`` has the start and end of each time of excluded work.
+    """A service's uptime in the period. ``planned`` has the start and end of each time of planned work.
 
     ``service`` may be a part that the report names, such as ``api/acme``. Only then is ``has_requests`` set. If it is
     false, the figures are those of the service's checks.
+
+    Under a contract, ``objective`` is its target, and the credit is as in
+    :class:`fivenines_core.wire.api_customers.CustomerLine`.
     """
 
     service: str
@@ -270,6 +275,24 @@ class ServiceUptime(Uptime):
     removed: bool = False
     planned: tuple[tuple[float, float], ...] = ()
     has_requests: bool | None = None
+    credit_percent: float | None = None
+    credit_is_minimum: bool = False
+    credit_rests_on_estimate: bool = False
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ContractTerms:
+    """The terms by which a customer's report judges. ``counted_from`` is later than the period's start for a new customer.
+
+    A correction has a ``version`` above 1, and ``replaces`` is then the time at which the last report was released.
+    """
+
+    customer: str
+    target: float
+    credits: tuple[CreditTier, ...]
+    counted_from: int
+    version: int = 1
+    replaces: float | None = None
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -297,6 +320,7 @@ class Downtime(DowntimeRow):
             scope={},
             downtime_seconds=self.downtime_seconds,
             planned_downtime_seconds=self.planned_downtime_seconds,
+            excluded_downtime_seconds=self.excluded_downtime_seconds,
             downtime_kind=self.kind,
         )
 
@@ -332,6 +356,9 @@ class Report:
     * ``services``: the services and parts to which the report is limited, if any.
     * ``missing``: notes on the records that do not reach back to the start of the period.
     * ``from_logs``: it was made from access logs alone, and so has no probes or incidents.
+    * ``exclusions``: the downtime that operators have taken out afterwards, with their reasons.
+    * ``supplier``, ``contract``: who sends a public report, and the terms of the customer whose parts it names.
+    * ``customers_at_risk``: those who have missed their target, or have used three quarters of their time.
     """
 
     region: str
@@ -376,6 +403,10 @@ class Report:
     services: tuple[str, ...] = ()
     missing: tuple[str, ...] = ()
     from_logs: bool = False
+    exclusions: tuple[ExclusionRow, ...] = ()
+    supplier: str = ""
+    contract: ContractTerms | None = None
+    customers_at_risk: tuple[CustomerRow, ...] = ()
 
     @property
     def named_parts(self) -> list[str]:

@@ -8,7 +8,7 @@ from cfa.reports.model.incidents import ReportedIncident
 from cfa.reports.model.period import Period
 from cfa.reports.model.report import Report
 from cfa.uptime.book import UptimeRecord
-from cfa.uptime.planned import PlannedWork
+from cfa.uptime.excuses import Excuse
 from cfa.uptime.record import RecordedOutage, WatchedTime
 from fivenines.config import parse
 from fivenines_core.model.spans import Stretch
@@ -92,8 +92,8 @@ OUTAGES = (
     ),
 )
 WINDOWS = (
-    PlannedWork(WORK_ON_ZEBRA, WORK_ON_ZEBRA + 2713, {"service": "api", "table": "api/zebra"}),
-    PlannedWork(WORK_ON_ACME, WORK_ON_ACME + 1800, {"service": "api", "table": "api/acme"}),
+    Excuse(WORK_ON_ZEBRA, WORK_ON_ZEBRA + 2713, {"service": "api", "table": "api/zebra"}),
+    Excuse(WORK_ON_ACME, WORK_ON_ACME + 1800, {"service": "api", "table": "api/acme"}),
 )
 ROWS = (
     _row("zebra", YEAR.start, 1000),

@@ -4,9 +4,9 @@ import numpy as np
 import pytest
 
 from cfa.uptime.evidence import UptimeEvidence
+from cfa.uptime.excuses import Excuse
 from cfa.uptime.ledger.estimate import CLIENTS, SERVERS, SourceCounts
 from cfa.uptime.ledger.interval_shares import IntervalShares
-from cfa.uptime.planned import PlannedWork
 from cfa.uptime.record import FailedRequests, RecordedOutage
 from cfa.uptime.timeline import Timeline
 from fivenines_core.model.spans import Stretch
@@ -39,7 +39,7 @@ def estimated(seconds):
 
 
 def work(start, end):
-    return [PlannedWork(start, end, scope={})]
+    return [Excuse(start, end, scope={})]
 
 
 def downtime(checked_time=(PERIOD,), **known):
@@ -55,7 +55,7 @@ def test_1_a_measured_downtime_replaces_a_similar_inferred_one(inferred, expecte
 def test_2_work_on_a_tenant_takes_it_out_of_everybodys_outage():
     of_acme = {"parts": {"acme": (Stretch(0, 100),)}, "failed_by_part": {"acme": failed(250)}}
     of_all = outage("servers", 0, 100, failed=failed(1000), **of_acme)
-    assert downtime(outages=[of_all], planned=[PlannedWork(0, 100, {"table": "api/acme"})]) == 75
+    assert downtime(outages=[of_all], excuses=[Excuse(0, 100, {"table": "api/acme"})]) == 75
 
 
 def test_3_an_outage_counts_only_while_its_source_had_results():
@@ -68,7 +68,7 @@ def test_4_single_failed_probes_add_nothing_to_the_failed_requests():
 
 
 def test_5_planned_downtime_does_not_count():
-    assert downtime(outages=[outage("checks", 0, 100)], planned=work(0, 60)) == 40
+    assert downtime(outages=[outage("checks", 0, 100)], excuses=work(0, 60)) == 40
 
 
 def test_6_the_worst_source_counts_at_each_moment():
@@ -82,7 +82,7 @@ def test_7_an_estimate_adds_only_what_traffic_has_not_recorded():
 
 
 def test_8_an_estimate_blames_planned_work_first():
-    assert downtime(estimated=estimated(150), planned=work(0, 120), checked_time=[]) == 30
+    assert downtime(estimated=estimated(150), excuses=work(0, 120), checked_time=[]) == 30
 
 
 def test_9_an_excluded_zone_comes_off_in_proportion():
@@ -136,4 +136,4 @@ def test_17_a_late_count_is_listed_as_an_estimate():
 
 
 def test_18_planned_work_excuses_scattered_failures_in_proportion():
-    assert downtime(requests={SERVERS: counted(30)}, planned=work(0, 60)) == 24
+    assert downtime(requests={SERVERS: counted(30)}, excuses=work(0, 60)) == 24

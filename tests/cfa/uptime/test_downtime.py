@@ -13,7 +13,7 @@ from cfa.services.reading import read_record
 from cfa.state.database import Commit, EngineDatabase, Snapshot
 from cfa.uptime.book import UptimeBook
 from cfa.uptime.ended_stretches import MAX_STRETCHES
-from cfa.uptime.planned import PlannedWork, excluded_windows
+from cfa.uptime.excuses import Excuse, excluded_windows
 from fivenines_core.model.spans import Stretch
 from fivenines_core.wire.exclusion import LedgerExclusion
 from fivenines_core.wire.series import CutOff
@@ -147,7 +147,7 @@ def test_a_repeating_window_takes_out_exactly_what_it_covers(outage, scope, seco
 
 def test_an_exclusion_of_the_ledger_counts_until_it_is_undone_or_its_window_is_ended(outage):
     excluded, undone = (LedgerExclusion(1, START, START + 50, {"table": "shop"}, each) for each in (True, False))
-    ended_early = PlannedWork(START, START + 25, {"service": "shop"}, exclusion=1)
+    ended_early = Excuse(START, START + 25, {"service": "shop"}, exclusion=1)
     assert figures(outage, (), [excluded]).downtime_seconds == 30
     assert figures(outage, [ended_early], [excluded]).downtime_seconds == 55
     assert figures(outage, [ended_early], [undone]).downtime_seconds == 60
@@ -163,7 +163,7 @@ def test_a_renamed_service_keeps_its_past(outage):
     outage.restart({"market": TWO_CHECKS | {"was": "shop"}})
     outage.run(20)
     assert figures(outage, service="market").uptime == 0.5
-    assert figures(outage, [PlannedWork(START, START + 90, {"service": "sh*"})], service="market").uptime == 1
+    assert figures(outage, [Excuse(START, START + 90, {"service": "sh*"})], service="market").uptime == 1
 
 
 @pytest.mark.slow

@@ -4,8 +4,8 @@ import pytest
 from msgspec.structs import replace
 
 from cfa.parts.summary import summary_of
+from cfa.uptime.excuses import Excuse
 from cfa.uptime.part_book import worst_first
-from cfa.uptime.planned import PlannedWork
 from cfa.uptime.record import WatchedTime
 from fivenines_core.model.spans import Stretch
 from tests.cfa.uptime.uptime_support import (
@@ -84,7 +84,7 @@ async def test_only_the_chosen_sources_count(source):
 @pytest.mark.parametrize(("scope", "of_acme"), [({"service": "shop"}, 40), ({"table": ELM}, 100)])
 async def test_a_window_excuses_the_parts_that_it_covers_to_the_second(scope, of_acme):
     both = outage("servers", 100, 200, parts=naming("acme", "elm"))
-    windows = [PlannedWork(START + 100, START + 160, scope)]
+    windows = [Excuse(START + 100, START + 160, scope)]
     assert await downtime(ELM_FAILS, [both], windows=windows) == {"acme": of_acme, "elm": 40}
 
 
@@ -104,7 +104,7 @@ async def test_parts_that_a_crowded_outage_could_not_name_get_its_times_and_not_
     rows = [servers(0, 2000, 6000), servers(0, 1, 3, ELM), servers(0, 5, 0, "shop/oak")]
     seconds = await downtime(rows, [crowded])
     assert (seconds["acme"], seconds["elm"], seconds["oak"]) == (100, 100, 0)
-    windows = [PlannedWork(START + 100, START + 200, {})]
+    windows = [Excuse(START + 100, START + 200, {})]
     assert set((await downtime(rows, [crowded], windows=windows)).values()) == {0}
 
 

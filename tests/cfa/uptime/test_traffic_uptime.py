@@ -3,7 +3,7 @@
 import pytest
 from msgspec.structs import replace
 
-from cfa.uptime.planned import PlannedWork
+from cfa.uptime.excuses import Excuse
 from cfa.uptime.record import WatchedTime
 from fivenines_core.wire.exclusion import LedgerExclusion
 from fivenines_core.wire.observation import Level, Outcome
@@ -127,7 +127,7 @@ async def test_healthy_traffic_does_not_prolong_an_outage_while_no_canary_runs()
 
 async def test_a_window_applies_to_outages_to_the_second_and_to_scattered_failures_in_proportion():
     rows = [replace(servers(0, 200, 100), excluded=True)]
-    windows = [PlannedWork(START + 30, START + 60, {"service": "shop"})]
+    windows = [Excuse(START + 30, START + 60, {"service": "shop"})]
     assert await downtime(rows, windows=windows) == 90
     assert await downtime(rows, [outage("servers", 0, 100)], windows=windows) == 70
 

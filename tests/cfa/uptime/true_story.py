@@ -8,8 +8,8 @@ import numpy as np
 from cfa.parts.reading import read_part_counts
 from cfa.services.reading import read_shares
 from cfa.uptime.book import UptimeBook
+from cfa.uptime.excuses import Excuse
 from cfa.uptime.part_book import PartBook
-from cfa.uptime.planned import PlannedWork
 from fivenines_core.model.late_counts import by_interval
 from fivenines_core.wire.codec import IntervalRow
 from fivenines_core.wire.interval import interval_of
@@ -142,7 +142,7 @@ class TrueStory(Story):
     async def rows(self) -> dict[str, list]:
         """Return the rows of downtime of the service, and of each part."""
         period = (interval_of(START), int(START) + self.second)
-        windows = [PlannedWork(*period, {"table": f"api/{self.excluded}"})] if self.excluded else []
+        windows = [Excuse(*period, {"table": f"api/{self.excluded}"})] if self.excluded else []
         book = UptimeBook(self.config.cfa.inventory, self.evaluator.uptime_record(period[0], windows), period[1])
         await read_shares(book, self, *period)
         parts = PartBook(book, await read_part_counts(self, book, [SERVICE], *period), SERVICE, period)

@@ -6,7 +6,7 @@ import pytest
 
 from cfa.services.reading import read_shares
 from cfa.uptime.book import UptimeBook, UptimeRecord
-from cfa.uptime.planned import PlannedWork
+from cfa.uptime.excuses import Excuse
 from cfa.uptime.record import RecordedOutage, WatchedTime
 from fivenines.config import parse
 from fivenines_core.model.spans import Stretch
@@ -65,5 +65,5 @@ async def test_failures_beside_a_recorded_outage_are_estimated():
 
 @pytest.mark.parametrize(("planned", "seconds"), [(70, 0), (45, 15)])
 async def test_an_intervals_failures_are_put_down_to_its_planned_work_first(planned, seconds):
-    record = UptimeRecord(windows=[PlannedWork(START + 20, START + 20 + planned, {"service": "shop"})])
+    record = UptimeRecord(windows=[Excuse(START + 20, START + 20 + planned, {"service": "shop"})])
     assert await figures([row(0, 240, 60)], record) == (seconds, 300, True)

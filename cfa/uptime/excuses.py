@@ -1,22 +1,24 @@
-"""List the planned work, whose downtime does not count against a service's uptime (pure).
+"""List the *excuses*: the reasons for which some downtime does not count against an uptime (pure).
 
-Planned work has two sources. One is a maintenance *window* that an operator added with ``--exclude``. The other is an
-*exclusion*: a time that was taken out of the figures in the ledger, the collector's database of counts. A window
-usually has an exclusion as its copy in the ledger, and the two must not be listed twice.
+*Planned work* is a maintenance window that an operator added with ``--exclude``. An *exclusion* is made afterwards: of
+an incident, or of a time in the ledger, the collector's database of counts. A window usually has a copy among the
+ledger's exclusions, and the two must not be listed twice.
 """
 
 import glob
 from collections.abc import Iterable, Mapping, Sequence
 from fnmatch import fnmatchcase
+from math import ceil
 
 import msgspec
 
 from cfa.incidents.maintenance import Window
 from cfa.incidents.silence import matches
+from cfa.uptime.record import RecordedOutage
 from fivenines_core.model.renames import Renames
 from fivenines_core.model.spans import Span, union
 from fivenines_core.model.subject import owner_of, service_of, with_owner
-from fivenines_core.wire.exclusion import LedgerExclusion
+from fivenines_core.wire.exclusion import IncidentExclusion, LedgerExclusion
 
 _SAME_START_SECONDS = 60.0
 """A window and its copy in the ledger start less than this far apart."""
@@ -24,8 +26,17 @@ _ALL_CHECKS = {("vantage", "canary"), ("operation", "check")}
 """The conditions of an exclusion that every check meets, and that therefore do not narrow its scope."""
 
 
-class PlannedWork(msgspec.Struct, frozen=True):
-    """A time in which the failures within ``scope``, such as ``{"service": "db-*"}``, are planned.
+class ExclusionNote(msgspec.Struct, frozen=True, kw_only=True):
+    """The author and the reasons of an exclusion, and the ``part`` such as ``api/acme`` to which it is limited."""
+
+    by: str
+    reason: str
+    public_reason: str = ""
+    part: str | None = None
+
+
+class Excuse(msgspec.Struct, frozen=True):
+    """A time in which the failures within ``scope``, such as ``{"service": "db-*"}``, do not count.
 
     ``exclusion`` is the id of the window's copy in the ledger, if there is one.
 
@@ -38,13 +49,27 @@ class PlannedWork(msgspec.Struct, frozen=True):
     scope: dict[str, str]
     exclusion: int | None = None
     needs: dict[str, list[str]] = {}
+    note: ExclusionNote | None = None
+    """Planned work has none."""
+    incidents: tuple[str, ...] = ()
+    """If there are any, only their outages are excused."""
+
+    @property
+    def is_for_everything(self) -> bool:
+        """True if it covers every failure of its time."""
+        return not self.scope and not self.incidents
+
+    def concerns(self, outage: RecordedOutage) -> bool:
+        """Return whether an outage has the right time and incident, whatever its scope."""
+        is_during = self.start < outage.ended_at and outage.started_at < self.end
+        return is_during and (not self.incidents or outage.incident in self.incidents)
 
     def covers(self, scope: Mapping[str, str]) -> bool:
-        """Return whether the ``scope`` of a failure lies inside the scope of this work."""
+        """Return whether the ``scope`` of a failure lies inside the scope of this excuse."""
         return all(key in scope and matches(key, pattern, scope[key]) for key, pattern in self.scope.items())
 
 
-def excluded_windows(windows: Iterable[Window], region: str) -> list[PlannedWork]:
+def excluded_windows(windows: Iterable[Window], region: str) -> list[Excuse]:
     """Return the maintenance windows that were added with ``--exclude`` and apply to this region."""
     works = []
     pieces = [piece for window in windows for piece in window.pieces()]
@@ -55,14 +80,14 @@ def excluded_windows(windows: Iterable[Window], region: str) -> list[PlannedWork
         scope = dict(mute.scope)
         region_pattern = scope.pop("region", "*")
         if is_excluded and fnmatchcase(region, region_pattern):
-            works.append(PlannedWork(piece.start, piece.end, scope, mute.exclusion, mute.needs))
+            works.append(Excuse(piece.start, piece.end, scope, mute.exclusion, mute.needs))
     return works
 
 
-def planned_work(
-    windows: Sequence[PlannedWork], exclusions: Iterable[LedgerExclusion], renames: Renames, at: float
-) -> list[PlannedWork]:
-    """Return all planned work up to ``at``, in whole seconds.
+def excused_times(
+    windows: Sequence[Excuse], exclusions: Iterable[LedgerExclusion], renames: Renames, at: float
+) -> list[Excuse]:
+    """Return the planned work and the ledger's exclusions up to ``at``, in whole seconds.
 
     If an exclusion is the copy of a window, only the window is listed, because its times are more exact. If an operator
     has undone that exclusion, neither is listed.
@@ -74,36 +99,52 @@ def planned_work(
         if is_undone:
             works = [work for work in works if work not in own_windows]
         elif not own_windows:
-            works.append(PlannedWork(exclusion.start, exclusion.end, _scope_of(exclusion, renames)))
+            part = _part_named(exclusion.where.get("table", ""), renames)
+            note = ExclusionNote(by=exclusion.who, reason=exclusion.reason, part=part)
+            works.append(Excuse(exclusion.start, exclusion.end, _scope_of(exclusion.where, renames), note=note))
     return [
-        PlannedWork(round(work.start), round(min(work.end, at)), work.scope, needs=work.needs)
+        Excuse(round(work.start), round(min(work.end, at)), work.scope, needs=work.needs, note=work.note)
         for work in works
         if work.start < at
     ]
+
+
+def excused_incident(exclusion: IncidentExclusion, renames: Renames) -> Excuse:
+    """Return the excuse for an excluded incident."""
+    name = exclusion.service or ""
+    note = ExclusionNote(
+        by=exclusion.by, reason=exclusion.reason, public_reason=exclusion.public_reason, part=_part_named(name, renames)
+    )
+    incidents = (exclusion.incident, *exclusion.folded)
+    return Excuse(0, ceil(exclusion.at), _scope_of({"table": name}, renames), note=note, incidents=incidents)
+
+
+def _part_named(name: str, renames: Renames) -> str | None:
+    return renames.name(name) if service_of(name) else None
 
 
 def excluded_spans(exclusions: Iterable[LedgerExclusion], renames: Renames, service: str) -> list[Span]:
     """Return the times of the exclusions that may apply to some of a service's real requests."""
     spans = []
     for exclusion in exclusions:
-        scope = _scope_of(exclusion, renames)
+        scope = _scope_of(exclusion.where, renames)
         is_of_one_check = "endpoint" in scope
         if exclusion.in_force and not is_of_one_check and matches("service", scope.get("service", "*"), service):
             spans.append((exclusion.start, exclusion.end))
     return union(spans)
 
 
-def _belong_together(window: PlannedWork, exclusion: LedgerExclusion) -> bool:
+def _belong_together(window: Excuse, exclusion: LedgerExclusion) -> bool:
     # Each collector numbers its own exclusions, so two exclusions may have the same id. The start tells them apart.
     return window.exclusion == exclusion.id and abs(window.start - exclusion.start) < _SAME_START_SECONDS
 
 
-def _scope_of(exclusion: LedgerExclusion, renames: Renames) -> dict[str, str]:
+def _scope_of(where: Mapping[str, str], renames: Renames) -> dict[str, str]:
     """Return an exclusion's conditions as a scope of glob patterns, with the service under its current name.
 
     For the counts of checks, the ledger stores the service's name in the field ``table``.
     """
-    narrowing_conditions = exclusion.where.items() - _ALL_CHECKS
+    narrowing_conditions = where.items() - _ALL_CHECKS
     scope = dict(narrowing_conditions)
     table = scope.pop("table", "")
     service = owner_of(table) or scope.get("service")

@@ -1,0 +1,96 @@
+"""At the end of a period, release the reports that go automatically, and count the drafts that wait (shell)."""
+
+import asyncio
+from collections import Counter
+from collections.abc import Awaitable, Callable, Iterator, Mapping
+from functools import partial
+
+from cfa.config import CfaConfig
+from cfa.customers.desk import Desk
+from cfa.customers.releasing import needs_review
+from cfa.customers.sent import SentReports
+from cfa.reports.contracts.periods import ContractPeriod, period_at
+from cfa.reports.model.period import SEALED_SECONDS, Period
+from cfa.uptime.terms import TermsHistory
+from fivenines_core.model.contracts import Customer
+from fivenines_core.wire.api_customers import CustomerRow
+
+CATCH_UP_PERIODS = 3
+POLL_SECONDS = 10.0
+START_DELAY_SECONDS = 60.0
+"""After a stop, the collector must first have read the missed time from logs or Prometheus."""
+
+
+def finished_periods(customer: Customer, history: TermsHistory, today: Period) -> Iterator[ContractPeriod]:
+    """Yield a customer's latest periods. Those from before it was configured are sent only on request."""
+    contract = period_at(customer, history, today.start, today.zone)
+    for _ in range(CATCH_UP_PERIODS):
+        contract = period_at(customer, history, contract.period.start - 1, today.zone)
+        if not contract.has_begun or contract.period.end <= history.configured_at(customer.name):
+            return
+        if contract.period.end <= today.start:  # a new unit may reach back into the running period
+            yield contract
+
+
+class Closing:
+    """The background task. It compares what is owed with what was sent, so a stop over the month's end loses nothing."""
+
+    def __init__(
+        self, config: CfaConfig, history: TermsHistory, desk: Desk, sent: SentReports, clock: Callable[[], float]
+    ) -> None:
+        self._config = config
+        self._history = history
+        self._desk = desk
+        self._sent = sent
+        self._clock = clock
+        self._today: Period | None = None
+        self._finished: list[ContractPeriod] = []
+        self._tried: set[Period] = set()
+        """The periods whose automatic reports have been released. Those that are left need a review."""
+
+    async def run(
+        self,
+        announce: Callable[[Mapping[str, int]], Awaitable[None]],
+        sleep: Callable[[float], Awaitable[None]] = asyncio.sleep,
+    ) -> None:
+        """Run until cancelled. ``announce`` is told the number of waiting drafts by period, again and again."""
+        await sleep(START_DELAY_SECONDS)
+        while True:
+            await self.release_automatic()
+            if not self._automatic():
+                await announce(self.waiting_drafts())
+            await sleep(POLL_SECONDS)
+
+    def waiting_drafts(self) -> dict[str, int]:
+        """Return the number of reports that have not been released, by the name of their period."""
+        return dict(Counter(contract.period.name for contract in self._unsent()))
+
+    async def release_automatic(self) -> None:
+        """Release the reports under ``send: automatically`` that need no review."""
+        for period, names in self._automatic().items():
+            computed = await self._desk.drafts(period)
+            is_final = computed.at >= period.end + SEALED_SECONDS  # an open console may have asked a moment too early
+            if is_final:
+                await self._desk.release(computed, partial(_goes_automatically, names), by=None)
+                self._tried.add(period)
+
+    def _automatic(self) -> dict[Period, set[str]]:
+        names: dict[Period, set[str]] = {}
+        if self._config.customer_mail_server is None:
+            return names
+        for contract in self._unsent():
+            if contract.customer.sla.send == "automatically" and contract.period not in self._tried:
+                names.setdefault(contract.period, set()).add(contract.customer.name)
+        return names
+
+    def _unsent(self) -> list[ContractPeriod]:
+        today = Period.containing(self._clock() - SEALED_SECONDS, "day", self._config.report_zone)
+        if today != self._today:
+            self._today = today
+            with_address = [customer for customer in self._config.customers if customer.to]
+            self._finished = [each for one in with_address for each in finished_periods(one, self._history, today)]
+        return [each for each in self._finished if not self._sent.versions(each.customer.name, each.period.name)]
+
+
+def _goes_automatically(names: set[str], row: CustomerRow) -> bool:
+    return row.name in names and row.state == "draft" and not needs_review(row)

@@ -1,0 +1,73 @@
+"""Join the customers' present figures with what they have been sent, and release reports (shell)."""
+
+import asyncio
+from collections.abc import Callable
+
+from msgspec.structs import replace
+
+from cfa.config import CfaConfig
+from cfa.customers.documents import Draft
+from cfa.customers.drafts import Computed, Drafts
+from cfa.customers.releasing import next_document, next_version, state_of, unreached
+from cfa.customers.sent import ReportKey, SentReport, SentReports
+from cfa.reports.model.period import Period
+from fivenines_core.wire.api_customers import CustomerRow, ReportState, SendResult
+
+
+class Desk:
+    """The one way in which a report is released, by an operator or automatically."""
+
+    def __init__(self, config: CfaConfig, drafts: Drafts, sent: SentReports, clock: Callable[[], float]) -> None:
+        self._config = config
+        self._drafts = drafts
+        self._sent = sent
+        self._clock = clock
+        self._pages = {page.customer: page for page in config.status_pages}
+        self._releasing = asyncio.Lock()
+
+    async def drafts(self, period: Period) -> Computed:
+        """Return the drafts with their states and pages. Raises ``ReportFailed`` or ``FeedUnavailable``."""
+        computed = await self._drafts.get(period)
+        return computed._replace(drafts=[self._with_state(draft, computed.at) for draft in computed.drafts])
+
+    def _with_state(self, draft: Draft, computed_at: float) -> Draft:
+        page = self._pages[draft.row.name]
+        row = replace(
+            draft.row,
+            sent=self._sent.versions(draft.row.name, draft.row.period),
+            page_path=page.path,
+            page_url=self._config.status_page_url(page),
+        )
+        return Draft(replace(row, state=state_of(row, computed_at)), draft.document)
+
+    async def release(self, computed: Computed, is_wanted: Callable[[CustomerRow], bool], by: str | None) -> SendResult:
+        """Release the wanted drafts and corrections. An unchanged report goes only to the addresses that lack it."""
+        # A caller that hangs up must not leave reports in the database that the sender does not know of.
+        return await asyncio.shield(self._release(computed, is_wanted, by))
+
+    async def _release(
+        self, computed: Computed, is_wanted: Callable[[CustomerRow], bool], by: str | None
+    ) -> SendResult:
+        released: list[tuple[SentReport, bytes]] = []
+        queued = []
+        skipped: dict[str, ReportState] = {}
+        async with self._releasing:
+            for earlier in computed.drafts:
+                draft = self._with_state(earlier, computed.at)  # two operators may have pressed the button at once
+                row = draft.row
+                state = state_of(row, computed.at)
+                if not is_wanted(row):
+                    skipped[row.name] = state
+                elif state in ("draft", "changed") and row.to:
+                    report = SentReport(row.name, row.period, next_version(row, by, self._clock()))
+                    released.append((report, next_document(draft)))
+                    queued.append(row.name)
+                elif state in ("sending", "sent", "refused") and unreached(row):
+                    await self._sent.send_again(ReportKey(row.name, row.period, len(row.sent)), unreached(row))
+                    queued.append(row.name)
+                else:
+                    skipped[row.name] = state if row.to else "no_address"
+                await asyncio.sleep(0)  # marking a thousand corrections must not hold up a page
+            await self._sent.add(released)
+        corrections = tuple(report.customer for report, _ in released if report.sent.is_correction)
+        return SendResult(queued=tuple(queued), corrections=corrections, skipped=skipped)

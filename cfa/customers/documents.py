@@ -1,0 +1,34 @@
+"""Pack a customer's report, so that a thousand fit in memory and years of them in the database (pure)."""
+
+import zlib
+from dataclasses import replace
+
+import msgspec
+
+from cfa.reports.model.public_fields import from_document, to_document
+from cfa.reports.model.report import Report
+from fivenines_core.wire.api_customers import CustomerRow
+
+
+class Draft(msgspec.Struct, frozen=True):
+    """A customer's present figures for one period, and the packed report that has them."""
+
+    row: CustomerRow
+    document: bytes
+
+
+def pack(report: Report) -> bytes:
+    """Return a report as compressed JSON."""
+    return zlib.compress(msgspec.json.encode(to_document(report)))
+
+
+def unpack(document: bytes) -> Report:
+    """Return the report that was packed."""
+    return from_document(msgspec.json.decode(zlib.decompress(document)))
+
+
+def as_correction(document: bytes, version: int, replaces: float) -> bytes:
+    """Return a report with the mark that it replaces the one that was released at the time ``replaces``."""
+    report = unpack(document)
+    assert report.contract is not None
+    return pack(replace(report, contract=replace(report.contract, version=version, replaces=replaces)))

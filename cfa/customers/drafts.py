@@ -1,0 +1,122 @@
+"""Have the drafts of all customers computed in a child process, and keep them for a while (shell)."""
+
+import asyncio
+from collections.abc import Callable
+from dataclasses import dataclass
+from math import inf
+from typing import NamedTuple
+
+import msgspec
+
+from cfa.customers.documents import Draft
+from cfa.engine.engine import Engine
+from cfa.reports.contracts.periods import periods_for
+from cfa.reports.contracts.rows import worst_first
+from cfa.reports.generating.customers import CustomerFigures
+from cfa.reports.generating.job_process import run_in_child
+from cfa.reports.generating.stored_incidents import load_incidents
+from cfa.reports.model.period import Period
+from cfa.services.live import LiveUptime
+from cfa.state.database import EngineDatabase
+from cfa.uptime.scattered import MAX_UNREAD_SECONDS
+from cfa.uptime.terms import TermsHistory
+from fivenines_core.wire.exclusion import LedgerExclusion
+
+MIN_KEPT_SECONDS = 30.0
+KEPT_FACTOR = 10
+"""Drafts are used for this many times as long as they took, so that an open console cannot keep a core busy."""
+MAX_PERIODS = 4
+
+
+class Computed(NamedTuple):
+    """The drafts of one period as of ``at``, the worst first."""
+
+    at: float
+    drafts: list[Draft]
+    expires_at: float
+
+
+class _Basis(NamedTuple):
+    """Drafts are out of date as soon as an operator has excluded downtime, or has published or retracted an update."""
+
+    last_action: int
+    ledger_exclusions: list[LedgerExclusion]
+
+
+@dataclass(frozen=True, slots=True)
+class _Computation:
+    basis: _Basis
+    task: asyncio.Task[Computed]
+
+
+class Drafts:
+    """The drafts of the periods that were last asked for. One computation runs at a time, and its callers share it."""
+
+    def __init__(
+        self,
+        engine: Engine,
+        database: EngineDatabase,
+        uptime: LiveUptime,
+        history: TermsHistory,
+        clock: Callable[[], float],
+    ) -> None:
+        self._engine = engine
+        self._database = database
+        self._uptime = uptime
+        self._history = history
+        self._clock = clock
+        self._computations: dict[Period, _Computation] = {}
+        self._computing = asyncio.Lock()
+
+    async def get(self, period: Period) -> Computed:
+        """Return current drafts. The work goes on if the caller gives up. Raises ``ReportFailed`` or ``FeedUnavailable``."""
+        ledger_exclusions = await self._uptime.ledger_exclusions()
+        basis = _Basis(self._engine.evaluator.triage.applied, ledger_exclusions)
+        known = self._computations.get(period)
+        if known and not known.task.done():
+            computed = await asyncio.shield(known.task)
+            return computed if known.basis == basis else await self.get(period)
+        if known and known.task.exception():
+            del self._computations[period]  # a caller that polls learns of the failure, and its next call tries again
+            return known.task.result()
+        if known and known.basis == basis and self._is_current(known.task.result(), period):
+            return known.task.result()
+
+        self._forget_oldest()
+        task = asyncio.create_task(self._compute(period))
+        self._computations[period] = _Computation(basis, task)
+        try:
+            return await asyncio.shield(task)
+        except OSError:
+            self._computations.pop(period, None)
+            raise
+
+    def _is_current(self, computed: Computed, period: Period) -> bool:
+        has_late_counts = self._uptime.counts_valid_until(computed.at) < min(period.end, computed.at)
+        return computed.at <= self._clock() < computed.expires_at and not has_late_counts
+
+    def _forget_oldest(self) -> None:
+        finished = [period for period, computation in self._computations.items() if computation.task.done()]
+        if len(finished) >= MAX_PERIODS:
+            del self._computations[finished[0]]
+
+    async def _compute(self, period: Period) -> Computed:
+        async with self._computing:
+            config = self._engine.config
+            now = self._clock()
+            contracts = periods_for(config.customers, self._history, period, now)
+            if not contracts:
+                return Computed(now, [], now)
+            since = min(contract.period.start for contract in contracts) - MAX_UNREAD_SECONDS
+            incidents = await load_incidents(self._database, config.inventory, since, now, titled_from=inf)
+            figures = CustomerFigures(config, await self._uptime.record(since), now, incidents)
+            output = await run_in_child("drafts", figures, contracts, program="cfa.customers.jobs")
+        drafts = sorted(msgspec.msgpack.decode(output, type=list[Draft]), key=lambda draft: worst_first(draft.row))
+        return Computed(now, drafts, now + max(MIN_KEPT_SECONDS, KEPT_FACTOR * (self._clock() - now)))
+
+    async def close(self) -> None:
+        """Cancel the computations that are in progress."""
+        tasks = [computation.task for computation in self._computations.values()]
+        for task in tasks:
+            task.cancel()
+        await asyncio.gather(*tasks, return_exceptions=True)

@@ -1,0 +1,31 @@
+"""Give each customer a status page (pure)."""
+
+import hmac
+import re
+from dataclasses import replace
+
+from cfa.config import CfaConfig
+from fivenines_core.model.status_page import ServiceGroup, StatusPage
+
+SECRET_CHARACTERS = 20
+MAX_READABLE_CHARACTERS = 40
+
+
+def with_customer_pages(config: CfaConfig, key: str) -> CfaConfig:
+    """Return the configuration with a page for each customer who names none, and with the targets on their pages."""
+    pages = {page.name: page for page in config.status_pages}
+    for customer in config.customers:
+        if customer.page:
+            page = pages[customer.page]
+        else:
+            groups = (ServiceGroup("", customer.services),)
+            page = StatusPage(name=page_name(customer.name, key), title=f"Status for {customer.title}", groups=groups)
+        pages[page.name] = replace(page, customer=customer.name, target=customer.sla.target)
+    return config.model_copy(update={"status_pages": tuple(pages.values())})
+
+
+def page_name(customer: str, key: str) -> str:
+    """Return a name that nobody can guess. As it follows from the key, even an old backup restores a new customer's."""
+    secret = hmac.new(key.encode(), customer.encode(), "sha256").hexdigest()[:SECRET_CHARACTERS]
+    words = re.findall("[a-z0-9]+", customer.lower()[:MAX_READABLE_CHARACTERS])
+    return "-".join((*words, secret))

@@ -1,0 +1,77 @@
+"""Decide the state of a customer's report, and what sending it means (pure).
+
+To *release* a report is to store it as it is, with the addresses that are owed it. The mail follows.
+"""
+
+import hashlib
+from collections.abc import Iterable, Sequence
+
+import msgspec
+
+from cfa.customers.documents import Draft, as_correction
+from cfa.reports.model.period import SEALED_SECONDS
+from fivenines_core.wire.api_customers import CustomerLine, CustomerRow, ReportState, SentVersion
+
+
+def state_of(row: CustomerRow, computed_at: float) -> ReportState:
+    """Return the state of a row that has its ``sent`` versions."""
+    if computed_at < row.end + SEALED_SECONDS:
+        return "running"
+    if not row.sent:
+        return "draft" if row.to else "no_address"
+    latest = row.sent[-1]
+    if _stated(row.lines) != _stated(latest.lines):
+        return "changed"
+    if latest.waiting:
+        return "sending"
+    return "refused" if latest.refused and unreached(row) else "sent"
+
+
+def _stated(lines: Iterable[CustomerLine]) -> list[tuple[int, str, float | None]]:
+    """Return what a report says of each line. A new name or a fraction of a second is worth no correction."""
+    return [(round(line.downtime_seconds or 0.0), line.uptime_verdict, line.credit_percent) for line in lines]
+
+
+def digest_of(rows: Iterable[CustomerRow]) -> str:
+    """Return a text that changes with the figures or the addresses of any finished report."""
+    finished = {row.name: (row.period, row.to, _stated(row.lines)) for row in rows if row.state != "running"}
+    return hashlib.sha256(msgspec.json.encode(finished, order="sorted")).hexdigest()[:16]
+
+
+def unreached(row: CustomerRow) -> tuple[str, ...]:
+    """Return the customer's present addresses that neither have the latest version, nor wait for it."""
+    latest = row.sent[-1]
+    return tuple(address for address in row.to if address not in (*latest.delivered, *latest.waiting))
+
+
+def corrected_version(sent: Sequence[SentVersion]) -> SentVersion | None:
+    """Return the version that a further one would correct. One that reached nobody needs no correction."""
+    return next((version for version in reversed(sent) if version.delivered or version.waiting), None)
+
+
+def next_version(row: CustomerRow, by: str | None, now: float) -> SentVersion:
+    """Return the record of a new report with the row's figures."""
+    return SentVersion(
+        version=len(row.sent) + 1,
+        is_correction=corrected_version(row.sent) is not None,
+        released_at=now,
+        by=by,
+        lines=row.lines,
+        waiting=row.to,
+    )
+
+
+def next_document(draft: Draft) -> bytes:
+    """Return the report as it would be sent now."""
+    corrected = corrected_version(draft.row.sent)
+    if corrected is None or draft.row.state != "changed":
+        return draft.document
+    return as_correction(draft.document, len(draft.row.sent) + 1, corrected.released_at)
+
+
+def needs_review(row: CustomerRow) -> bool:
+    """Return whether a report stays a draft even under ``send: automatically``, because its credit is uncertain."""
+    return any(
+        line.credit_rests_on_estimate or line.credit_is_minimum or line.uptime_verdict == "not_enough_watched"
+        for line in row.lines
+    )

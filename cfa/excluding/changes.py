@@ -1,0 +1,55 @@
+"""Compare the figures with and without an exclusion (pure)."""
+
+from collections.abc import Iterable, Iterator
+
+from cfa.reports.contracts.judging import judge_line
+from cfa.reports.contracts.lines import Lines
+from cfa.reports.contracts.periods import ContractPeriod
+from cfa.reports.model.period import Period
+from cfa.uptime.timeline import Uptime
+from fivenines_core.model.subject import owner_of
+from fivenines_core.wire.api_exclusions import Change, Figures
+
+
+def changes_of_customer(
+    contract: ContractPeriod, names: Iterable[str], before: Lines, after: Lines
+) -> Iterator[Change]:
+    """Yield the changes of a customer's lines, judged by the contract."""
+    for name in names:
+        old = judge_line(name, before.timeline(name), contract, before)
+        new = judge_line(name, after.timeline(name), contract, after)
+        if old.downtime_seconds != new.downtime_seconds:
+            yield Change(
+                service=name,
+                period=contract.period.name,
+                before=_figures(old, old.credit_percent),
+                after=_figures(new, new.credit_percent),
+                customer=contract.customer.name,
+                customer_title=contract.customer.title,
+            )
+
+
+def changes_of_services(period: Period, names: Iterable[str], before: Lines, after: Lines) -> Iterator[Change]:
+    """Yield the changes of services and parts, judged by their objectives."""
+    for name in names:
+        objective = before.book.inventory.services[owner_of(name)].objective
+        old = before.timeline(name).uptime(period.start, period.end, objective)
+        new = after.timeline(name).uptime(period.start, period.end, objective)
+        if old.downtime_seconds != new.downtime_seconds:
+            yield Change(service=name, period=period.name, before=_figures(old), after=_figures(new))
+
+
+def _figures(line: Uptime, credit_percent: float | None = None) -> Figures:
+    return Figures(
+        uptime=line.uptime,
+        uptime_verdict=line.uptime_verdict,
+        downtime_seconds=line.downtime_seconds,
+        credit_percent=credit_percent,
+    )
+
+
+def weightiest_first(change: Change) -> tuple[bool, bool, float, str, str]:
+    """Return a key that puts customers first, among them those whose credit changes, and then the largest change."""
+    has_same_credit = change.before.credit_percent == change.after.credit_percent
+    seconds = abs((change.before.downtime_seconds or 0.0) - (change.after.downtime_seconds or 0.0))
+    return change.customer is None, has_same_credit, -seconds, change.service, change.customer or ""

@@ -1,0 +1,27 @@
+"""Compute the preview of an exclusion, as a low-priority child process of the alarm engine (shell)."""
+
+import asyncio
+import sys
+
+import msgspec
+
+from cfa.config import CfaConfig
+from cfa.excluding.preview import Proposal, changes_by
+from cfa.reports.generating.collectors import open_collectors
+from cfa.reports.jobs import run_job
+from cfa.uptime.book import UptimeRecord
+from fivenines_core.wire.api_exclusions import Change
+
+
+def preview(proposal: Proposal, config: CfaConfig, record: UptimeRecord, now: float) -> None:
+    """Print the changes as JSON."""
+
+    async def compute() -> list[Change]:
+        async with open_collectors(config) as ledgers:
+            return await changes_by(proposal, config, record, ledgers, now)
+
+    sys.stdout.buffer.write(msgspec.json.encode(asyncio.run(compute())))
+
+
+if __name__ == "__main__":
+    run_job({"preview": preview})

@@ -1,0 +1,154 @@
+"""Judge a customer's lines by their contract, and put the result into a report (pure)."""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import asdict, replace
+
+from cfa.reports.contracts.lines import Lines
+from cfa.reports.contracts.periods import ContractPeriod
+from cfa.reports.figures.named_parts import own_rows, part_title
+from cfa.reports.figures.retention import late_parts, missing_records
+from cfa.reports.model.incidents import ReportedIncident
+from cfa.reports.model.period import SEALED_SECONDS
+from cfa.reports.model.public_fields import PLACEHOLDERS
+from cfa.reports.model.report import ContractTerms, Downtime, Report, ServiceUptime, TotalLine
+from cfa.reports.model.sla import verdict_from_counts
+from cfa.uptime.timeline import MIN_WATCHED, ExclusionRow, Timeline
+from fivenines_core.model.spans import clip
+from fivenines_core.model.status_page import is_part
+from fivenines_core.model.subject import owner_of
+
+MIN_SCATTERED_SECONDS = 0.001
+
+
+def empty_report(contract: ContractPeriod, supplier: str, now: float) -> Report:
+    """Return a customer's report without any figures."""
+    period = contract.period
+    starts = period.starts_until(now)
+    return Report(
+        public=True,
+        supplier=supplier,
+        services=contract.customer.services,
+        objective=contract.customer.sla.target,
+        period=period.name,
+        start=period.start,
+        end=period.end,
+        until=starts.stop,
+        time_zone=period.zone,
+        intervals=len(starts),
+        computed_at=now,
+        provisional=True,
+        accounting=(),
+        **PLACEHOLDERS,
+    )
+
+
+def judged_by_contract(
+    report: Report,
+    names: Sequence[str],
+    contract: ContractPeriod,
+    lines: Lines,
+    incidents: Mapping[str, ReportedIncident],
+) -> Report:
+    """Return the report with a line for each of ``names``, and with the contract's target in place of every objective."""
+    customer = contract.customer
+    inventory = lines.book.inventory
+    counted = replace(contract.period, start=contract.start)
+    uptime = []
+    downtime = []
+    exclusions: list[ExclusionRow] = []
+    titles = dict(report.titles)
+    for name in names:
+        timeline = lines.timeline(name)
+        line = judge_line(name, timeline, contract, lines)
+        uptime.append(line)
+        downtime += _downtime_rows(line, timeline, contract, incidents, lines.book.at)
+        exclusions += [replace(row, service=name) for row in timeline.exclusions(counted.start, counted.end)]
+        titles[name] = part_title(name, report, inventory) if is_part(name) else inventory.title_of(name)
+
+    missing = (
+        *missing_records(lines.book, set(map(owner_of, names)), counted),
+        *late_parts(lines.counts, filter(is_part, names), counted),
+    )
+    terms = ContractTerms(
+        customer=customer.title, target=customer.sla.target, credits=customer.sla.credits, counted_from=contract.start
+    )
+    return replace(
+        report,
+        title=report.title or customer.title,
+        contract=terms,
+        objective=terms.target,
+        titles=titles,
+        uptime=tuple(uptime),
+        downtime=tuple(downtime),
+        exclusions=tuple(exclusions),
+        totals=tuple(_against(terms.target, total) for total in report.totals),
+        missing=missing,
+        provisional=lines.book.at < report.end + SEALED_SECONDS,
+    )
+
+
+def judge_line(name: str, timeline: Timeline, contract: ContractPeriod, lines: Lines) -> ServiceUptime:
+    """Return the verdict and the credit of one service or part."""
+    sla = contract.customer.sla
+    start = contract.start
+    end = contract.period.end
+    figures = timeline.uptime(start, end, sla.target)
+    if common := lines.common_timeline(name):
+        of_everybody = common.uptime(start, end, sla.target)
+        figures = replace(
+            figures,
+            planned_downtime_seconds=of_everybody.planned_downtime_seconds,
+            excluded_downtime_seconds=of_everybody.excluded_downtime_seconds,
+        )
+    line = ServiceUptime(
+        **asdict(figures),
+        service=name,
+        objective=sla.target,
+        planned=tuple(clip(timeline.planned, start, end)),
+        has_requests=lines.has_requests(name),
+    )
+    if not sla.credits or name not in contract.customer.services:
+        return line
+
+    downtime_seconds = figures.downtime_seconds or 0.0
+    credit = sla.credit_percent(downtime_seconds, end - start)
+    measured_credit = sla.credit_percent(downtime_seconds - timeline.estimated_seconds(start, end), end - start)
+    return replace(
+        line,
+        credit_percent=credit,
+        credit_is_minimum=lines.book.at < end or figures.watched_seconds < MIN_WATCHED * (end - start),
+        credit_rests_on_estimate=measured_credit < credit,
+    )
+
+
+def _downtime_rows(
+    line: ServiceUptime,
+    timeline: Timeline,
+    contract: ContractPeriod,
+    incidents: Mapping[str, ReportedIncident],
+    now: float,
+) -> list[Downtime]:
+    """Return the outages that count, and then one row for all scattered failures. They add up to the line's downtime."""
+    outages = [
+        replace(row, planned_downtime_seconds=0.0, excluded_downtime_seconds=0.0)  # these may be another tenant's
+        for row in timeline.outage_rows(contract.start, contract.period.end)
+        if row.downtime_seconds
+    ]
+    rows = list(own_rows(line.service, outages, incidents))
+    scattered_seconds = (line.downtime_seconds or 0.0) - sum(row.downtime_seconds for row in rows)
+    if scattered_seconds >= MIN_SCATTERED_SECONDS:
+        rows.append(
+            Downtime(
+                service=line.service,
+                kind="counted",
+                began_at=contract.start,
+                ended_at=min(contract.period.end, now),
+                downtime_seconds=round(scattered_seconds, 3),
+                planned_downtime_seconds=0.0,
+            )
+        )
+    return rows
+
+
+def _against(target: float, total: TotalLine) -> TotalLine:
+    return replace(total, objective=target, verdict=verdict_from_counts(total.n - total.bad, total.bad, target))

@@ -1,0 +1,68 @@
+"""Find the period of each customer's contract, and the terms that apply to it (pure)."""
+
+from collections.abc import Collection, Iterable
+from dataclasses import dataclass, replace
+
+from cfa.reports.model.period import Period
+from cfa.uptime.terms import TermsHistory
+from fivenines_core.model.contracts import Customer
+from fivenines_core.model.status_page import is_part
+
+
+@dataclass(frozen=True, slots=True)
+class ContractPeriod:
+    """One period, and the customer with the terms of that time."""
+
+    customer: Customer
+    period: Period
+
+    @property
+    def start(self) -> int:
+        """The time from which the contract counts. It is the period's end if the customer began later."""
+        if self.customer.since is None:
+            return self.period.start
+        first_day = Period.parse(self.customer.since.isoformat(), self.period.zone)
+        return min(self.period.end, max(self.period.start, first_day.start))
+
+    @property
+    def has_begun(self) -> bool:
+        """True if the contract covers some of the period."""
+        return self.start < self.period.end
+
+
+def period_at(customer: Customer, history: TermsHistory, at: float, zone: str) -> ContractPeriod:
+    """Return the week, month, quarter or year of a customer's contract that contains ``at``."""
+    period = Period.containing(at, history.customer_at(customer, at).sla.every, zone)
+    # If the contract has changed its unit within that period, the new unit applies.
+    period = Period.containing(at, history.customer_at(customer, period.end).sla.every, zone)
+    return ContractPeriod(history.customer_at(customer, period.end), period)
+
+
+def periods_for(
+    customers: Iterable[Customer], history: TermsHistory, asked: Period, now: float
+) -> list[ContractPeriod]:
+    """Return each customer's own period in which the ``asked`` one ends. So November gives a quarterly contract's Q4."""
+    at = max(asked.start, min(asked.end - 1, now))
+    periods = (period_at(customer, history, at, asked.zone) for customer in customers)
+    return [each for each in periods if each.has_begun]
+
+
+def contract_of_report(
+    names: Collection[str], customers: Iterable[Customer], history: TermsHistory, period: Period
+) -> ContractPeriod | None:
+    """Return the terms for a public report of these names, or None if no customer has any of its parts."""
+    parts = set(filter(is_part, names))
+    owners = []
+    for customer in customers:
+        at_the_time = history.customer_at(customer, period.end)
+        if parts.intersection((*customer.services, *at_the_time.services)):
+            owners.append(at_the_time)
+    if not owners:
+        return None
+    strictest = max(owners, key=lambda customer: customer.sla.target)
+    without_credits = replace(strictest.sla, credits=())
+    if len(owners) > 1:  # as for a route that several customers use; the reader may be any of them
+        return ContractPeriod(Customer(name="", title="", sla=without_credits, services=()), period)
+    if period.unit != strictest.sla.every:  # a bad week earns no credit under a monthly contract
+        return ContractPeriod(replace(strictest, sla=without_credits), period)
+    return ContractPeriod(strictest, period)

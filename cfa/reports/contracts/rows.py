@@ -1,0 +1,61 @@
+"""Make a customer's row of the list from their report, and rank the rows (pure)."""
+
+from cfa.reports.contracts.periods import ContractPeriod
+from cfa.reports.model.report import Report, ServiceUptime
+from fivenines_core.wire.api_customers import CustomerLine, CustomerRow
+
+AT_RISK = 0.75
+"""The weekly report names a customer who has used this fraction of the allowed downtime."""
+
+
+def customer_row(contract: ContractPeriod, report: Report) -> CustomerRow:
+    """Return the figures and the terms of a customer's report."""
+    customer = contract.customer
+    return CustomerRow(
+        name=customer.name,
+        title=customer.title,
+        sla=customer.sla.name,
+        target=customer.sla.target,
+        period=contract.period.name,
+        start=contract.start,
+        end=contract.period.end,
+        lines=tuple(map(_line, report.uptime)),
+        to=customer.to,
+    )
+
+
+def _line(line: ServiceUptime) -> CustomerLine:
+    allowed_seconds = line.downtime_allowed_seconds or 0.0
+    return CustomerLine(
+        service=line.service,
+        uptime=line.uptime,
+        uptime_verdict=line.uptime_verdict or "not_enough_watched",
+        uptime_estimated=line.uptime_estimated,
+        watched_seconds=line.watched_seconds,
+        downtime_seconds=line.downtime_seconds,
+        downtime_allowed_seconds=allowed_seconds,
+        time_left_seconds=None if line.downtime_seconds is None else round(allowed_seconds - line.downtime_seconds, 3),
+        planned_downtime_seconds=line.planned_downtime_seconds,
+        excluded_downtime_seconds=line.excluded_downtime_seconds,
+        credit_percent=line.credit_percent,
+        credit_is_minimum=line.credit_is_minimum,
+        credit_rests_on_estimate=line.credit_rests_on_estimate,
+    )
+
+
+def used_fraction(line: CustomerLine) -> float:
+    """Return how much of the allowed downtime is used. A target of 100 % is taken to allow a millisecond."""
+    return (line.downtime_seconds or 0.0) / max(line.downtime_allowed_seconds, 0.001)
+
+
+def is_at_risk(row: CustomerRow) -> bool:
+    """Return whether a line has missed its target, or is close to that."""
+    return any(used_fraction(line) >= AT_RISK for line in row.lines)
+
+
+def worst_first(row: CustomerRow) -> tuple[float, bool, bool, float, str]:
+    """Return a key that sorts by credit, then puts missed targets and lines without data first, and then by time used."""
+    credit = max(line.credit_percent or 0.0 for line in row.lines)
+    has_missed = any(line.uptime_verdict == "missed" for line in row.lines)
+    has_data = all(line.uptime is not None for line in row.lines)
+    return -credit, not has_missed, has_data, -max(map(used_fraction, row.lines)), row.name

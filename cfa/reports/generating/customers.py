@@ -1,0 +1,98 @@
+"""Compute the reports of many customers, reading each period's counts only once (shell)."""
+
+from collections import defaultdict
+from collections.abc import AsyncIterator, Collection, Iterable, Sequence
+from dataclasses import dataclass
+from math import ceil
+
+from cfa.config import CfaConfig
+from cfa.parts.reading import add_part_counts
+from cfa.reports.contracts.judging import empty_report, judged_by_contract
+from cfa.reports.contracts.lines import Lines
+from cfa.reports.contracts.periods import ContractPeriod, period_at, periods_for
+from cfa.reports.contracts.rows import customer_row, is_at_risk, worst_first
+from cfa.reports.figures.retention import without_expired
+from cfa.reports.generating.public import public_report
+from cfa.reports.generating.selection import SelectedLedger
+from cfa.reports.model.incidents import ReportedIncident
+from cfa.reports.model.period import EXAMPLES, Period
+from cfa.reports.model.report import Report
+from cfa.services.ledgers import LedgerSource
+from cfa.services.reading import read_shares
+from cfa.uptime.book import UptimeBook, UptimeRecord
+from cfa.uptime.ledger.part_counts import PartCounts
+from cfa.uptime.terms import TermsHistory
+from fivenines_core.model.status_page import is_part
+from fivenines_core.model.subject import owner_of
+from fivenines_core.wire.api_customers import CustomerRow
+
+
+def record_needed_from(config: CfaConfig, period: Period) -> int:
+    """Return the time from which the customers' figures for a period need the record. A contract may be yearly."""
+    units = {"month", *(customer.sla.every for customer in config.customers)}
+    return min(Period.containing(period.start, unit, period.zone).start for unit in EXAMPLES if unit in units)
+
+
+async def read_lines(book: UptimeBook, ledger: LedgerSource, period: Period, names: Collection[str]) -> Lines:
+    """Read a period's counts of these services and parts. ``book`` must hold no counts yet."""
+    inventory = book.inventory
+    selected = SelectedLedger(ledger, inventory, set(map(owner_of, names)))
+    until = min(period.end, ceil(book.at))
+    await read_shares(book, selected, period.start, until)
+    parts = set(filter(is_part, names))
+    divided = set(map(owner_of, parts)).intersection(inventory.services)
+    counts = PartCounts(divided, inventory.renames, only=parts)
+    if divided:
+        await add_part_counts(counts, selected, book, period.start, until)
+    return Lines(book, counts, period)
+
+
+@dataclass(frozen=True, slots=True)
+class CustomerFigures:
+    """Everything that customers' reports are computed from, except for the counts. It is pickled for a child process."""
+
+    config: CfaConfig
+    record: UptimeRecord
+    now: float
+    incidents: Sequence[ReportedIncident] = ()
+
+    @property
+    def history(self) -> TermsHistory:
+        """The terms of all times."""
+        return TermsHistory(self.record.terms, self.config.inventory.renames)
+
+    async def reports(
+        self, ledger: LedgerSource, contracts: Iterable[ContractPeriod]
+    ) -> AsyncIterator[tuple[CustomerRow, Report]]:
+        """Yield each customer's row and public report. This blocks the event loop. Raises ``FeedUnavailable``."""
+        by_period = defaultdict(list)
+        for contract in contracts:
+            by_period[contract.period].append(contract)
+        exclusions = await ledger.excluded_times()
+        record = without_expired(self.record, self.now)
+        incidents = {incident.id: incident for incident in self.incidents}
+        for period, of_period in by_period.items():
+            inventory = self.history.config_at(self.config, period.end).inventory
+            names = {name for contract in of_period for name in contract.customer.services}
+            lines = await read_lines(UptimeBook(inventory, record, self.now, exclusions), ledger, period, names)
+            for contract in of_period:
+                empty = empty_report(contract, self.config.supplier.name, self.now)
+                report = public_report(judged_by_contract(empty, empty.services, contract, lines, incidents))
+                yield customer_row(contract, report), report
+
+    async def rows(self, ledger: LedgerSource, asked: Period) -> list[CustomerRow]:
+        """Return the list of all customers, the worst first."""
+        contracts = periods_for(self.config.customers, self.history, asked, self.now)
+        return sorted([row async for row, _ in self.reports(ledger, contracts)], key=worst_first)
+
+    async def at_risk(self, ledger: LedgerSource, period: Period) -> list[CustomerRow]:
+        """Return those who have missed or nearly missed their target. A week may end one month and begin the next."""
+        history = self.history
+        contracts = {
+            period_at(customer, history, at, self.config.report_zone)
+            for customer in self.config.customers
+            for at in (period.start, min(period.end - 1, self.now))
+        }
+        begun = [contract for contract in contracts if contract.has_begun]
+        rows = [row async for row, _ in self.reports(ledger, begun) if is_at_risk(row)]
+        return sorted(rows, key=lambda row: (worst_first(row), row.end))

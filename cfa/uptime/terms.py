@@ -1,0 +1,123 @@
+"""Remember what was promised at each time, so that a new objective or contract changes no old verdict (pure).
+
+A period is judged by the *terms* that held at its end. For the time before the first record, the earliest terms apply.
+"""
+
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import replace
+from math import inf
+from typing import TypeVar
+
+import msgspec
+from msgspec import structs
+
+from cfa.config import CfaConfig
+from fivenines_core.model.contracts import Customer, Sla
+from fivenines_core.model.renames import Renames
+
+
+class GeneralTerms(msgspec.Struct, frozen=True, tag="general"):
+    """The default objective, and those of the tables that are no services."""
+
+    since: float
+    default: float
+    tables: dict[str, float]
+
+
+class ServiceTerms(msgspec.Struct, frozen=True, tag="service"):
+    """A service's objective."""
+
+    since: float
+    name: str
+    objective: float
+
+
+class CustomerTerms(msgspec.Struct, frozen=True, tag="customer"):
+    """A customer's contract and lines."""
+
+    since: float
+    name: str
+    sla: Sla
+    services: tuple[str, ...]
+
+
+Terms = GeneralTerms | ServiceTerms | CustomerTerms
+T = TypeVar("T", GeneralTerms, ServiceTerms, CustomerTerms)
+
+
+class TermsHistory:
+    """The recorded terms, given oldest first. Where there are none, the present configuration applies."""
+
+    def __init__(self, recorded: Iterable[Terms], renames: Renames) -> None:
+        self._general: list[GeneralTerms] = []
+        self._services: dict[str, list[ServiceTerms]] = {}
+        self._customers: dict[str, list[CustomerTerms]] = {}
+        for terms in recorded:
+            match terms:
+                case GeneralTerms():
+                    self._general.append(terms)
+                case ServiceTerms():
+                    self._services.setdefault(renames.name(terms.name), []).append(terms)
+                case CustomerTerms():
+                    renamed = structs.replace(terms, services=tuple(map(renames.name, terms.services)))
+                    self._customers.setdefault(terms.name, []).append(renamed)
+
+    def changes(self, config: CfaConfig, now: float) -> Iterator[Terms]:
+        """Yield the terms of a configuration that differ from the latest on record."""
+        services = config.inventory.services
+        tables = {name: objective for name, objective in config.objectives.tables.items() if name not in services}
+        general = GeneralTerms(now, config.objectives.default, tables)
+        if _is_new(general, self._general):
+            yield general
+        for name, service in services.items():
+            of_service = ServiceTerms(now, name, service.objective)
+            if _is_new(of_service, self._services.get(name, [])):
+                yield of_service
+        for customer in config.customers:
+            of_customer = CustomerTerms(now, customer.name, customer.sla, customer.services)
+            if _is_new(of_customer, self._customers.get(customer.name, [])):
+                yield of_customer
+
+    def objective_at(self, service: str, end: float, present: float) -> float:
+        """Return a service's objective for a period with this end."""
+        history = self._services.get(service)
+        return _in_force(history, end).objective if history else present
+
+    def config_at(self, config: CfaConfig, end: float) -> CfaConfig:
+        """Return a configuration with the objectives for a period with this end, also of services since removed."""
+        if not self._general:
+            return config
+        general = _in_force(self._general, end)
+        of_services = {name: service.objective for name, service in config.inventory.services.items()}
+        of_services |= {name: _in_force(history, end).objective for name, history in self._services.items()}
+        objectives = config.objectives.model_copy(
+            update={"default": general.default, "tables": of_services | general.tables}
+        )
+        services = {
+            name: replace(service, objective=of_services[name]) for name, service in config.inventory.services.items()
+        }
+        inventory = replace(config.inventory, services=services)
+        return config.model_copy(update={"objectives": objectives, "inventory": inventory})
+
+    def customer_at(self, customer: Customer, end: float) -> Customer:
+        """Return a customer with the contract and the lines for a period with this end."""
+        history = self._customers.get(customer.name)
+        if not history:
+            return customer
+        terms = _in_force(history, end)
+        # Somebody who starts with last month's report must be able to correct a misspelt tenant.
+        was_configured = terms.since < end
+        return replace(customer, sla=terms.sla, services=terms.services if was_configured else customer.services)
+
+    def configured_at(self, customer: str) -> float:
+        """Return when a customer first appeared in the configuration."""
+        history = self._customers.get(customer)
+        return history[0].since if history else inf
+
+
+def _in_force(history: Sequence[T], end: float) -> T:
+    return next((terms for terms in reversed(history) if terms.since < end), history[0])
+
+
+def _is_new(terms: T, history: Sequence[T]) -> bool:
+    return not history or structs.replace(history[-1], since=terms.since) != terms

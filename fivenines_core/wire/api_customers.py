@@ -1,0 +1,110 @@
+"""The list of customers, and the requests that send their reports (pure)."""
+
+from typing import Literal
+
+import msgspec
+
+ReportState = Literal["running", "draft", "no_address", "sending", "sent", "refused", "changed"]
+"""The state of a customer's report for one period.
+
+* ``running``: the period is not over, or its last counts are not final.
+* ``draft``: it waits for an operator. With ``no_address``, the customer has no ``to``.
+* ``sending``: it waits for the mail server.
+* ``sent``: every address has it. With ``refused``, the mail server has turned an address down for good.
+* ``changed``: its figures have changed since it was sent, and sending again makes a correction.
+"""
+SENDABLE: frozenset[ReportState] = frozenset({"draft", "refused", "changed"})
+
+
+class CustomerLine(msgspec.Struct, frozen=True, kw_only=True):
+    """The figures of one of a customer's services or parts. Those that need data are None without any.
+
+    ``time_left_seconds`` is negative once the target is missed. ``credit_percent`` is None if the contract has no
+    credits. ``credit_is_minimum`` means that the period is not over, or that too little of it was watched.
+    """
+
+    service: str
+    uptime: float | None
+    uptime_verdict: Literal["met", "missed", "not_enough_watched"]
+    uptime_estimated: bool
+    watched_seconds: float
+    downtime_seconds: float | None
+    downtime_allowed_seconds: float
+    time_left_seconds: float | None
+    planned_downtime_seconds: float
+    excluded_downtime_seconds: float
+    credit_percent: float | None
+    credit_is_minimum: bool
+    credit_rests_on_estimate: bool
+
+
+class SentVersion(msgspec.Struct, frozen=True, kw_only=True):
+    """One report that an operator has released, with the figures that it has. ``by`` is None if it went automatically.
+
+    Each address is ``waiting``, ``delivered``, or ``refused`` with the mail server's reason.
+    """
+
+    version: int
+    is_correction: bool
+    released_at: float
+    by: str | None
+    lines: tuple[CustomerLine, ...]
+    waiting: tuple[str, ...] = ()
+    delivered: tuple[str, ...] = ()
+    refused: dict[str, str] = {}
+
+
+class CustomerRow(msgspec.Struct, frozen=True, kw_only=True):
+    """A customer in one period of their contract, which counts from ``start`` to ``end``.
+
+    ``sent`` lists the oldest version first. It and the fields after it come only from a running alarm engine.
+    """
+
+    name: str
+    title: str
+    sla: str
+    target: float
+    period: str
+    start: int
+    end: int
+    lines: tuple[CustomerLine, ...]
+    to: tuple[str, ...] = ()
+    sent: tuple[SentVersion, ...] = ()
+    state: ReportState | None = None
+    page_path: str = ""
+    page_url: str = ""
+
+
+class CustomerList(msgspec.Struct, frozen=True, kw_only=True):
+    """The response of ``GET /v1/customers``, the worst customer first.
+
+    ``digest`` changes with the reports that could be sent. ``drafts`` has the number of drafts in each recent period.
+    """
+
+    period: str
+    time_zone: str
+    computed_at: float
+    customers: tuple[CustomerRow, ...]
+    digest: str = ""
+    drafts: dict[str, int] = {}
+    has_mail_server: bool = False
+
+
+class SendBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
+    """The request to send the reports of some ``customers``, or of all.
+
+    With the ``digest`` of a list, it is refused if the reports are no longer those that the operator has seen.
+    """
+
+    by: str
+    period: str
+    customers: tuple[str, ...] = ()
+    digest: str | None = None
+
+
+class SendResult(msgspec.Struct, frozen=True, kw_only=True):
+    """The customers whose reports are now on their way, those of them that get a correction, and the others' states."""
+
+    queued: tuple[str, ...]
+    corrections: tuple[str, ...]
+    skipped: dict[str, ReportState]
