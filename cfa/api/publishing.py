@@ -46,6 +46,7 @@ class PublishingApi:
             url=self._engine.config.status_page_url(page),
             services=page.services,
             idle_parts=tuple(idle_parts),
+            customer=page.customer,
         )
 
     async def _list(self, _: web.Request) -> web.Response:

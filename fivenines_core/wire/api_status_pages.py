@@ -7,6 +7,7 @@ class PageLink(msgspec.Struct, frozen=True, kw_only=True):
     """A status page. ``path`` is its place on the console, and ``url`` its address for customers.
 
     ``services`` is empty if it shows all. ``idle_parts`` have had no request in 90 days, and may be misspelt.
+    ``customer`` is the name of the customer whose page it is.
     """
 
     name: str
@@ -15,6 +16,7 @@ class PageLink(msgspec.Struct, frozen=True, kw_only=True):
     url: str
     services: tuple[str, ...] = ()
     idle_parts: tuple[str, ...] = ()
+    customer: str | None = None
 
 
 class PageList(msgspec.Struct, frozen=True, kw_only=True):
