@@ -1,0 +1,83 @@
+"""Word the list of customers the same way in the console and the terminal (pure)."""
+
+from collections.abc import Sequence
+
+from fivenines_core.model.formatting import duration
+from fivenines_core.wire.api_customers import CustomerLine, CustomerRow, ReportState
+
+NOTHING = "–"
+STATES: dict[ReportState, str] = {
+    "running": "not final",
+    "draft": "draft",
+    "no_address": "no address",
+    "sending": "sending",
+    "sent": "sent",
+    "refused": "refused",
+    "changed": "changed",
+}
+EXPLANATIONS: dict[ReportState, str] = {
+    "running": "The report can be sent 15 minutes after its period has ended.",
+    "draft": "The report waits for an operator to send it.",
+    "no_address": "The customer has no mail address under `to`.",
+    "sending": "The report waits for the mail server.",
+    "sent": "The report has been sent.",
+    "refused": "The mail server has refused an address.",
+    "changed": "The figures differ from those sent. Sending again makes a correction.",
+}
+
+
+def state(row: CustomerRow) -> str:
+    """Name the state of a customer's report: ``draft``, ``sent``, ``corrected``."""
+    if row.state is None:
+        return NOTHING
+    if row.state == "sent" and row.sent[-1].is_correction:
+        return "corrected"
+    return STATES[row.state]
+
+
+def credit_percent(percent: float | None) -> str:
+    """Format a credit as ``10 %`` or ``none``. A contract without credits gets a dash."""
+    if percent is None:
+        return NOTHING
+    return f"{percent:g} %" if percent else "none"
+
+
+def credit(line: CustomerLine) -> str:
+    """Format a line's credit, and say if it may be higher: ``at least 10 %``, ``none so far``."""
+    text = credit_percent(line.credit_percent)
+    if line.credit_percent is None or not line.credit_is_minimum:
+        return text
+    return f"at least {text}" if line.credit_percent else "none so far"
+
+
+def time_left(line: CustomerLine) -> str:
+    """Format what is left of the allowed downtime: ``38 min 58 s``, ``5 min over``."""
+    if line.time_left_seconds is None:
+        return NOTHING
+    if line.time_left_seconds < 0:
+        return f"{duration(max(1.0, -line.time_left_seconds))} over"
+    return duration(line.time_left_seconds)
+
+
+def summary(rows: Sequence[CustomerRow]) -> str:
+    """Sum up a list: ``150 customers: 3 missed their target, 2 are owed a credit.``"""
+    if not rows:
+        return "No customer has a contract in this period."
+    missed = sum(_has_verdict(row, "missed") for row in rows)
+    owed = sum(map(is_owed_credit, rows))
+    unjudged = sum(_has_verdict(row, "not_enough_watched") for row in rows)
+    findings = [f"{missed:,} missed their target" if missed else "none missed their target"]
+    if owed:
+        findings.append(f"{owed:,} {'is' if owed == 1 else 'are'} owed a credit")
+    if unjudged:
+        findings.append(f"{unjudged:,} not watched enough to judge")
+    return f"{len(rows):,} {'customer' if len(rows) == 1 else 'customers'}: {', '.join(findings)}."
+
+
+def is_owed_credit(row: CustomerRow) -> bool:
+    """Return whether any of a customer's lines has earned a credit."""
+    return any(line.credit_percent for line in row.lines)
+
+
+def _has_verdict(row: CustomerRow, verdict: str) -> bool:
+    return any(line.uptime_verdict == verdict for line in row.lines)
