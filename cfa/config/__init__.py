@@ -17,6 +17,7 @@ from cfa.config.burn_rates import Rule, parse
 from cfa.config.destinations import Destination, Escalation, Frozen, Heartbeat, Pair, Route, SmtpConfig, check_names
 from cfa.config.fire_drill import FireDrill
 from cfa.config.jobs import JobSettings
+from cfa.config.mail_rate import MailRate
 from cfa.config.mitigation import MitigationConfig
 from cfa.config.report import ReportConfig
 from cfa.config.slow import SlowObjective
@@ -270,6 +271,10 @@ class CfaConfig(Frozen):
     customers: SkipJsonSchema[tuple[Customer, ...]] = ()
     supplier: SkipJsonSchema[Supplier] = Supplier()
     """Both are derived from the top-level settings."""
+    own_customer_mail_server: SkipJsonSchema[SmtpConfig | None] = None
+    customer_mail_sender: SkipJsonSchema[str | None] = None
+    customer_mail_rate: SkipJsonSchema[MailRate | None] = None
+    """All three are derived from the top-level ``customer_mail``."""
     removed: dict[str, float] = Field(
         {},
         description="Maps service=NAME or endpoint=NAME to the time at which that service or endpoint was removed "
@@ -359,13 +364,21 @@ class CfaConfig(Frozen):
 
     @property
     def customer_mail_server(self) -> SmtpConfig | None:
-        """The server through which customers get their mail."""
-        return self.mail_server
+        """The server through which customers get their mail. Its ``recipients`` do not apply."""
+        server = self.own_customer_mail_server or self.mail_server
+        if server and self.customer_mail_sender:
+            return server.model_copy(update={"sender": self.customer_mail_sender})
+        return server
+
+    @property
+    def has_own_customer_mail_server(self) -> bool:
+        """True if ``customer_mail`` names a server."""
+        return self.own_customer_mail_server is not None
 
     @property
     def has_subscriptions(self) -> bool:
         """True if visitors can subscribe by mail to the status pages that are open."""
-        return self.status_url is not None and self.mail_server is not None
+        return self.status_url is not None and self.customer_mail_server is not None
 
     def status_page_url(self, page: StatusPage) -> str:
         """Return a page's address for customers. ``status_url`` may be written with or without its ``/status``."""

@@ -114,6 +114,9 @@ class ConsoleConfig(Frozen):
     """It is derived from ``status_pages``."""
     has_subscriptions: SkipJsonSchema[bool] = False
     """True if visitors can subscribe to the open status pages. It is derived from the mail server and ``status_url``."""
+    has_customers: SkipJsonSchema[bool] = False
+    supplier_logo_file: SkipJsonSchema[Annotated[Path, File.LOGO] | None] = None
+    """They are derived from ``customers`` and ``supplier``."""
     public_services: Names = Field(
         (),
         max_length=100,

@@ -11,11 +11,11 @@ import msgspec
 from aiohttp import web
 
 from dashboards.config import ConsoleConfig
-from dashboards.config.logo import Logo, read_logo
 from dashboards.status.budget import TimeBudget
 from dashboards.status.feed import atom_feed, feed_id
 from dashboards.status.rendering import render_badge, render_page
 from dashboards.status.source import Snapshot, SummarySource
+from fivenines_core.io.logo import Logo, read_logo
 from fivenines_core.io.responses import RequestRejected, accepts_gzip
 from fivenines_core.model.part_name import counted_form
 from fivenines_core.model.renames import Renames

@@ -18,6 +18,7 @@ from pydantic.json_schema import SkipJsonSchema
 from canary.kinds.registry import KINDS, CanarySection
 from cfa.config import CfaConfig
 from cfa.config.slow import check_latency_limit
+from cfa.config.supplier import Supplier
 from cluster.config import ClusterConfig
 from collector.config import CollectorConfig, VerdictRule
 from collector.config.gateway import GatewayConfig
@@ -28,6 +29,8 @@ from fivenines.config.backup import Backup
 from fivenines.config.capacity import capacity_problem
 from fivenines.config.check_locations import check_locations, endpoint_locations
 from fivenines.config.counters import shared_host_problems, shared_name_problems
+from fivenines.config.customer_mail import CustomerMail
+from fivenines.config.customers import Customers, ShortSupplier, build_customers
 from fivenines.config.doubts import doubts
 from fivenines.config.editor_schema import with_shorthand, with_variables
 from fivenines.config.includes import EXTENSION_PREFIX
@@ -39,6 +42,7 @@ from fivenines.config.renames import RENAMES_FILE, current_names, was_problems
 from fivenines.config.report import report_problems
 from fivenines.config.shares import EntryCache, Shares
 from fivenines.config.shorthand import Watched, expand_shorthand, team_problems
+from fivenines.config.slas import Slas
 from fivenines.config.source import MergedFiles
 from fivenines.config.status_pages import StatusPages, page_problems, page_warnings
 from fivenines.config.status_url import StatusUrl, status_url_warnings
@@ -122,6 +126,18 @@ class Config(Watched):
         description="The address at which customers reach the status pages, such as https://status.example.org. "
         "With a mail server, it lets them subscribe.",
     )
+    slas: Annotated[Slas, Holds.PUBLIC] = Field(
+        {}, description="The contracts that customers have, by name, each with its target and credits."
+    )
+    customers: Annotated[Customers, Holds.PUBLIC] = Field(
+        {}, description="The customers by name, or a CSV file with a row for each, relative to this file."
+    )
+    supplier: Annotated[ShortSupplier, NeededBy.STATUS_PAGES] = Field(
+        Supplier(), description="Your company on customers' reports: its name, or its name and logo_file."
+    )
+    customer_mail: Annotated[CustomerMail, NeededBy.NOTIFICATIONS] = Field(
+        CustomerMail(), description="The server, the sender and the rate of mail to customers and subscribers."
+    )
     cluster: Annotated[ClusterConfig, Reload.REFUSED, NeededBy.CLUSTER] = ClusterConfig()
     canary: Annotated[CanarySection, NeededBy.CANARY] = CanarySection()
     collector: Annotated[CollectorConfig, NeededBy.COLLECTOR] = CollectorConfig()
@@ -158,12 +174,20 @@ class Config(Watched):
         }
         collector = self.collector.model_copy(update={"verdicts": verdicts})
         config = self.model_copy(update={**sections, "console": console, "collector": collector})
-        return config.with_status_pages(inventory.renames)
+        return config.with_customers(inventory.renames).with_status_pages(inventory.renames)
 
     def _console_proxy_url(self) -> str | None:
         """Return ``cfa.console_url`` unless it is a default. On a visitor's machine, loopback is some other site."""
         defaults = (CfaConfig.model_fields["console_url"].default, listener_url(self.console.host, self.console.port))
         return None if self.cfa.console_url in defaults else self.cfa.console_url
+
+    def with_customers(self, renames: Renames) -> Self:
+        """Return a copy in which the alarm engine and the console know of customers, their mail and the supplier."""
+        customers = build_customers(self.customers, self.slas, renames)
+        mail = self.customer_mail.engine_settings(self.cfa.mail_server)
+        cfa = self.cfa.model_copy(update={"customers": customers, "supplier": self.supplier, **mail})
+        for_console = {"has_customers": bool(customers), "supplier_logo_file": self.supplier.logo_file}
+        return self.model_copy(update={"cfa": cfa, "console": self.console.model_copy(update=for_console)})
 
     def with_status_pages(self, renames: Renames) -> Self:
         """Return a copy in which the console and the alarm engine have the status pages, and the collector their parts."""

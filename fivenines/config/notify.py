@@ -19,6 +19,7 @@ from fivenines_core.model.settings import Holds, NeededBy, Public
 
 SMTPS_PORT = 465
 MAX_PORT = 65535
+SERVER_KEYS = ("security", "username", "password", "password_file", "ca_file")
 _SMTP_URL = re.compile(r"(?i)smtps?://([\w.-]+|\[[0-9a-f:]+\])(:(?P<port>\d{1,5}))?/?")
 _SECRET_ITSELF = re.compile(r"(?s).*://.*|[0-9A-Za-z]{32}")
 """A URL or one of PagerDuty's keys, where the name of its file may stand as well."""
@@ -70,14 +71,13 @@ def _expand_mail(value: Any) -> dict[str, Any]:
         raise ValueError("name a recipient: {to: ops@example.org, server: mail.example.org}")
     login = str(values.get("username"))  # Microsoft 365 lets a login send only as itself
     sender = login if is_mail_address(login) else f"fivenines@{str(recipients[0]).rpartition('@')[2]}"
-    smtp = _mail_server(str(values.get("server", "127.0.0.1"))) | {"sender": values.get("from", sender)}
-    smtp_keys = ("security", "username", "password", "password_file", "ca_file")
-    smtp_overrides = {key: values[key] for key in smtp_keys if key in values}
+    smtp = parse_mail_server(str(values.get("server", "127.0.0.1"))) | {"sender": values.get("from", sender)}
+    smtp_overrides = {key: values[key] for key in SERVER_KEYS if key in values}
     others = {key: value for key, value in values.items() if key not in (*smtp_overrides, "to", "server", "from")}
     return {"smtp": smtp | smtp_overrides | {"recipients": recipients}} | others
 
 
-def _mail_server(text: str) -> dict[str, Any]:
+def parse_mail_server(text: str) -> dict[str, Any]:
     """Return the host, port and security of ``HOST`` or ``HOST:PORT``, which may follow ``smtp://`` or ``smtps://``."""
     if "://" in text and not _is_smtp_url(text):
         # An error here would stop the start, and with it all other destinations. The check of the host names this one.

@@ -7,8 +7,8 @@ from urllib.parse import urlsplit
 
 from cfa.config.destinations import Destination, SmtpConfig
 from collector.gateway.declared import read_declarations
-from dashboards.config.logo import read_logo
 from fivenines_core.io.certificates import load_ca_file, load_certificate
+from fivenines_core.io.logo import read_logo
 from fivenines_core.io.secret_file import read_secret, read_token
 from fivenines_core.model.settings import File, Form, Setting, fields_with
 

@@ -16,11 +16,11 @@ from aiohttp import web
 from playwright.async_api import expect
 
 from dashboards.config import ConsoleConfig
-from dashboards.config.logo import MAX_BYTES, read_logo
 from dashboards.console import engine_client
 from dashboards.console.app import run
 from dashboards.status import source
 from dashboards.status.wording import Wording
+from fivenines_core.io.logo import MAX_BYTES, read_logo
 from fivenines_core.io.responses import json_response
 from fivenines_core.wire.public_status import Summary
 from tests.cfa.detectors.checks.story import down

@@ -1,4 +1,4 @@
-"""Read the status page's logo (shell). Only a picture is accepted, so that a wrong path cannot publish a secret."""
+"""Read a logo (shell). Only a picture is accepted, so that a wrong path cannot publish a secret."""
 
 import re
 from pathlib import Path
