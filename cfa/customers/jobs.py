@@ -1,16 +1,24 @@
 """Compute customers' drafts and write their files, as a low-priority child process of the alarm engine (shell)."""
 
 import asyncio
+import shutil
 import sys
 from collections.abc import Sequence
+from pathlib import Path
 
 import msgspec
 
-from cfa.customers.documents import Draft, pack
+from cfa.customers.documents import Draft, pack, unpack
+from cfa.customers.files import Released
+from cfa.customers.naming import file_name, subject_title
 from cfa.reports.contracts.periods import ContractPeriod
 from cfa.reports.generating.collectors import open_collectors
 from cfa.reports.generating.customers import CustomerFigures
-from cfa.reports.jobs import run_job
+from cfa.reports.generating.files import check_formats, encode, has_pdf
+from cfa.reports.jobs import finish_edition, run_job
+from cfa.reports.publishing.edition import Edition
+from cfa.reports.rendering.layout import one_line_summary
+from fivenines_core.io.durable_files import make_folder, replace_durably
 
 
 def drafts(figures: CustomerFigures, contracts: Sequence[ContractPeriod]) -> None:
@@ -23,5 +31,39 @@ def drafts(figures: CustomerFigures, contracts: Sequence[ContractPeriod]) -> Non
     sys.stdout.buffer.write(msgspec.msgpack.encode(asyncio.run(compute())))
 
 
+def render(document: bytes, file_format: str, logo_file: Path | None) -> None:
+    """Print a packed report as HTML, PDF or JSON."""
+    check_formats([file_format])
+    sys.stdout.buffer.write(encode(unpack(document), file_format, logo_file))
+
+
+def editions(reports: Sequence[Released], logo_file: Path | None) -> None:
+    """Write the editions of released reports."""
+    formats = ["html", "pdf"] if has_pdf() else ["html"]
+    for released in reports:
+        if released.read() is None:  # the job before this one may have written it
+            _write_edition(released, formats, logo_file)
+
+
+def _write_edition(released: Released, formats: Sequence[str], logo_file: Path | None) -> None:
+    report = unpack(released.document)
+    shutil.rmtree(released.folder, ignore_errors=True)
+    make_folder(released.folder)
+    names = {file_format: file_name(report, file_format) for file_format in formats}
+    for file_format, name in names.items():
+        replace_durably(released.folder / name, [encode(report, file_format, logo_file)])
+    edition = Edition(
+        period=report.period,
+        made_at=report.computed_at,
+        headline=one_line_summary(report),
+        files=list(names.values()),
+        key=released.edition_key,
+        title=subject_title(report),
+        services=list(report.services),
+        public=True,
+    )
+    finish_edition(edition, report, released.folder)
+
+
 if __name__ == "__main__":
-    run_job({"drafts": drafts})
+    run_job({"drafts": drafts, "render": render, "editions": editions})

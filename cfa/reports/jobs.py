@@ -57,15 +57,16 @@ def publish(order: Order, folder: Path) -> None:
     tempfile.tempdir = str(folder)  # in a container only the data folder may be writable
     page = f"{order.period.name}/fivenines-{edition_name(order.period.name, order.report.key)}.html"
     link = "" if order.report.public else f"{order.config.console_url.rstrip('/')}/reports/{page}"
-    save_edition(order.report, asyncio.run(_load_and_compute(order)), folder, link)
+    report = asyncio.run(_load_and_compute(order))
+    save_edition(order.report, report, folder, link, logo_file=order.config.supplier.logo_file)
 
 
-def save_edition(settings: ReportConfig, report: Report, folder: Path, link: str = "") -> Edition:
+def save_edition(
+    settings: ReportConfig, report: Report, folder: Path, link: str = "", *, logo_file: Path | None = None
+) -> Edition:
     """Write an edition (one finished report) to ``folder``: its files, its mail bodies and finally their index."""
     formats = ["html", *(settings.formats or ["xlsx", "csv", "json", *["pdf"] * has_pdf()])]
-    files = save_files(report, settings.key, formats, folder)
-    for name, body in zip((MAIL_TEXT, MAIL_HTML), render_mail_body(report, link), strict=True):
-        replace_durably(folder / name, [body.encode()])
+    files = save_files(report, settings.key, formats, folder, logo_file=logo_file)
     edition = Edition(
         period=report.period,
         made_at=report.computed_at,
@@ -76,16 +77,25 @@ def save_edition(settings: ReportConfig, report: Report, folder: Path, link: str
         services=list(settings.only),
         public=settings.public,
     )
-    replace_durably(folder / DESCRIPTION_FILE, [msgspec.json.encode(edition)])
+    finish_edition(edition, report, folder, link)
     return edition
 
 
-def save_files(report: Report, key: str, formats: Sequence[str], folder: Path) -> list[str]:
+def finish_edition(edition: Edition, report: Report, folder: Path, link: str = "") -> None:
+    """Add the mail bodies to an edition's files, and then the description that marks it as complete."""
+    for name, body in zip((MAIL_TEXT, MAIL_HTML), render_mail_body(report, link), strict=True):
+        replace_durably(folder / name, [body.encode()])
+    replace_durably(folder / DESCRIPTION_FILE, [msgspec.json.encode(edition)])
+
+
+def save_files(
+    report: Report, key: str, formats: Sequence[str], folder: Path, *, logo_file: Path | None = None
+) -> list[str]:
     """Write the report's files and return their names, which hold ``key`` so that they replace no other report's."""
     make_folder(folder)
     names = []
     with tempfile.TemporaryDirectory() as drafts:
-        for draft in write_report(report, formats, Path(drafts)):
+        for draft in write_report(report, formats, Path(drafts), logo_file):
             names.append(draft.name.replace(report.period, edition_name(report.period, key), 1))
             replace_durably(folder / names[-1], [draft.read_bytes()])
     return names

@@ -21,6 +21,8 @@ from fivenines_core.io.http_client import http_session
 
 REPORT_TIMEOUT_SECONDS = 900.0
 PDF_ROWS = 40
+PUBLIC_PDF_ROWS = 200
+"""A customer may get nothing but the PDF."""
 PDF_ALL_SERVICES_MAX, PDF_WORST_SERVICES = 25, 5
 """With more than the first number of services, only the worst get details, which are slow to lay out."""
 
@@ -95,28 +97,32 @@ def _error_message(body: bytes) -> str:
         return body[:300].decode(errors="replace")
 
 
-def write_report(report: Report, formats: Sequence[str], out_dir: Path) -> list[Path]:
+def write_report(report: Report, formats: Sequence[str], out_dir: Path, logo_file: Path | None = None) -> list[Path]:
     """Write the report in each format and return the paths. Raise ``ValueError`` (unknown format) or ``OSError``."""
     check_formats(formats)
     out_dir.mkdir(parents=True, exist_ok=True)
     stem = out_dir / f"fivenines-{report.period}"
     table_writers = {"csv": write_csv, "xlsx": write_xlsx, "parquet": write_parquet}
-    encoders: dict[str, Callable[[Report], bytes]] = {
-        "html": lambda content: render(content).encode(),
-        "json": lambda content: _encode_json(to_document(content)),
-        "pdf": _encode_pdf,
-    }
     paths: list[Path] = []
     for name in (known for known in FORMATS if known in formats):
         if name in table_writers:
             paths += table_writers[name](report, stem)
         else:
             paths.append(Path(f"{stem}.{name}"))
-            paths[-1].write_bytes(encoders[name](report))
+            paths[-1].write_bytes(encode(report, name, logo_file))
         if name == "csv" and not report.public:
             paths.append(Path(f"{stem}-provenance.json"))
             paths[-1].write_bytes(_encode_json(report.provenance))
     return paths
+
+
+def encode(report: Report, file_format: str, logo_file: Path | None) -> bytes:
+    """Return the report as ``json``, ``pdf`` or ``html``. Only a public report shows the logo."""
+    if file_format == "json":
+        return _encode_json(to_document(report))
+    if file_format == "pdf":
+        return _encode_pdf(report, logo_file)
+    return render(report, logo_file=logo_file).encode()
 
 
 def check_formats(formats: Sequence[str]) -> None:
@@ -144,9 +150,12 @@ def _encode_json(value: object) -> bytes:
     return msgspec.json.format(msgspec.json.encode(value)) + b"\n"
 
 
-def _encode_pdf(report: Report) -> bytes:
+def _encode_pdf(report: Report, logo_file: Path | None) -> bytes:
     import weasyprint  # noqa: PLC0415 -- an optional dependency
 
-    services = max(len(report.uptime), sum(summary.scope_kind == "service" for summary in report.summaries))
-    html = render(report, PDF_ROWS, None if services <= PDF_ALL_SERVICES_MAX else PDF_WORST_SERVICES, on_paper=True)
+    if report.public:
+        html = render(report, PUBLIC_PDF_ROWS, logo_file=logo_file)
+    else:
+        services = max(len(report.uptime), sum(summary.scope_kind == "service" for summary in report.summaries))
+        html = render(report, PDF_ROWS, None if services <= PDF_ALL_SERVICES_MAX else PDF_WORST_SERVICES, on_paper=True)
     return bytes(weasyprint.HTML(string=html).write_pdf())

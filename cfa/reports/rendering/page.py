@@ -24,7 +24,12 @@ MAIL_ROWS = 10
 
 
 def render(
-    report: Report, max_rows: int = PAGE_ROWS, max_services: int | None = None, *, on_paper: bool = False
+    report: Report,
+    max_rows: int = PAGE_ROWS,
+    max_services: int | None = None,
+    *,
+    on_paper: bool = False,
+    logo_file: Path | None = None,
 ) -> str:
     """Render the HTML page, which loads no external resources.
 
