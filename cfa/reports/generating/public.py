@@ -4,7 +4,6 @@ from collections.abc import Iterable, Mapping
 from dataclasses import replace
 from typing import Any
 
-from cfa.reports.figures.accounting import UPTIME_NOTES
 from cfa.reports.model.incidents import ReportedIncident
 from cfa.reports.model.public_fields import DOWNTIME_FIELDS, EXCLUSION_FIELDS, PLACEHOLDERS, REPORT_FIELDS
 from cfa.reports.model.report import Downtime, Report
@@ -30,9 +29,23 @@ def public_report(report: Report) -> Report:
         ),
         totals=totals,
         jobs=dict.fromkeys(report.jobs),
-        accounting=UPTIME_NOTES,
+        accounting=_method("target" if report.contract else "objective"),
     )
     return Report(**_values(shown, REPORT_FIELDS), **PLACEHOLDERS)
+
+
+def _method(goal: str) -> tuple[str, ...]:
+    return (
+        (
+            "Downtime is the length of the outages; partial outages and scattered failed requests count with the share "
+            "that failed, while planned work, exclusions and slow responses do not count."
+        ),
+        "Uptime is the share of the watched time without downtime; time that was not watched is neither up nor down.",
+        (
+            f"The {goal} is missed if the downtime exceeds the time that it allows in the whole period, and is "
+            "otherwise met, provided that at least 90 % of the period was watched."
+        ),
+    )
 
 
 def _public_row(row: Downtime, incidents: Mapping[str, ReportedIncident]) -> Downtime:

@@ -16,10 +16,18 @@ REPORT_FIELDS = (
     *("period", "start", "end", "until", "time_zone", "intervals", "computed_at", "provisional"),
     *("uptime", "downtime", "exclusions", "totals", "jobs", "runs", "accounting", "missing"),
 )
-_OF_EACH_OUTAGE = ("service", "began_at", "ended_at", "downtime_seconds", "planned_downtime_seconds")
-DOWNTIME_FIELDS = (*_OF_EACH_OUTAGE, "excluded_downtime_seconds", "kind", "is_ongoing", "updates")
+_OF_EACH_OUTAGE = (
+    "service",
+    "began_at",
+    "ended_at",
+    "downtime_seconds",
+    "planned_downtime_seconds",
+    "excluded_downtime_seconds",
+)
+DOWNTIME_FIELDS = (*_OF_EACH_OUTAGE, "kind", "is_ongoing", "updates")
 EXCLUSION_FIELDS = ("service", "began_at", "ended_at", "downtime_seconds", "public_reason")
-OUTAGE_COLUMNS = (*_OF_EACH_OUTAGE, "downtime_kind")
+PUBLIC_COLUMNS = {"outages": (*_OF_EACH_OUTAGE, "downtime_kind"), "exclusions": EXCLUSION_FIELDS}
+"""The fields that have values, for each exported table that also has private ones."""
 
 PLACEHOLDERS: dict[str, Any] = {
     "region": "",

@@ -81,10 +81,10 @@ def build_accounts(report: Report) -> list[Account]:
         sources[source.service].append(source)
     accounts = []
     for line in report.uptime:
-        own = [row for row in rows[line.service] if not _is_scattered(row)]
+        own = [row for row in rows[line.service] if not is_scattered(row)]
         pieces = [row.downtime_seconds for row in own]
-        pieces.append(sum(row.downtime_seconds for row in rows[line.service] if _is_scattered(row)))
-        *seconds, scattered = _whole_seconds(pieces, round(line.downtime_seconds or 0))
+        pieces.append(sum(row.downtime_seconds for row in rows[line.service] if is_scattered(row)))
+        *seconds, scattered = whole_seconds(pieces, round(line.downtime_seconds or 0))
         pairs = list(zip(own, seconds, strict=True))
         outages = [_row(row, whole, report, incidents) for row, whole in pairs if row.kind != "blip"]
         blips = [whole for row, whole in pairs if row.kind == "blip"]
@@ -104,11 +104,17 @@ def build_accounts(report: Report) -> list[Account]:
     return accounts
 
 
-def _is_scattered(row: Downtime) -> bool:
+def is_partial(row: Downtime) -> bool:
+    """Return whether an outage lasted clearly longer than the downtime that it counts for."""
+    return row.is_recorded and row.ended_at - row.began_at > 1.1 * row.downtime_seconds + 1
+
+
+def is_scattered(row: Downtime) -> bool:
+    """Return whether a row has failed requests that belong to no outage."""
     return row.kind == "counted" and not row.incident and not row.updates
 
 
-def _whole_seconds(pieces: Sequence[float], total: int) -> list[int]:
+def whole_seconds(pieces: Sequence[float], total: int) -> list[int]:
     """Round the parts so that they add up to ``total``: those with the largest fractions are rounded up."""
     whole = [floor(piece) for piece in pieces]
     for index in sorted(range(len(pieces)), key=lambda index: whole[index] - pieces[index])[: total - sum(whole)]:
@@ -123,8 +129,10 @@ def _row(row: Downtime, seconds: int, report: Report, incidents: Mapping[str, Re
     remarks = []
     if any(source != "checks" for source in row.seen_by):
         remarks.append(f"seen by {join_names(row.seen_by)}")
-    if row.is_recorded and (lasted := row.ended_at - row.began_at) > 1.1 * row.downtime_seconds + 1:
-        remarks.append(f"spread over {wording.duration(lasted)}")
+    if is_partial(row):
+        remarks.append(f"spread over {wording.duration(row.ended_at - row.began_at)}")
+    if round(row.excluded_downtime_seconds):
+        remarks.append(f"another {wording.exact(row.excluded_downtime_seconds)} excluded")
     if remarks:
         why += f" ({'; '.join(remarks)})"
     if row.is_ongoing:

@@ -19,6 +19,7 @@ from cfa.reports.model.report import (
 )
 from cfa.reports.model.trend_model import WeekTrend
 from cfa.uptime.part_book import PartUptime
+from cfa.uptime.timeline import ExclusionRow
 
 UTC_SUFFIX = "_utc"
 """A column such as ``start_utc`` has the date and time of the field ``start``, which is in epoch seconds."""
@@ -164,6 +165,7 @@ TABLES = {
             "downtime_seconds",
             "planned_downtime_seconds",
             "downtime_kind",
+            "excluded_downtime_seconds",
         ),
     ),
     "weeks": ExportedTable(
@@ -210,6 +212,10 @@ TABLES = {
             "uptime_estimated",
             "removed",
             "has_requests",
+            "excluded_downtime_seconds",
+            "credit_percent",
+            "credit_is_minimum",
+            "credit_rests_on_estimate",
         ),
     ),
     "runs": ExportedTable(
@@ -236,6 +242,23 @@ TABLES = {
             "planned_seconds",
             "planned_downtime_seconds",
             "uptime_estimated",
+            "excluded_downtime_seconds",
+        ),
+    ),
+    "exclusions": ExportedTable(
+        attribute="exclusions",
+        row_type=ExclusionRow,
+        columns=(
+            "service",
+            "began_at",
+            "ended_at",
+            "began_at_utc",
+            "ended_at_utc",
+            "downtime_seconds",
+            "public_reason",
+            "incident",
+            "by",
+            "reason",
         ),
     ),
 }

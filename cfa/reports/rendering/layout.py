@@ -189,20 +189,34 @@ def _services_outcome(report: Report) -> str:
         (line,) = current
         if line.uptime_verdict == "not_enough_watched":
             return f"{report.title_of(line.service)} was {wording.uptime_verdict(line)}"
+        if report.contract:
+            return (
+                f"{report.title_of(line.service)} {line.uptime_verdict} its target of {wording.percent(line.objective)}"
+            )
         return f"{report.title_of(line.service)} {line.uptime_verdict} its objective, with {wording.against(line.uptime, line.objective)} uptime"
     tally = Counter([*(line.uptime_verdict for line in current), *(wording.VERDICTS[line.verdict] for line in totals)])
     met, missed = tally["met"], tally["missed"]
     if not (unjudged := count - met - missed):
-        return f"{met:,} of {count:,} services met their objective"
+        return f"{met:,} of {count:,} services met their {wording.goal(report)}"
     if unjudged == count:
         return f"{count:,} services were not watched long enough for a verdict"
-    judged = f"{met or missed:,} of {count:,} services {'met' if met else 'missed'} their objective"
+    judged = f"{met or missed:,} of {count:,} services {'met' if met else 'missed'} their {wording.goal(report)}"
     return judged + f", {missed:,} missed it" * bool(met and missed) + f"; no verdict on {unjudged:,}"
+
+
+def _credits_outcome(report: Report) -> str:
+    owed = [line for line in report.uptime if line.credit_percent]
+    if not owed:
+        return ""
+    if len(owed) > 1:
+        return f"credits are due for {len(owed):,} services"
+    outcome = f"a credit of {wording.credit(owed[0])} is due"
+    return f"{outcome} for {report.title_of(owed[0].service)}" if len(report.uptime) > 1 else outcome
 
 
 def verdicts(report: Report) -> str:
     """Count who met their objective. Jobs are mentioned only if there is nothing else."""
-    phrases = [_services_outcome(report)]
+    phrases = [_services_outcome(report), _credits_outcome(report)]
     if idle := [report.title_of(line.service) for line in report.uptime if line.has_requests is False]:
         phrases.append(f"no requests to {join_names(idle)} were counted")
     if tables := ranked_totals(report, "table"):
@@ -215,6 +229,8 @@ def verdicts(report: Report) -> str:
 
 def one_line_summary(report: Report) -> str:
     """Summarise the report in one line, for the mail's subject and the list of reports."""
+    if report.contract:
+        return verdicts(report)
     current = [line for line in report.uptime if not line.removed]
     missed = [report.title_of(line.service) for line in current if line.uptime_verdict == "missed"]
     names = f"missed: {', '.join(missed)}" if current[1:] and 0 < len(missed) <= MAX_NAMED_SERVICES else ""

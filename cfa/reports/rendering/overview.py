@@ -42,14 +42,16 @@ def build_overview(report: Report, accounts: Sequence[Account]) -> Overview:
         ("Also missed", _some(map(_mention, missed[MAX_EXPLAINED:]))),
         ("Met", _some((one.title for one in current if one.line.uptime_verdict == "met"), MAX_NAMES)),
         *_unjudged(current),
-        ("Objective", _objectives(current) if report.public or report.named_parts else ""),
+        ("Objective", _objectives(current) if report.named_parts else ""),
         *named_parts_lines(report),
         ("Incomplete", " ".join(report.missing)),
         *missed_parts_lines(report, [one.line.service for one in explained]),
+        ("Customers at risk", _some(dict.fromkeys(row.title for row in report.customers_at_risk))),
         *_by_requests(report),
         ("Slow", _some(f"{report.title_of(line.scope)} ({wording.share_in_time(line)})" for line in slow)),
         ("Jobs", _some(f"{job.title} ({job.outcome})" for job in job_lines(report))),
         ("Planned", _some(_planned(report, current))),
+        ("Excluded", _some(_excluded(report))),
         ("Estimated", _estimated(current)),
         ("Removed", _some(_mention(one) for one in accounts if one.line.removed)),
     ]
@@ -79,7 +81,7 @@ def _unjudged(accounts: Sequence[Account]) -> Iterator[tuple[str, str]]:
 
 
 def _objectives(accounts: Sequence[Account]) -> str:
-    """Return text such as ``99.9 % uptime (API, Shop)``. A customer cannot look it up in the configuration."""
+    """Return text such as ``99.9 % uptime (API, Shop)``."""
     titles = defaultdict(list)
     for one in accounts:
         titles[one.line.objective].append(one.title)
@@ -101,6 +103,13 @@ def _planned(report: Report, accounts: Sequence[Account]) -> Iterator[str]:
         elif one.line.planned_downtime_seconds:  # work on one address or zone
             services[wording.exact(one.line.planned_downtime_seconds)].append(one.title)
     return (f"{work} ({_some(titles)})" for work, titles in services.items())
+
+
+def _excluded(report: Report) -> Iterator[str]:
+    seconds: dict[str, float] = defaultdict(float)
+    for row in report.exclusions:
+        seconds[row.service] += row.downtime_seconds
+    return (f"{wording.exact(total)} ({report.title_of(service)})" for service, total in seconds.items())
 
 
 def _estimated(accounts: Sequence[Account]) -> str:

@@ -12,7 +12,9 @@ from cfa.reports.model.report import Report
 from cfa.reports.rendering import layout, trend_wording, wording
 from cfa.reports.rendering.accounts import build_accounts
 from cfa.reports.rendering.heartbeats import job_lines
+from cfa.reports.rendering.listings import build_listings
 from cfa.reports.rendering.overview import MAX_CHARS, build_overview
+from cfa.reports.rendering.public.page import public_html, public_text
 from cfa.reports.rendering.source_chart import STROKES, source_chart
 from cfa.reports.rendering.trend_charts import hours_chart, weeks_chart
 from fivenines_core.model.formatting import WHAT_IT_SEES
@@ -34,8 +36,10 @@ def render(
     """Render the HTML page, which loads no external resources.
 
     Each list is cut after ``max_rows`` rows, with a note on where to find the rest. Only the worst ``max_services``
-    services get details and trends. ``on_paper`` leaves out what the page folds away.
+    services get details and trends. ``on_paper`` leaves out what the page folds away. Only a public report has a logo.
     """
+    if report.public:
+        return public_html(report, max_rows, logo_file)
     headlines = layout.build_headlines(report)
     pageless = [] if max_services is None else [one for one in headlines if one.figure.of_service][max_services:]
     sources = layout.sources_with_data(report)
@@ -64,9 +68,11 @@ def render(
 
 def render_mail_body(report: Report, link: str) -> tuple[str, str]:
     """Render the mail as text and as HTML. Mail clients drop SVG and style sheets, so it uses inline-styled tables."""
+    if report.public:  # without the logo, because many mail clients refuse a picture that is part of the HTML
+        return public_text(report, MAIL_ROWS), public_html(report, MAIL_ROWS, logo_file=None)
     values = {
         "most": MAIL_ROWS,
-        "link": "" if report.public else link,
+        "link": link,
         "headlines": layout.build_headlines(report),
         "warnings": layout.trend_warnings(report),
     }
@@ -129,6 +135,7 @@ def _render_template(template: str, report: Report, **values: Any) -> str:
             accounts=accounts,
             detailed=[one for one in accounts if overview.leaves_out(one)],
             overview=overview,
+            listings=build_listings(report, values["most"]),
             jobs=job_lines(report),
             counted_until=layout.counted_until(report),
             cut_off_note=layout.cut_off_note(report),

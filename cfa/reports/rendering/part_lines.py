@@ -3,7 +3,7 @@
 from collections.abc import Collection, Iterator
 
 from cfa.parts.summary import summary_of
-from cfa.reports.model.report import Report
+from cfa.reports.model.report import Report, ServiceUptime
 from fivenines_core.model.subject import part_of
 
 MAX_SERVICES = 3
@@ -18,16 +18,18 @@ def parts_line(report: Report, service: str) -> str:
 def named_parts_lines(report: Report) -> Iterator[tuple[str, str]]:
     """Yield the summary's lines on what the figures of the report's named parts rest on."""
     for line in report.uptime:
-        if line.service not in report.named_parts:
-            continue
-        title = report.title_of(line.service)
-        part = part_of(line.service)
-        if line.has_requests:
-            yield title, f"Only the requests for “{part}” are considered, together with any checks of the service."
-        elif line.uptime is None:
-            yield title, f"No requests for “{part}” were counted, so there is no figure."
-        else:
-            yield title, f"No requests for “{part}” were counted, so the figure is that of the service's checks alone."
+        if line.service in report.named_parts:
+            yield report.title_of(line.service), basis_of_part(line)
+
+
+def basis_of_part(line: ServiceUptime) -> str:
+    """Return a sentence on what a part's figures rest on."""
+    part = part_of(line.service)
+    if line.has_requests:
+        return f"Only the requests for “{part}” are considered, together with any checks of the service."
+    if line.uptime is None:
+        return f"No requests for “{part}” were counted, so there is no figure."
+    return f"No requests for “{part}” were counted, so the figure is that of the service's checks alone."
 
 
 def missed_parts_lines(report: Report, explained: Collection[str]) -> Iterator[tuple[str, str]]:

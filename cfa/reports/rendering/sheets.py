@@ -9,7 +9,7 @@ from dataclasses import dataclass, fields
 from pathlib import Path
 from typing import Any
 
-from cfa.reports.model.public_fields import OUTAGE_COLUMNS
+from cfa.reports.model.public_fields import PUBLIC_COLUMNS
 from cfa.reports.model.report import Report
 from cfa.reports.rendering.columns import TABLES, UTC_SUFFIX
 
@@ -18,6 +18,7 @@ RATIO_COLUMNS = (
     "low",
     "high",
     "objective",
+    "target",
     "coverage",
     "budget_burned",
     "failure_ratio",
@@ -51,7 +52,7 @@ def _build_tables(report: Report) -> Iterator[tuple[str, list[SheetColumn]]]:
         for column in table.columns:
             field = column.removesuffix(UTC_SUFFIX)
             # A withheld column stays, without values, because programs may read the others by position.
-            is_withheld = report.public and name == "outages" and field not in OUTAGE_COLUMNS
+            is_withheld = report.public and name in PUBLIC_COLUMNS and field not in PUBLIC_COLUMNS[name]
             values = [None if is_withheld else getattr(row, field) for row in rows]
             columns.append(_build_column(column, _kind_of(hints[field]), values))
         yield name, columns
@@ -94,17 +95,23 @@ def write_csv(report: Report, stem: Path) -> Iterator[Path]:
     """Write ``STEM-TABLE.csv`` for every table, and yield the paths."""
     for name, columns in _build_tables(report):
         path = Path(f"{stem}-{name}.csv")
-        with path.open("w", encoding="utf-8-sig", newline="") as file:
-            lines = csv.writer(file, lineterminator="\n")
-            lines.writerow(column.name for column in columns)
-            lines.writerows(zip(*map(_csv_values, columns), strict=True))
+        path.write_bytes(csv_bytes(columns))
         yield path
+
+
+def csv_bytes(columns: list[SheetColumn]) -> bytes:
+    """Return one table as a CSV file."""
+    text = io.StringIO(newline="")
+    lines = csv.writer(text, lineterminator="\n")
+    lines.writerow(column.name for column in columns)
+    lines.writerows(zip(*map(_csv_values, columns), strict=True))
+    return text.getvalue().encode("utf-8-sig")
 
 
 def _csv_values(column: SheetColumn) -> list[Any]:
     if column.kind is dt.datetime:
         return [_to_iso(value) for value in column.values]
-    if column.kind is str and column.name not in ("day", "episodes", "episodes_utc"):
+    if column.kind is str and column.name not in ("day", "period", "episodes", "episodes_utc"):
         return [f"'{value}" if value and NOT_TEXT.match(value) else value for value in column.values]
     return column.values
 
@@ -140,6 +147,25 @@ def write_xlsx(report: Report, stem: Path) -> Iterator[Path]:
     yield path
 
 
+def xlsx_bytes(title: str, columns: list[SheetColumn]) -> bytes:
+    """Return a workbook with one small table."""
+    import xlsxwriter  # noqa: PLC0415 -- slow to load
+
+    data = io.BytesIO()
+    with xlsxwriter.Workbook(data, {"in_memory": True, "remove_timezone": True}) as book:
+        _write_sheet(book, title, columns, range(len(columns[0].values)))
+    return data.getvalue()
+
+
+def _number_format(column: SheetColumn) -> str:
+    if column.name in RATIO_COLUMNS:
+        return "0.00000%"
+    if column.name == "credit_percent":  # 2.25 must not appear as 2.3
+        return "General"
+    by_kind = {str: "@", int: "#,##0", float: "0.0", dt.datetime: "yyyy-mm-dd hh:mm:ss"}
+    return by_kind.get(column.kind, "General")
+
+
 def _write_sheet(book: Any, title: str, columns: list[SheetColumn], rows: range) -> None:
     sheet = book.add_worksheet(title)
 
@@ -149,11 +175,8 @@ def _write_sheet(book: Any, title: str, columns: list[SheetColumn], rows: range)
         else:
             sheet.write_string(row, column_index, value)
 
-    number_formats = {str: "@", int: "#,##0", float: "0.0", dt.datetime: "yyyy-mm-dd hh:mm:ss"}
     for position, column in enumerate(columns):
-        cell_format = book.add_format(
-            {"num_format": "0.00000%" if column.name in RATIO_COLUMNS else number_formats.get(column.kind, "General")}
-        )
+        cell_format = book.add_format({"num_format": _number_format(column)})
         width = max([len(column.name) + 2, *(len(str(value)) for value in column.values[:100])])
         sheet.set_column(position, position, 12 if column.name in RATIO_COLUMNS else min(width + 4, 60), cell_format)
     sheet.write_row(0, 0, [column.name for column in columns], book.add_format({"bold": True, "bg_color": "#e9ecef"}))

@@ -6,9 +6,10 @@ from math import ceil, floor, log10
 
 from cfa.reports.model.incidents import Outage
 from cfa.reports.model.period import Period
-from cfa.reports.model.report import AvailabilityFigure, LatencyLine, LocationLine, ServiceUptime, TotalLine
+from cfa.reports.model.report import AvailabilityFigure, LatencyLine, LocationLine, Report, ServiceUptime, TotalLine
 from cfa.uptime.timeline import MIN_WATCHED
 from fivenines_core.model import formatting
+from fivenines_core.wire.api_customers import CustomerLine
 from fivenines_core.wire.series import LATENCY_BOUNDS_MS
 
 SOURCES = {
@@ -42,7 +43,8 @@ def availability(ratio: float | None, decimals: int = 5) -> str:
     if ratio in (0.0, 1.0):
         return f"{ratio * 100:.0f} %"
     steps = 10**decimals
-    return f"{floor(round(ratio * 100 * steps, 4)) / steps:.{decimals}f} %"
+    scaled = round(ratio * 100 * steps, 10 - decimals)  # drops the error of floats, but not a millisecond in a year
+    return f"{floor(scaled) / steps:.{decimals}f} %"
 
 
 def coverage(fraction: float) -> str:
@@ -128,9 +130,26 @@ def percent(ratio: float) -> str:
     return f"{ratio * 100:.10g} %"
 
 
-def against(ratio: float | None, objective: float) -> str:
-    """Format an availability with one more decimal than its objective has, and at least two."""
-    return availability(ratio, max(2, ceil(round(-log10(max(1 - objective, 1e-6)), 6)) - 1))
+def against(ratio: float | None, *objectives: float) -> str:
+    """Format an availability with enough decimals to compare it with each objective, and at least two."""
+    return availability(ratio, max(2, *map(_decimals_for, objectives)))
+
+
+def _decimals_for(objective: float) -> int:
+    beyond_the_nines = ceil(round(-log10(max(1 - objective, 1e-6)), 6)) - 1
+    own_decimals = f"{objective * 100:.5f}".rstrip("0").partition(".")[2]
+    return max(beyond_the_nines, len(own_decimals))
+
+
+def goal(report: Report) -> str:
+    """Return the word for the uptime by which a report judges."""
+    return "target" if report.contract else "objective"
+
+
+def credit(line: ServiceUptime | CustomerLine) -> str:
+    """Format a credit that is owed: ``10 %`` or ``at least 10 %``."""
+    amount = f"{line.credit_percent:g} %"
+    return f"at least {amount}" if line.credit_is_minimum else amount
 
 
 def counted(count: int, noun: str) -> str:
@@ -220,6 +239,8 @@ def impact(outage: Outage, category: str) -> str:
 
 def budget_cost(outage: Outage) -> str:
     """Format the part of the 30-day error budget that an outage used."""
+    if outage.excluded_downtime_seconds:
+        return "partly excluded" if outage.downtime_seconds else "excluded"
     return "–" if outage.budget_burned is None else formatting.budget_percent(outage.budget_burned)
 
 

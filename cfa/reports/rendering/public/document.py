@@ -1,0 +1,101 @@
+"""Choose the words of a public report, which are the same in every format (pure)."""
+
+from collections.abc import Iterator, Sequence
+from typing import NamedTuple
+
+from cfa.reports.model.report import Report
+from cfa.reports.rendering import layout, wording
+from cfa.reports.rendering.heartbeats import job_lines
+from cfa.reports.rendering.public.blocks import Block, is_running, requests_block, uptime_block
+from cfa.reports.rendering.public.durations import Durations
+
+Labelled = tuple[str, str]
+
+
+class Document(NamedTuple):
+    """A public report from top to bottom. ``left_out`` counts the services and jobs for which it has no room."""
+
+    supplier: str
+    title: str
+    facts: Sequence[Labelled]
+    notices: Sequence[Labelled]
+    headline: str
+    blocks: Sequence[Block]
+    jobs: Sequence[Labelled]
+    left_out: int
+    tiers: Sequence[Labelled]
+    method: Sequence[str]
+    computed_at: str
+
+
+def build_document(report: Report, most: int) -> Document:
+    """Return the document, with at most ``most`` items in each list. The services that missed come first."""
+    durations = Durations(report)
+    blocks = [uptime_block(report, line, durations, most) for line in report.uptime]
+    blocks += [requests_block(report, total) for total in layout.ranked_totals(report, "service")]
+    blocks.sort(key=lambda block: block.tone != "missed")
+    jobs = [(job.title, job.outcome) for job in job_lines(report)]
+    return Document(
+        supplier=report.supplier,
+        title=_title(report),
+        facts=list(_facts(report)),
+        notices=list(_notices(report)),
+        headline=f"{layout.verdicts(report)}.",
+        blocks=blocks[:most],
+        jobs=jobs[:most],
+        left_out=len(blocks[most:]) + len(jobs[most:]),
+        tiers=list(_tiers(report, durations)),
+        method=report.accounting if report.uptime else (),
+        computed_at=_time(report.computed_at, report),
+    )
+
+
+def _title(report: Report) -> str:
+    if report.contract and report.title == report.contract.customer:  # it has no title of its own
+        return f"SLA report, {wording.period_name(report.span)}"
+    return layout.report_title(report)
+
+
+def _facts(report: Report) -> Iterator[Labelled]:
+    contract = report.contract
+    if contract and contract.customer:
+        yield "Customer", contract.customer
+    first = _date(report.start, report)
+    last = _date(report.end - 1, report)
+    days = first if first == last else f"{first} to {last}"
+    yield "Period", f"{days} ({report.time_zone})"
+    if contract and contract.counted_from == report.end:
+        yield "Counted", "not at all, as the contract began after this period"
+    elif contract and contract.counted_from > report.start:
+        yield "Counted", f"from {_date(contract.counted_from, report)}, when the contract began"
+
+
+def _notices(report: Report) -> Iterator[Labelled]:
+    contract = report.contract
+    if contract and contract.replaces is not None:
+        replaced = _time(contract.replaces, report)
+        yield "Correction", f"This is version {contract.version}. It replaces the report of {replaced}."
+    if is_running(report):
+        until = report.until if layout.counts_requests(report) else report.computed_at
+        yield "Provisional", f"The period is not over. It is counted until {_time(until, report)}."
+    elif report.provisional:
+        yield "Provisional", "The last counts were not final, so the figures may still change."
+    if report.missing:
+        yield "Incomplete", " ".join(report.missing)
+
+
+def _tiers(report: Report, durations: Durations) -> Iterator[Labelled]:
+    if report.contract is None or not durations.period_seconds:
+        return
+    for tier in report.contract.credits:
+        condition = f"Below {wording.percent(tier.below)} (more than {durations.allowed(tier.below)} of downtime)"
+        yield condition, f"{tier.percent:g} %"
+
+
+def _date(at: float, report: Report) -> str:
+    local = report.span.local(at)
+    return f"{local.day} {local:%b %Y}"
+
+
+def _time(at: float, report: Report) -> str:
+    return f"{_date(at, report)}, {report.span.local(at):%H:%M}"
