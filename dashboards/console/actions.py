@@ -1,4 +1,4 @@
-"""Forward operators' actions (acknowledge, note, resolve, publish, silence) from the console to the alarm engine (shell).
+"""Forward operators' actions, such as acknowledging or sending reports, from the console to the alarm engine (shell).
 
 The alarm engine checks the token or the session. The console has write access of its own only for single sign-on
 and for an extension's guest.
@@ -11,26 +11,34 @@ from urllib.parse import urlencode
 import msgspec
 from aiohttp import web
 
-from dashboards.console.engine_client import AlarmEngineClient, Unavailable
+from dashboards.console.engine_client import (
+    COMPUTING_TIMEOUT_SECONDS,
+    LONG_TIMEOUT_SECONDS,
+    AlarmEngineClient,
+    Unavailable,
+)
 from dashboards.console.mute_form import MuteForm, to_request_body
 from dashboards.console.rendering import segment
 from dashboards.console.visitors import Visitors
 from fivenines_core.io.responses import RequestRejected, json_body
+from fivenines_core.wire.api_customers import SendBody
+from fivenines_core.wire.api_exclusions import ExcludeBody
 
 
 class OperatorRemark(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     """The body of an action: the operator's name, an optional comment, and the services that it is for if not all.
 
-    ``to`` has the addressees of a public update.
+    ``to`` has the addressees of a public update, and ``update`` is the number of one to retract.
     """
 
     by: str = ""
     text: str = ""
     services: list[str] | msgspec.UnsetType = msgspec.UNSET
     to: list[str] | msgspec.UnsetType = msgspec.UNSET
+    update: int | msgspec.UnsetType = msgspec.UNSET
 
 
-Body = TypeVar("Body", OperatorRemark, MuteForm)
+Body = TypeVar("Body", OperatorRemark, MuteForm, ExcludeBody, SendBody)
 
 
 class ActionRoutes:
@@ -43,8 +51,10 @@ class ActionRoutes:
     def add_routes(self, router: web.UrlDispatcher) -> None:
         """Register the action routes."""
         router.add_post(
-            "/api/incidents/{id:[^/]+}/{action:acknowledge|note|resolve|publish|retract}", self._on_incident
+            "/api/incidents/{id:[^/]+}/{action:acknowledge|note|resolve|publish|retract|include}", self._on_incident
         )
+        router.add_post("/api/incidents/{id:[^/]+}/exclude", self._exclude)
+        router.add_post("/api/customers/send", self._send_reports)
         router.add_post("/api/{kind:silences|maintenance}", self._create_mute)
         router.add_post("/api/notices", self._post_notice)
         router.add_post("/api/{kind:silences|maintenance|notices}/{id:[^/]+}/end", self._end)
@@ -58,6 +68,16 @@ class ActionRoutes:
         token, remark = await self._read(request, OperatorRemark)
         path = f"/v1/incidents/{segment(request.match_info['id'])}/{request.match_info['action']}"
         return await self._forward("POST", path, msgspec.to_builtins(remark), token)
+
+    async def _exclude(self, request: web.Request) -> web.Response:
+        token, body = await self._read(request, ExcludeBody)
+        path = f"/v1/incidents/{segment(request.match_info['id'])}/exclude"
+        return await self._forward("POST", path, msgspec.to_builtins(body), token)
+
+    async def _send_reports(self, request: web.Request) -> web.Response:
+        token, body = await self._read(request, SendBody)
+        fields = msgspec.to_builtins(body)
+        return await self._forward("POST", "/v1/customers/send", fields, token, COMPUTING_TIMEOUT_SECONDS)
 
     async def _create_mute(self, request: web.Request) -> web.Response:
         token, form = await self._read(request, MuteForm)
@@ -76,9 +96,11 @@ class ActionRoutes:
         path = f"/v1/{request.match_info['kind']}/{segment(request.match_info['id'])}?{urlencode({'by': remark.by})}"
         return await self._forward("DELETE", path, None, token)
 
-    async def _forward(self, method: str, path: str, body: object, authorization: str) -> web.Response:
+    async def _forward(
+        self, method: str, path: str, body: object, authorization: str, timeout_seconds: float = LONG_TIMEOUT_SECONDS
+    ) -> web.Response:
         try:
-            response = await self._engine.send_action(method, path, body, authorization)
+            response = await self._engine.send_action(method, path, body, authorization, timeout_seconds)
         except Unavailable as error:
             raise RequestRejected(503, "no_alarm_engine", str(error)) from error
         if response.status == 401:

@@ -12,7 +12,9 @@ from prometheus_client import CollectorRegistry
 
 from dashboards.config import ConsoleConfig
 from dashboards.console.actions import ActionRoutes
+from dashboards.console.customer_pages import CustomerPages
 from dashboards.console.engine_client import AlarmEngineClient, EngineResponse, Unavailable
+from dashboards.console.excluding_pages import ExcludingPages
 from dashboards.console.extension import Extension, MakeExtension
 from dashboards.console.histories import HistoryCache
 from dashboards.console.link_pages import LinkPages
@@ -87,6 +89,8 @@ class Console:
         PartPages(self._engine, histories, renderer).add_routes(app.router)
         PublishingPages(self._engine, renderer).add_routes(app.router)
         ReportPages(self._engine, renderer).add_routes(app.router)
+        ExcludingPages(self._engine, renderer).add_routes(app.router)
+        CustomerPages(self._engine, renderer).add_routes(app.router)
         status_routes = StatusRoutes(self._config, self._engine.get)
         status_routes.add_routes(app)
         if self._config.has_subscriptions:

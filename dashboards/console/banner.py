@@ -17,7 +17,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 
 from dashboards.console import wording
-from dashboards.console.incident import title_of
+from dashboards.console.incident import is_acute, title_of
 from dashboards.console.overview import STALE_AFTER_SECONDS
 from fivenines_core.wire.api_incidents import Incident
 from fivenines_core.wire.api_status import Cell, Status
@@ -60,7 +60,7 @@ def choose_banner(
     unanswered = _never_responded_banner(status.matrix)
     if unanswered and not any(incident.severity == "page" for incident in open_incidents):
         return unanswered
-    acute = [incident for incident in open_incidents if not incident.is_about_standing_errors]
+    acute = [incident for incident in open_incidents if is_acute(incident)]
     if acute or (status.incidents_open and not open_incidents):
         return _incident_banner(status, acute)
     if not status.ready:

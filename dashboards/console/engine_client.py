@@ -31,6 +31,8 @@ FRESH_SECONDS = 0.5
 TIMEOUT_SECONDS = 2.0
 LONG_TIMEOUT_SECONDS = 30.0
 """The timeout for actions and history queries, which wait for a disk."""
+COMPUTING_TIMEOUT_SECONDS = 300.0
+"""The timeout for requests that may have the figures of all customers computed."""
 PING_TIMEOUT_SECONDS = 8.0
 VISITOR_TIMEOUT_SECONDS = 8.0
 BODY_BYTES_MAX = 16 * 1024 * 1024
@@ -61,6 +63,14 @@ class EngineResponse:
     body: bytes
     problem: str | None = None
 
+    def failure_reason(self) -> str:
+        """Say why a request has failed, if possible in the alarm engine's words."""
+        try:
+            refusal = msgspec.json.decode(self.body, type=dict[str, object])
+            return str(refusal.get("detail") or refusal["error"])
+        except (msgspec.DecodeError, KeyError):
+            return self.problem or f"HTTP {self.status}"
+
 
 class AlarmEngineClient:
     """An alarm engine client with a small cache. Concurrent callers for one path share one request."""
@@ -86,7 +96,7 @@ class AlarmEngineClient:
         """Fetch ``path`` and decode the response as ``kind``. Raises :class:`Unavailable`."""
         response = await self.get(path, timeout_seconds)
         try:
-            return _decode(response, kind, path)
+            return decode(response, kind, path)
         except Unavailable:
             if response.problem is None:
                 await self._raise_if_standby()
@@ -95,25 +105,27 @@ class AlarmEngineClient:
     async def read_optional(self, path: str, kind: type[PayloadT]) -> PayloadT | None:
         """Like :meth:`read`, for a part that a page can do without: return None if it is unavailable."""
         try:
-            return _decode(await self.get(path), kind, path)
+            return decode(await self.get(path), kind, path)
         except Unavailable:
             return None
 
     async def _raise_if_standby(self) -> None:
         """Raise :class:`Standby` if the engine is a standby. Check ``/ready`` first, as ``/v1/status`` may be large."""
         if b'"follows ' in (await self.get("/ready")).body:
-            pair = _decode(await self.get("/v1/status"), Monitoring, "/v1/status").delivery.pair
+            pair = decode(await self.get("/v1/status"), Monitoring, "/v1/status").delivery.pair
             if pair is not None:
                 raise Standby(pair)
 
-    async def send_action(self, method: str, path: str, body: object, authorization: str) -> EngineResponse:
+    async def send_action(
+        self, method: str, path: str, body: object, authorization: str, timeout_seconds: float = LONG_TIMEOUT_SECONDS
+    ) -> EngineResponse:
         """Send a request with the operator's token or session, never the console's read token. Raises :class:`Unavailable`.
 
         The ``Origin`` header marks the request as coming from a web page. Otherwise an alarm engine without a token
         would trust the console as a local program.
         """
         headers = {"Authorization": authorization, "Origin": "null"}
-        async with self._request(method, path, headers, LONG_TIMEOUT_SECONDS, body) as response:
+        async with self._request(method, path, headers, timeout_seconds, body) as response:
             if response.ok and method != "GET":
                 self._cache = OrderedDict(
                     (cached_path, entry) for cached_path, entry in self._cache.items() if not entry[1].done()
@@ -129,7 +141,7 @@ class AlarmEngineClient:
             with suppress(msgspec.DecodeError, KeyError):
                 refusal = msgspec.json.decode(response.body, type=dict[str, str])
                 raise RequestRejected(response.status, refusal["error"], refusal["detail"])
-        return _decode(response, kind, path)
+        return decode(response, kind, path)
 
     async def send_ping(self, ping: PingRequest) -> EngineResponse:
         """Forward a job's ping. Raises :class:`Unavailable`."""
@@ -203,7 +215,8 @@ class AlarmEngineClient:
             raise Unavailable(f"Cannot reach the alarm engine at {without_secrets(self._url)}") from error
 
 
-def _decode(response: EngineResponse, kind: type[PayloadT], path: str) -> PayloadT:
+def decode(response: EngineResponse, kind: type[PayloadT], path: str) -> PayloadT:
+    """Decode the response to a request for ``path``. Raises :class:`Unavailable`."""
     if response.status == 404:
         raise NotFound(f"The alarm engine does not know {unquote(path.partition('?')[0])}")
     if response.status != 200:

@@ -10,7 +10,7 @@ from dashboards.console import wording
 from fivenines_core.wire.api_incidents import Incident
 from fivenines_core.wire.incident import AffectedService
 
-INTERNAL_SCOPE_KEYS = frozenset({"destination", "task", "fire_drill", "trouble"})
+INTERNAL_SCOPE_KEYS = frozenset({"destination", "task", "fire_drill", "trouble", "drafts"})
 """The scope keys of incidents about the alarm engine itself, which no silence covers."""
 
 
@@ -64,6 +64,11 @@ def card(incident: Incident, now: float, zone: str) -> IncidentCard:
         chips=chips,
         is_muted=was_muted(incident),
     )
+
+
+def is_acute(incident: Incident) -> bool:
+    """Return whether an incident belongs in a headline. Standing errors and waiting drafts last for days."""
+    return not incident.is_about_standing_errors and "drafts" not in incident.scope
 
 
 def was_muted(incident: Incident) -> bool:

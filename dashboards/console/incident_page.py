@@ -8,11 +8,11 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 
 from dashboards.console import overview, wording
-from dashboards.console.incident import card, duration_of, explaining_incidents, failure_ratio
+from dashboards.console.incident import card, duration_of, explaining_incidents, failure_ratio, is_acute
 from dashboards.console.incident_traffic import WorstPart, parts_heading, traffic_findings, worst_parts
-from dashboards.console.publishing import latest_update
 from dashboards.console.timeline import audience_text, reason_text, shown_entries
 from fivenines_core.model.formatting import budget_percent
+from fivenines_core.model.public_updates import numbered_updates
 from fivenines_core.model.reasons import phrase_of
 from fivenines_core.wire.api_incidents import Incident
 from fivenines_core.wire.api_services import Service
@@ -29,6 +29,7 @@ EVENT_LABELS = {
     "noted": "Note",
     "published": "Public update",
     "retracted": "Public update retracted",
+    "included": "Exclusion undone",
 }
 
 
@@ -63,13 +64,17 @@ class Related:
 
 @dataclass(frozen=True, slots=True)
 class TimelineRow:
-    """One row of the timeline. ``offset`` is the time since the first failure."""
+    """One row of the timeline. ``offset`` is the time since the first failure.
+
+    ``update`` is the number of a public update that can be retracted.
+    """
 
     at: float
     offset: str
     event: str
     detail: str
     note: str
+    update: int | None
 
 
 @dataclass(frozen=True, slots=True)
@@ -86,13 +91,12 @@ class IncidentPage:
     services: tuple[Related, ...]
     incidents: tuple[Related, ...]
     timeline: tuple[TimelineRow, ...]
-    latest_update: TimelineRow | None
 
 
 def build(incident: Incident, services: Mapping[str, Service], others: Sequence[Incident], now: float) -> IncidentPage:
     """Build the page. ``services`` has the incident's services and their dependencies, ``others`` nearby incidents."""
     own = [services.get(name) or Service(name=name) for name in services_of(incident)[:SERVICES_MAX]]
-    update = latest_update(incident)
+    numbers = {update: number for number, update in numbered_updates(incident.timeline).items()}
     return IncidentPage(
         facts=(
             _duration_fact(incident, now),
@@ -112,8 +116,7 @@ def build(incident: Incident, services: Mapping[str, Service], others: Sequence[
         parts=tuple(worst_parts(incident)),
         services=(*(_own_service(incident, service, now) for service in own), *_dependencies(own, services)),
         incidents=_related_incidents(incident, others, now),
-        timeline=tuple(_timeline_row(event, incident) for event in shown_entries(incident)),
-        latest_update=_timeline_row(update, incident) if update else None,
+        timeline=tuple(_timeline_row(event, incident, numbers.get(event)) for event in shown_entries(incident)),
     )
 
 
@@ -195,9 +198,19 @@ def _cost_fact(whose: str, seconds: float, service: Service) -> Fact:
     details = []
     if allowed := service.downtime_allowed_seconds:
         details.append(f"{budget_percent(seconds / allowed)} of its {wording.duration(allowed)} in 30 days")
-    if service.planned_downtime_seconds:
-        details.append("before any planned work is taken out")
+    if caveat := _caveat(service):
+        details.append(caveat)
     return Fact(f"Downtime of {whose}", wording.duration(seconds) if seconds >= 1 else "under 1 s", ", ".join(details))
+
+
+def _caveat(service: Service) -> str:
+    """Say what the service's uptime leaves out, but an incident's downtime does not. It is usually empty."""
+    kinds = []
+    if service.planned_downtime_seconds:
+        kinds.append("planned work")
+    if service.excluded_downtime_seconds:
+        kinds.append("excluded downtime")
+    return f"before any {' or '.join(kinds)} is taken out" if kinds else ""
 
 
 def _downtime_facts(incident: Incident, services: Mapping[str, Service]) -> list[Fact]:
@@ -208,10 +221,10 @@ def _downtime_facts(incident: Incident, services: Mapping[str, Service]) -> list
     service = services.get(name) or Service(name=name)
     whose = f"of {service.label}{', the longest' if len(incident.affected) > 1 else ''}"
     whose += ", since it reopened" if incident.earlier else ""
-    planned = ", before any planned work is taken out" if service.planned_downtime_seconds else ""
-    facts = [Fact("Downtime", wording.duration(seconds), whose + planned)]
+    caveat = f", {_caveat(service)}" if _caveat(service) else ""
+    facts = [Fact("Downtime", wording.duration(seconds), whose + caveat)]
     if allowed := service.downtime_allowed_seconds:
-        whole = f"of {wording.duration(allowed)} in 30 days{planned}"
+        whole = f"of {wording.duration(allowed)} in 30 days{caveat}"
         facts.append(Fact("Error budget used", budget_percent(seconds / allowed), whole))
     return facts
 
@@ -336,10 +349,10 @@ def _related_incidents(incident: Incident, others: Sequence[Incident], now: floa
     relations |= dict.fromkeys(incident.children, "merged into this incident")
     known = {other.id: other for other in others if other.id != incident.id}
     for other in known.values():
-        # Standing errors last for weeks, so everything happens at the same time as they do.
-        is_standing = incident.is_about_standing_errors or other.is_about_standing_errors
+        # Standing errors and drafts last for weeks, so everything happens at the same time as they do.
+        are_acute = is_acute(incident) and is_acute(other)
         # The search goes by the time of closing, which can be well after the end of the failures.
-        if (other.ended_at or now) >= incident.started_at and not is_standing:
+        if (other.ended_at or now) >= incident.started_at and are_acute:
             relations.setdefault(other.id, "at the same time")
     return tuple(_incident_link(key, known.get(key), relation, now) for key, relation in relations.items())
 
@@ -351,7 +364,7 @@ def _incident_link(key: str, other: Incident | None, relation: str, now: float) 
     return Related(key, summary.title, summary.mood, f"{relation} · {summary.severity}, {summary.state}")
 
 
-def _timeline_row(event: TimelineEntry, incident: Incident) -> TimelineRow:
+def _timeline_row(event: TimelineEntry, incident: Incident, update: int | None) -> TimelineRow:
     """Format one event. The detector's reason for opening or paging is left to the evidence."""
     severity = event.severity if event.event in ("opened", "reopened") else ""
     reason = reason_text(event.reason) if event.event in ("updated", "closed", "muted", "unmuted") else ""
@@ -361,4 +374,5 @@ def _timeline_row(event: TimelineEntry, incident: Incident) -> TimelineRow:
     audience = audience_text(event)
     detail = ", ".join(part for part in (severity, reason, audience, event.by and f"by {event.by}") if part)
     offset = event.at - incident.started_at
-    return TimelineRow(event.at, f"+{wording.duration(offset)}" if offset >= 0 else "", label, detail, event.note or "")
+    offset_text = f"+{wording.duration(offset)}" if offset >= 0 else ""
+    return TimelineRow(event.at, offset_text, label, detail, event.note or "", update)

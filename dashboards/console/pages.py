@@ -16,6 +16,7 @@ from dashboards.console.histories import HistoryCache, HistoryQuery
 from dashboards.console.incident import narrowed
 from dashboards.console.incident_traffic import worst_parts
 from dashboards.console.rendering import Renderer, View, segment
+from fivenines_core.wire.api_exclusions import IncidentExclusions
 from fivenines_core.wire.api_incidents import Incident, Incidents, Notifications
 from fivenines_core.wire.api_monitoring import Mutes
 from fivenines_core.wire.api_parts import Parts
@@ -26,6 +27,7 @@ from fivenines_core.wire.fleet import Fleet
 
 PAGE_SIZE = 20
 SEARCH_LENGTH_MAX = 200
+TIME_DIGITS_MAX = 10
 RANGES = {"1h": "1 hour", "1d": "24 hours", "30d": "30 days"}
 HOME_TABLES = 24
 SERVICE_PARTS = 40
@@ -146,35 +148,40 @@ class OperatorPages:
 
     async def _incidents(self, request: web.Request) -> View:
         days = _choice_param(request, "days", ("1", "7", "30", "90"))
+        times = {"since": _days_ago(int(days))} if days else times_param(request)
         query = _encode_query(
             state=_choice_param(request, "state", ("open", "closed")) or "all",
             severity=_choice_param(request, "severity", ("page", "ticket", "watch")),
             blips="only" if request.query.get("severity") == "blip" else "exclude",
-            since=_days_ago(int(days)) if days else 0,
             q=text_param(request, "q"),
             service=text_param(request, "service"),
             offset=offset_param(request),
+            **times,
         )
         response = await self._read(f"/v1/incidents?{query}", Incidents)
-        return View("incidents.html", {"found": response, "offset": offset_param(request), "size": PAGE_SIZE})
+        paging = {"offset": offset_param(request), "size": PAGE_SIZE}
+        return View("incidents.html", {"found": response, "times": times_param(request), **paging})
 
     async def _incident(self, request: web.Request) -> View:
         incident = await self._read(f"/v1/incidents/{segment(request.match_info['id'])}", Incident)
         now, graphed = time.time(), incident_page.graphed_services(incident)
         start, end = incident_page.graph_span(incident, now)
         parts = [part.name for part in worst_parts(incident)]
-        services, others, series, part_series = await asyncio.gather(
+        services, others, series, part_series, excluded = await asyncio.gather(
             self._with_dependencies(incident_page.services_of(incident)),
             self._simultaneous(incident),
             self._histories.get(graphed, HistoryQuery(start=start, end=end)),
             self._histories.get(parts, HistoryQuery(start=start, end=end)),
+            self._read_optional(f"/v1/incidents/{segment(incident.id)}/exclusions", IncidentExclusions),
         )
         series |= part_series
         incident = incident_page.with_recovery(incident, services)
         values = {"incident": incident, "now": now, "services": services, "graphed": graphed, "series": series}
         views = {"page": incident_page.build(incident, services, others, now), "evidence": evidence.build(incident)}
         own = narrowed(incident, request.query.get("services", ""))
-        return View("incident.html", values | views | {"own": own})
+        return View(
+            "incident.html", values | views | {"own": own, "exclusions": excluded.exclusions if excluded else ()}
+        )
 
     async def _with_dependencies(self, names: Sequence[str]) -> dict[str, Service]:
         """Return these services and those that they need, as far as the alarm engine provides them."""
@@ -246,6 +253,14 @@ def offset_param(request: web.Request) -> int:
     """Return the number of rows before the requested page of a list."""
     text = text_param(request, "offset")
     return int(text) if text.isdecimal() and len(text) < 8 else 0
+
+
+def times_param(request: web.Request) -> dict[str, int]:
+    """Return ``since`` and ``until``, with which a link names a customer's period; nothing unless both are times."""
+    texts = {name: text_param(request, name) for name in ("since", "until")}
+    if all(text.isdecimal() and len(text) <= TIME_DIGITS_MAX for text in texts.values()):
+        return {name: int(text) for name, text in texts.items()}
+    return {}
 
 
 def _days_ago(days: int) -> int:

@@ -8,9 +8,9 @@ from aiohttp import web
 from dashboards.console.engine_client import AlarmEngineClient, NotFound
 from dashboards.console.histories import HistoryCache, HistoryQuery
 from dashboards.console.incident_traffic import commonest_status
-from dashboards.console.pages import RANGES, offset_param, range_param, text_param
+from dashboards.console.pages import RANGES, offset_param, range_param, text_param, times_param
 from dashboards.console.rendering import Renderer, View, segment
-from fivenines_core.wire.api_incidents import Incidents
+from fivenines_core.wire.api_incidents import Incident, Incidents
 from fivenines_core.wire.api_parts import Parts, PartWithOutages
 
 PAGE_SIZE = 50
@@ -47,17 +47,20 @@ class PartPages:
             raise NotFound(text.rstrip(". ")) from error
         full_name = f"{part.service}/{part.part}"
         span = range_param(request)
-        series, statuses = await asyncio.gather(
-            self._histories.get([full_name], HistoryQuery(span)), self._statuses(part)
+        times = times_param(request)
+        series, incidents = await asyncio.gather(
+            self._histories.get([full_name], HistoryQuery(span)), self._incidents(full_name, times)
         )
+        statuses = {incident.id: commonest_status(incident, part.service) for incident in incidents}
         graph = {"ranges": RANGES, "span": span, "series": series.get(full_name)}
-        return View("part.html", {"part": part, "parts": parts, "now": part.at, "statuses": statuses, **graph})
+        past = {"times": times, "own_incidents": incidents, "statuses": statuses}
+        return View("part.html", {"part": part, "parts": parts, "now": part.at, **past, **graph})
 
-    async def _statuses(self, part: PartWithOutages) -> dict[str, str]:
-        """Return the commonest status in the latest incidents that name a part, by their ids."""
-        query = urlencode({"state": "all", "service": f"{part.service}/{part.part}", "limit": PAGE_SIZE})
+    async def _incidents(self, part: str, times: dict[str, int]) -> list[Incident]:
+        """Return the latest incidents that name a part."""
+        query = urlencode({"state": "all", "service": part, "limit": PAGE_SIZE, **times})
         found = await self._engine.read_optional(f"/v1/incidents?{query}", Incidents) or Incidents()
-        return {incident.id: commonest_status(incident, part.service) for incident in found.incidents}
+        return found.incidents
 
     async def _read_parts(self, request: web.Request, **query: str | int) -> Parts:
         service = request.match_info["name"]

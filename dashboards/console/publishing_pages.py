@@ -8,6 +8,7 @@ from dashboards.console.engine_client import LONG_TIMEOUT_SECONDS, AlarmEngineCl
 from dashboards.console.pages import offset_param, text_param
 from dashboards.console.publishing import addressee_text, has_choice, search_pages
 from dashboards.console.rendering import Renderer, View
+from fivenines_core.model.status_page import is_part
 from fivenines_core.wire.api_status_pages import PageList, UpdatePreview
 
 PAGE_SIZE = 50
@@ -24,6 +25,7 @@ class PublishingPages:
         """Register the list, and the fragments that ``publishing.js`` loads."""
         router.add_get("/publishing", self._renderer.handler(self._list))
         router.add_get("/publishing/addressees", self._renderer.handler(self._addressees))
+        router.add_get("/publishing/parts", self._renderer.handler(self._parts))
         router.add_get("/publishing/{kind:update|notice|maintenance}", self._renderer.handler(self._readers))
 
     async def _list(self, request: web.Request) -> View:
@@ -38,6 +40,11 @@ class PublishingPages:
         options = {choice.name: addressee_text(choice) for choice in preview.choices}
         values = {"options": options, "has_choice": has_choice(preview), "must_choose": preview.must_choose}
         return View("addressees.html", values)
+
+    async def _parts(self, _request: web.Request) -> View:
+        pages = (await self._engine.read("/v1/status-pages", PageList, LONG_TIMEOUT_SECONDS)).pages
+        parts = {name for page in pages for name in page.services if is_part(name)}
+        return View("notice_parts.html", {"parts": sorted(parts)})
 
     async def _readers(self, request: web.Request) -> View:
         kind = request.match_info["kind"]

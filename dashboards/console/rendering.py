@@ -22,6 +22,7 @@ from aiohttp.typedefs import Handler
 
 from dashboards.config import ConsoleConfig
 from dashboards.console import (
+    customers,
     graphs,
     incident,
     jobs,
@@ -37,7 +38,7 @@ from dashboards.console.engine_client import AlarmEngineClient, NotFound, Standb
 from dashboards.console.extension import Extension
 from fivenines_core.io.process_metrics import VERSION
 from fivenines_core.io.responses import accepts_gzip
-from fivenines_core.model.status_page import parts_on
+from fivenines_core.model import customer_wording
 from fivenines_core.wire.api_services import Services
 from fivenines_core.wire.fleet import Fleet
 
@@ -99,7 +100,8 @@ class Renderer:
         )
         templates.globals |= {"say": wording, "graphs": graphs, "incidents": incident, "overview": overview}
         templates.globals |= {"details": service_detail, "matrices": matrix, "jobs": jobs, "locations": locations}
-        templates.globals |= {"sources": sources, "part_words": part_wording, "parts_on": parts_on}
+        templates.globals |= {"sources": sources, "part_words": part_wording}
+        templates.globals |= {"customers": customers, "customer_words": customer_wording}
         templates.globals |= {"config": self._config, "version": VERSION, "panel": ""}
         templates.filters["segment"] = segment
         return templates
@@ -110,6 +112,10 @@ class Renderer:
         return self._templates.get_template(view.template).render(
             {**common, "is_distributed": self._is_distributed, **view.values}
         )
+
+    def respond(self, view: View, request: web.Request) -> web.Response:
+        """Render a view to a response, without the cache."""
+        return web.Response(text=self.render_text(view, request), status=view.status, content_type="text/html")
 
     def handler(self, viewer: Viewer) -> Handler:
         """Wrap a view function as a cached HTTP handler. The view must depend only on the request's URL."""

@@ -2,14 +2,14 @@
 
 from urllib.parse import urlencode
 
-import msgspec
 from aiohttp import web
 
-from dashboards.console.engine_client import AlarmEngineClient, EngineResponse, NotFound, Unavailable
+from dashboards.console.engine_client import AlarmEngineClient, NotFound, Unavailable
 from dashboards.console.rendering import Renderer, View, error_view, root_of, segment
 from fivenines_core.wire.api_reports import Reports
 
 DOWNLOAD_SECONDS = 300.0
+FILE_HEADERS = ("Content-Type", "Content-Disposition")
 POLICY = "default-src 'none'; style-src 'unsafe-inline'; img-src data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
 """The Content-Security-Policy for a report, which is a single file with inline styles and no scripts."""
 
@@ -36,10 +36,12 @@ class ReportPages:
         try:
             path = await self._this_week_path(request.query.get("team"))
         except Unavailable as error:
-            return self._respond(error_view(error, request), request)
+            return self._renderer.respond(error_view(error, request), request)
         response = await self._engine.get(path, DOWNLOAD_SECONDS)
         if response.status != 200:
-            return self._respond(View("report_failed.html", {"reason": _failure_reason(response)}, 503), request)
+            return self._renderer.respond(
+                View("report_failed.html", {"reason": response.failure_reason()}, 503), request
+            )
         headers = {"Content-Security-Policy": POLICY}
         return web.Response(body=response.body, content_type="text/html", charset="utf-8", headers=headers)
 
@@ -52,10 +54,6 @@ class ReportPages:
             raise NotFound(f"No team {team} owns a service")
         return f"/v1/report/this-week?{urlencode({'team': team})}"
 
-    def _respond(self, view: View, request: web.Request) -> web.Response:
-        text = self._renderer.render_text(view, request)
-        return web.Response(text=text, status=view.status, content_type="text/html")
-
     async def _file(self, request: web.Request) -> web.StreamResponse:
         response = web.StreamResponse(headers={"Content-Security-Policy": POLICY})
         try:
@@ -64,7 +62,7 @@ class ReportPages:
                 return web.Response(status=302, headers={"Location": root_of(request) + path})
             async with self._engine.stream(f"/v1/{path}", DOWNLOAD_SECONDS) as source:
                 response.set_status(source.status)
-                for header in ("Content-Type", "Content-Disposition"):
+                for header in FILE_HEADERS:
                     if header in source.headers:
                         response.headers[header] = source.headers[header]
                 await response.prepare(request)
@@ -72,7 +70,7 @@ class ReportPages:
                     await response.write(chunk)
         except Unavailable as error:
             if not response.prepared:
-                return self._respond(error_view(error, request), request)
+                return self._renderer.respond(error_view(error, request), request)
             if request.transport:
                 request.transport.abort()  # so that a truncated file does not look complete
         return response
@@ -87,10 +85,3 @@ class ReportPages:
                 f"The report for {period} has no file {name}" if files else f"There is no report for {period}"
             )
         return f"reports/{segment(period)}/{segment(name)}"
-
-
-def _failure_reason(response: EngineResponse) -> str:
-    try:
-        return str(msgspec.json.decode(response.body, type=dict[str, object])["error"])
-    except (msgspec.DecodeError, KeyError):
-        return response.problem or f"HTTP {response.status}"

@@ -37,6 +37,8 @@ def audience_text(entry: TimelineEntry) -> str:
     """Say where a public update went, or which services another entry is limited to. It is empty for most entries."""
     if entry.event == "published":
         return readers_text(entry)
+    if entry.event in ("excluded", "included") and not entry.services:
+        return "for everybody"
     return f"for {wording.listing(entry.services)}" if entry.services else ""
 
 

@@ -164,6 +164,11 @@ def date(at: float, zone: str) -> str:
     return f"{_local(at, zone):%-d %b %Y}"
 
 
+def dates(start: float, end: float, zone: str) -> str:
+    """Format the days from ``start`` until just before ``end`` as ``1 Nov to 30 Nov 2026``."""
+    return f"{day(start, zone)} to {date(end - 1, zone)}"
+
+
 def recovered(at: float, now: float) -> str:
     """Describe a recovery that has yet to last: ``recovered 3 min ago; watching``."""
     return f"recovered {roughly(now - at)} ago; watching"

@@ -10,7 +10,7 @@ from typing import Any
 import msgspec
 from aiohttp import web
 
-from tests.dashboards import sample_locations, sample_services, samples
+from tests.dashboards import sample_customers, sample_locations, sample_services, samples
 
 
 @dataclass
@@ -78,6 +78,9 @@ class FakeEngine:
             case ["status-pages", *_]:
                 main = {"name": "/status", "title": "Service status", "path": "/status", "url": f"{self.url}/status"}
                 return web.json_response({"pages": [main, *self.answers.get("status_pages", [])]})
+            case ["customers"]:
+                listed = self.answers.get("customers") or sample_customers.customer_list()
+                return web.json_response(listed, status=202 if "computing" in listed else 200)
             case ["reports"]:
                 return web.json_response({"reports": self.answers.get("reports", [])})
             case ["reports", period, name]:

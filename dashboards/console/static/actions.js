@@ -1,4 +1,5 @@
 // The operator's buttons. Without a sign-in they ask for the token, which stays in this browser and travels in a header, never in a cookie or an address.
+import { exclusionBody, prepareExclusion, previewExclusion, previewUndo } from "./excluding.js";
 import { refresh } from "./live.js";
 import { noticeBody, prepareUpdate, showWindowReaders, updateBody } from "./publishing.js";
 
@@ -75,6 +76,7 @@ async function post(path, body, error = "") {
 async function act(action, done, form) {
   if (busy) return;
   busy = true;
+  form?.setAttribute("aria-busy", "true");
   const complain = form ? (text) => (form.querySelector(".error").textContent = text) : toast;
   try {
     complain("");
@@ -87,6 +89,7 @@ async function act(action, done, form) {
     complain(error instanceof TypeError ? "The console did not respond. Try again." : `Not done: ${error.message}`);
   } finally {
     busy = false;
+    form?.removeAttribute("aria-busy");
   }
 }
 
@@ -110,6 +113,8 @@ document.addEventListener("click", ({ target }) => {
   else if (data.dialog) {
     chosen = data;
     if (data.dialog === "publish") prepareUpdate(data.incident);
+    if (data.dialog === "exclude") prepareExclusion(data.incident);
+    if (data.dialog === "include") previewUndo(data.incident, JSON.parse(data.body).services);
     if (data.quote) element(data.dialog).querySelector(".quote").textContent = data.quote;
     open(element(data.dialog), data.about, "");
   } else if (data.post) act(() => post(data.post, { services: data.services && JSON.parse(data.services) }), data.done);
@@ -122,6 +127,9 @@ document.addEventListener("submit", (event) => {
   if (form.id === "plan") act(() => plan(form), "Maintenance added", form);
   else if (form.id === "announce") act(() => post("api/notices", noticeBody(form)), "Notice posted", form);
   else if (form.closest("#publish")) act(() => post(chosen.post, updateBody()), chosen.done, form);
+  else if (form.closest("#exclude")) previewExclusion(chosen.incident);
+  else if (form.closest("#confirm-exclusion")) act(() => post(chosen.post, exclusionBody()), chosen.done, form);
+  else if (chosen.body) act(() => post(chosen.post, JSON.parse(chosen.body)), chosen.done, form);
   else act(() => post(chosen.post, { ...fields(form), scope: chosen.scope && JSON.parse(chosen.scope), severity: chosen.severity }), chosen.done, form);
 });
 

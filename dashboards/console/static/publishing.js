@@ -1,28 +1,14 @@
 // Lets an operator choose whom a text for customers is for, and shows where it will appear. The server renders both.
-const ROOT = location.origin + new URL("..", import.meta.url).pathname;
+import { loadFragment, show } from "./fragments.js";
+
 const updateForm = document.querySelector("#publish form");
-const requests = new WeakMap(); // the newest request for each place in a form
+const noticeParts = document.querySelector("#announce .choices");
 let incident;
 
-// Also gives up any request for that place, whose response would be about an earlier choice.
-function show(place, content) {
-  requests.get(place)?.abort();
-  place.replaceChildren(content);
-}
-
-async function loadFragment(place, name, query, problem) {
-  show(place, "Loading…");
-  const request = new AbortController();
-  requests.set(place, request);
-  const html = await fetch(`${ROOT}publishing/${name}?${new URLSearchParams(query)}`, { signal: request.signal })
-    .then((response) => response.text())
-    .catch(() => "");
-  if (request.signal.aborted) return;
-  show(place, new DOMParser().parseFromString(html, "text/html").querySelector(".fragment") ?? problem);
-}
+if (noticeParts) loadFragment(noticeParts, "publishing/parts", {}, "The list of customers did not load. Reload this page.");
 
 function showReaders(form, kind, query) {
-  loadFragment(form.querySelector(".readers"), kind, query, "The console could not find out which pages show this text.");
+  loadFragment(form.querySelector(".readers"), `publishing/${kind}`, query, "The console could not find out which pages show this text.");
 }
 
 const addressees = () => new FormData(updateForm).getAll("to");
@@ -36,7 +22,7 @@ function previewUpdate() {
 export async function prepareUpdate(id) {
   incident = id;
   show(updateForm.querySelector(".readers"), "");
-  await loadFragment(updateForm.querySelector(".addressees"), "addressees", { incident }, "The list of customers did not load. Open this dialog again.");
+  await loadFragment(updateForm.querySelector(".addressees"), "publishing/addressees", { incident }, "The list of customers did not load. Open this dialog again.");
   previewUpdate();
 }
 

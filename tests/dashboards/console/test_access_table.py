@@ -17,11 +17,14 @@ readers    GET       /locations /maintenance /monitoring /scopes /reports /repor
 readers    GET       /reports/this-week /services/{name}/part /services/{name}/parts
 readers    GET       /api/status /api/incidents /api/pages /api/session /metrics /static/{name} /token
 readers    GET       /publishing /publishing/addressees /publishing/update /publishing/notice /publishing/maintenance
+readers    GET       /publishing/parts /excluding/{id}/choices /excluding/{id}/preview
+readers    GET       /customers /customers/report /customers/export
 holder     GET,POST  /ack/{link}
 invited    GET,POST  /signin/{link}
 job        GET,POST  /ping/{path}
 operators  POST      /api/incidents/{id}/acknowledge /api/incidents/{id}/note /api/incidents/{id}/publish
 operators  POST      /api/incidents/{id}/retract /api/incidents/{id}/resolve
+operators  POST      /api/incidents/{id}/exclude /api/incidents/{id}/include /api/customers/send
 operators  POST      /api/silences /api/maintenance /api/notices
 operators  POST      /api/silences/{id}/end /api/maintenance/{id}/end /api/notices/{id}/end
 """
@@ -44,6 +47,8 @@ readers    GET       /v1/report /v1/report/scheduled/{id} /v1/report/incidents /
 readers    GET       /v1/services/{name}/part /v1/services/{name}/parts
 readers    GET       /v1/status-pages /v1/status-pages/for-update /v1/status-pages/for-notice
 readers    GET       /v1/status-pages/for-maintenance
+readers    GET       /v1/incidents/{id}/exclusions /v1/incidents/{id}/exclusions/preview
+readers    GET       /v1/customers /v1/customers/report /v1/customers/export
 programs   POST      /v1/subscriptions/request /v1/subscriptions/confirm /v1/subscriptions/cancel
 signed-in  GET       /v1/session
 holder     POST      /v1/acknowledge
@@ -52,6 +57,7 @@ job        POST      /v1/ping
 peer       GET       /v1/changes
 operators  POST      /v1/incidents/{id}/acknowledge /v1/incidents/{id}/note /v1/incidents/{id}/publish
 operators  POST      /v1/incidents/{id}/retract /v1/incidents/{id}/resolve
+operators  POST      /v1/incidents/{id}/exclude /v1/incidents/{id}/include /v1/customers/send
 operators  POST      /v1/silences /v1/maintenance /v1/notices /v1/fire-drills
 operators  DELETE    /v1/silences/{id} /v1/maintenance/{id} /v1/notices/{id}
 token      GET,POST  /v1/users

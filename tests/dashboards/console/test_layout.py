@@ -29,6 +29,7 @@ SCREENS = {
     "locations.html": ["/locations"],
     "maintenance.html": ["/maintenance"],
     "status_pages.html": ["/publishing"],
+    "customers.html": ["/customers"],
     "reports.html": ["/reports"],
     "monitoring.html": ["/monitoring"],
     "scopes.html": ["/scopes"],
@@ -60,7 +61,10 @@ def test_every_screen_is_listed() -> None:
 
 async def test_nothing_is_clipped_or_broken_within_a_word() -> None:
     found = []
-    async with console(sample_traffic.few_services()) as running, still_browser(expected_errors=ERROR_PAGES) as page:
+    async with (
+        console(sample_traffic.few_services(), has_customers=True) as running,
+        still_browser(expected_errors=ERROR_PAGES) as page,
+    ):
         for paths in SCREENS.values():
             for path in paths:
                 await page.goto(running.url + path)

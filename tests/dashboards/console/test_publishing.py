@@ -63,6 +63,13 @@ async def publish_to_one_tenant(page):
     await expect(page.locator("#retract .quote")).to_have_text("We are <on> it.")
 
 
+async def retract_the_older_of_two_updates(page, outage):
+    await outage.command("incidents", "publish", outage.incident, "Nearly there.", "--for", "api/birch")
+    await expect(page.locator(".timeline button")).to_have_count(2)
+    await page.locator("#retract").get_by_role("button", name="Retract").click()
+    await expect(page.locator(".timeline li:has(button) q")).to_have_text(["Nearly there."])
+
+
 async def post_notice_for_one_tenant(page):
     form = page.locator("#announce")
     await form.get_by_label("Text for customers").fill("Exports are late.")
@@ -89,6 +96,7 @@ async def test_each_form_shows_the_pages_that_get_its_text(tmp_path):
         await page.goto(f"{outage.readers.console_url}/incidents/{outage.incident}")
         await publish_to_one_tenant(page)
         assert await outage.pages_of_updates() == [["odd-5q1z"]]
+        await retract_the_older_of_two_updates(page, outage)
         await page.goto(f"{outage.readers.console_url}/maintenance")
         await post_notice_for_one_tenant(page)
         await plan_work_on_unpublished_service(page)

@@ -1,0 +1,90 @@
+"""Search the list of customers, name its periods, and say what sending would do (pure)."""
+
+import re
+from collections.abc import Sequence
+from datetime import date, datetime, timedelta
+from zoneinfo import ZoneInfo
+
+from dashboards.console import wording
+from fivenines_core.model import customer_wording
+from fivenines_core.wire.api_customers import SENDABLE, CustomerLine, CustomerRow, ReportState
+
+MONTHS_OFFERED = 13
+MONTH = re.compile(r"[1-9][0-9]{3}-(0[1-9]|1[0-2])")
+STATE_MOODS: dict[ReportState, str] = {
+    "running": "unknown",
+    "draft": "planned",
+    "no_address": "warn",
+    "sending": "planned",
+    "sent": "healthy",
+    "refused": "failing",
+    "changed": "warn",
+}
+
+
+def period_title(period: str) -> str:
+    """Return ``November 2026`` for a month, and the name of any other period."""
+    return f"{date.fromisoformat(period + '-01'):%B %Y}" if MONTH.fullmatch(period) else period
+
+
+def period_choices(chosen: str, now: float, zone: str) -> dict[str, str]:
+    """Return the titles of the latest months and of the chosen period, by their names."""
+    names = []
+    day = datetime.fromtimestamp(now, ZoneInfo(zone)).date()
+    for _ in range(MONTHS_OFFERED):
+        names.append(f"{day:%Y-%m}")
+        day = day.replace(day=1) - timedelta(days=1)
+    return {name: period_title(name) for name in (*names, chosen) if name}
+
+
+def search_customers(rows: Sequence[CustomerRow], search: str) -> list[CustomerRow]:
+    """Return the rows that mention ``search``. A part must be named in full, so ``api/t1`` does not find ``api/t10``."""
+    found = []
+    for row in rows:
+        texts = (row.name, row.title, row.sla, customer_wording.state(row), *row.to)
+        has_line = any(line.service == search for line in row.lines)
+        if has_line or any(search.casefold() in text.casefold() for text in texts):
+            found.append(row)
+    return found
+
+
+def figures_text(line: CustomerLine) -> str:
+    """Say what a report states: ``down 1 h, missed, credit 10 %``."""
+    if line.downtime_seconds is None:
+        return "no data"
+    text = f"{wording.downtime(line.downtime_seconds)}, {wording.phrase(line.uptime_verdict)}"
+    return text if line.credit_percent is None else f"{text}, credit {customer_wording.credit(line)}"
+
+
+def recipients(row: CustomerRow) -> list[str]:
+    """Return the addresses that would get a mail now. An unchanged report goes only to those that lack it."""
+    if row.state in ("draft", "changed"):
+        return list(row.to)
+    if not row.sent:
+        return []
+    latest = row.sent[-1]
+    return [address for address in row.to if address not in (*latest.delivered, *latest.waiting)]
+
+
+def sendable(rows: Sequence[CustomerRow]) -> list[CustomerRow]:
+    """Return the rows that "Send all" sends."""
+    return [row for row in rows if row.state in SENDABLE and recipients(row)]
+
+
+def needs_correction(row: CustomerRow) -> bool:
+    """Return whether the next mail is a correction. A report that has reached nobody needs none."""
+    return row.state == "changed" and any(version.delivered or version.waiting for version in row.sent)
+
+
+def sending_counts(rows: Sequence[CustomerRow]) -> list[str]:
+    """Return the lines of the confirmation of "Send all"."""
+    going = sendable(rows)
+    addresses = sum(len(recipients(row)) for row in going)
+    counts = {
+        "With a credit": sum(map(customer_wording.is_owed_credit, going)),
+        "Corrections": sum(map(needs_correction, going)),
+        "Refused before, and tried again": sum(row.state == "refused" for row in going),
+        "Left out for lack of an address": sum(not row.to for row in rows),
+    }
+    total = f"{wording.plural(len(going), 'report')} to {wording.plural(addresses, 'address', 'addresses')}"
+    return [total, *(f"{label}: {wording.whole(count)}" for label, count in counts.items() if count)]

@@ -1,0 +1,21 @@
+"""List those for whom an incident can be excluded (pure)."""
+
+from collections.abc import Sequence
+
+from dashboards.console.incident_traffic import worst_parts
+from fivenines_core.model.status_page import is_part
+from fivenines_core.wire.api_incidents import Incident
+from fivenines_core.wire.api_status_pages import Addressee
+
+
+def exclusion_choices(incident: Incident, addressees: Sequence[Addressee]) -> dict[str, str]:
+    """Return a remark for each name: first the parts that failed, then whole services, then other customers' parts."""
+    failed = [part.name for part in worst_parts(incident)]
+    failed += [each.name for each in addressees if each.has_failed]
+    choices = dict.fromkeys(failed, "its requests failed")
+    for service in incident.services:
+        choices[service] = "the whole service, for everybody"
+    for each in addressees:
+        if is_part(each.name):
+            choices.setdefault(each.name, "")
+    return choices
