@@ -41,6 +41,24 @@ report: null
 status_pages: {}
 # The address at which customers reach the status pages. With a mail server, it lets them subscribe.
 status_url: null
+# Contracts (docs/reference/customers.md), e.g. {standard: {target: 99.9 %, credits: {99.9 %: 10 %, 99 %: 25 %}}}.
+slas: {}
+# A CSV file, or customers by name, e.g. {acme: {sla: standard, services: [api/acme], to: it@acme.example}}.
+customers: {}
+# Your company, as it appears on customers' reports.
+supplier:
+  name: ""
+  logo_file: null                   # a PNG, JPEG, WebP or SVG file of up to 1 MB
+# Mail to customers and subscribers. With an account of its own, it cannot use up the quota that pages need.
+customer_mail:
+  server: null                      # HOST or HOST:PORT; null: that of the first mail destination
+  from: null                        # null: username if that is an address, or else that destination's sender
+  username: null
+  password_file: null
+  password: null                    # as ${NAME}, instead of password_file
+  security: null                    # starttls, tls or plain; null: follows from the server
+  ca_file: null                     # null: the system's CAs
+  rate: null                        # the most mails to send, e.g. 14/s, 30/min or 2000/day
 # Scheduled backups (docs/reference/backup.md), e.g. {to: /var/backups/fivenines, every: 24h, keep: 14}.
 backup: null
 

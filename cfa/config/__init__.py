@@ -77,13 +77,15 @@ class Objectives(Frozen):
 
     @model_validator(mode="before")
     @classmethod
-    def _read_openslo(cls, data: Any) -> Any:
+    def _read_openslo(cls, data: Any, info: ValidationInfo) -> Any:
+        """Add the files' objectives. The context of the validation, if any, has the names of the services."""
         files = data.get("openslo") if isinstance(data, dict) else None
         if not files or not isinstance(files, list | tuple):
             return data
         from cfa.config.openslo import parse_objectives  # noqa: PLC0415
 
-        imported = parse_objectives((str(name), read_text_file(Path(str(name)))) for name in files)
+        texts = [(str(name), read_text_file(Path(str(name)))) for name in files]
+        imported = parse_objectives(texts, services=info.context or ())
         default = {} if imported.default is None else {"default": imported.default}
         explicit = {key: data.get(key) or {} for key in ("tables", "slow")}
         merged = {key: getattr(imported, key) | values for key, values in explicit.items() if isinstance(values, dict)}

@@ -1,15 +1,17 @@
 """Read availability and latency objectives from OpenSLO v1 and v1alpha files (pure).
 
 Each ``kind: SLO`` document must have one target. The annotation ``fivenines/table`` names the table that it applies
-to; without it the SLO is the default for all tables. Anything that cannot be honoured as written is rejected with file,
-line and remedy, because a silently altered objective is worse than none. Documents of other kinds (``Service``,
-``AlertPolicy`` …) are skipped, as is an ``SLI`` that no SLO refers to.
+to. Without it, the SLO applies to its ``spec.service`` if that is configured, and is otherwise the default for all.
+
+Anything that cannot be honoured as written is rejected with file, line and remedy, because a silently altered objective
+is worse than none. Documents of other kinds (``Service``, ``AlertPolicy`` …) are skipped, as is an ``SLI`` that no SLO
+refers to.
 
 Source: github.com/OpenSLO/OpenSLO, specification v1.
 """
 
 import re
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Collection, Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from difflib import get_close_matches
 
@@ -41,9 +43,11 @@ class OpenSloObjectives:
     default: float | None
     tables: Mapping[str, float]
     slow: Mapping[str, SlowObjective]
+    service_warnings: tuple[str, ...] = ()
+    """A warning if the default comes from an SLO that names one service."""
 
 
-def parse_objectives(files: Iterable[tuple[str, str]]) -> OpenSloObjectives:
+def parse_objectives(files: Iterable[tuple[str, str]], services: Collection[str] = ()) -> OpenSloObjectives:
     """Parse the objectives in ``(name, text)`` pairs of files. Raises ``FileError``."""
     ratios: dict[str | None, float] = {}
     slow: dict[str, SlowObjective] = {}
@@ -51,12 +55,21 @@ def parse_objectives(files: Iterable[tuple[str, str]]) -> OpenSloObjectives:
         (_document_kind(document), document) for name, text in files for document in _parse_documents(text, name)
     ]
     indicators = {name.text(): sli for kind, sli in objects if kind == "SLI" and (name := sli.get("metadata", "name"))}
-    for slo in (document for kind, document in objects if kind == "SLO"):
-        table, ratio, limit = _table_name(slo), *_parse_objective(slo, indicators)
+    slos = [document for kind, document in objects if kind == "SLO"]
+    warnings: list[str] = []
+    # Annotated SLOs come first. Beside one for the same service, an SLO without annotation is meant as the default.
+    for slo in sorted(slos, key=lambda slo: _table_name(slo) is None):
+        ratio, limit = _parse_objective(slo, indicators)
+        taken = ratios if limit is None else slow
+        table = _table_name(slo) or _service_name(slo, [name for name in services if name not in taken])
+        if table is None and (service := slo.get("spec", "service")):
+            problem = f"this SLO is the default for all services, not only for '{_leaf_text(service)}'"
+            remedy = f"name an entry of services that has no other SLO, or annotate it with {TABLE_KEY}"
+            warnings.append(str(service.error(problem, remedy)))
         if table is None and (limit is not None or None in ratios):  # rejected below, but this is the likely cause
             for node, problem, remedy in _unknown_keys(slo):
                 raise node.error(problem, remedy)
-        if table in (ratios if limit is None else slow):
+        if table in taken:
             duplicate = "a default" if table is None else f"an objective of table {table}"
             raise slo.error(f"there is {duplicate} already", f"keep one, or annotate this one with {TABLE_KEY}")
         if limit is None:
@@ -70,13 +83,14 @@ def parse_objectives(files: Iterable[tuple[str, str]]) -> OpenSloObjectives:
     if objects and not ratios and not slow:
         raise objects[0][1].error("no kind: SLO in these files", "name the file that has the objectives as well")
     tables = {table: ratio for table, ratio in ratios.items() if table is not None}
-    return OpenSloObjectives(default=ratios.get(None), tables=tables, slow=slow)
+    return OpenSloObjectives(default=ratios.get(None), tables=tables, slow=slow, service_warnings=tuple(warnings))
 
 
-def annotation_warnings(text: str, file: str) -> Iterator[str]:
+def annotation_warnings(text: str, file: str, services: Collection[str]) -> Iterator[str]:
     """Yield a warning for each misspelt annotation in a file that :func:`parse_objectives` accepts."""
     for slo in (document for document in _parse_documents(text, file) if _document_kind(document) == "SLO"):
-        effect = "" if _table_name(slo) else ", so this SLO is the default for all services and tables"
+        table = _table_name(slo) or _service_name(slo, services)
+        effect = "" if table else ", so this SLO is the default for all services and tables"
         for node, problem, remedy in _unknown_keys(slo):
             yield str(node.error(problem + effect, remedy))
 
@@ -120,6 +134,11 @@ def _table_name(slo: Node) -> str | None:
     if table and len(table.as_list()) != 1:
         raise table.error(f"{len(table.as_list())} values of {TABLE_KEY}", "write one SLO for each table")
     return table.as_list()[0].text() if table else None
+
+
+def _service_name(slo: Node, services: Collection[str]) -> str | None:
+    name = _leaf_text(slo.get("spec", "service"))
+    return name if name in services else None
 
 
 def _leaf_text(*nodes: Node | None) -> str:

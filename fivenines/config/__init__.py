@@ -29,6 +29,7 @@ from fivenines.config.backup import Backup
 from fivenines.config.capacity import capacity_problem
 from fivenines.config.check_locations import check_locations, endpoint_locations
 from fivenines.config.counters import shared_host_problems, shared_name_problems
+from fivenines.config.customer_checks import customer_problems, customer_warnings
 from fivenines.config.customer_mail import CustomerMail
 from fivenines.config.customers import Customers, ShortSupplier, build_customers
 from fivenines.config.doubts import doubts
@@ -36,10 +37,10 @@ from fivenines.config.editor_schema import with_shorthand, with_variables
 from fivenines.config.includes import EXTENSION_PREFIX
 from fivenines.config.inventory import alert_problems, build_inventory, uptime_problems
 from fivenines.config.location_doubts import unknown_locations, unreachable_quorums, withheld_check
-from fivenines.config.misfits import misfit_settings, unrouted_services
+from fivenines.config.misfits import misfit_settings, objectives_of_parts, unrouted_services
 from fivenines.config.origin import EVERYTHING, Origin, Purpose
 from fivenines.config.renames import RENAMES_FILE, current_names, was_problems
-from fivenines.config.report import report_problems
+from fivenines.config.report import report_problems, report_warnings
 from fivenines.config.shares import EntryCache, Shares
 from fivenines.config.shorthand import Watched, expand_shorthand, team_problems
 from fivenines.config.slas import Slas
@@ -275,7 +276,7 @@ def parse(text: str, name: str, purpose: Purpose = EVERYTHING) -> Config:
         raise ConfigError(explain_errors(errors, source.tree, shape_of(Config)))
     misfits = [*misfit_settings(source.tree, config.cfa, config.console.public_services)]
     misfits += unrouted_services(source.tree, config.cfa) if config.services else ()
-    misfits += _status_page_warnings(config, source.tree)
+    misfits += _publishing_warnings(config, source.tree)
     config._origin = source.origin(
         [*doubts(source.tree, shape_of(Config), config.cfa), *misfits, *_openslo_warnings(config)]
     )
@@ -317,14 +318,26 @@ def _registered_locations(config: Config) -> tuple[str, ...] | None:
 def _openslo_warnings(config: Config) -> list[str]:
     if not (files := config.cfa.objectives.openslo):
         return []
-    from cfa.config.openslo import annotation_warnings  # noqa: PLC0415
+    from cfa.config.openslo import annotation_warnings, parse_objectives  # noqa: PLC0415
 
-    return [warning for file in files for warning in annotation_warnings(read_config_text(file), str(file))]
+    texts = [(str(file), read_config_text(file)) for file in files]
+    services = config.cfa.services
+    warnings = [warning for file, text in texts for warning in annotation_warnings(text, file, services)]
+    if config.cfa.inventory.services:
+        warnings += parse_objectives(texts, services).service_warnings
+    return warnings
 
 
-def _status_page_warnings(config: Config, tree: Node) -> Iterator[str]:
-    of_pages = page_warnings(config.status_pages, config.console.public_services, config.cfa.inventory)
-    for place, message in (*of_pages, *status_url_warnings(config.cfa, tree)):
+def _publishing_warnings(config: Config, tree: Node) -> Iterator[str]:
+    """Yield the warnings about what customers see: pages, reports and targets."""
+    warnings = (
+        *page_warnings(config.status_pages, config.console.public_services, config.cfa.inventory),
+        *status_url_warnings(config.cfa, tree),
+        *report_warnings(config.cfa, config.report),
+        *customer_warnings(config.cfa, config.slas),
+        *objectives_of_parts(config.cfa),
+    )
+    for place, message in warnings:
         path, node, _ = locate(place, tree)
         yield node.message(path, message)
 
@@ -349,13 +362,22 @@ def _validate(source: MergedFiles) -> Config:
     shape = shape_of(Config)
     while True:
         try:
-            return Config.model_validate_json(json.dumps(expand_shorthand(source.values()), default=str))
+            values = expand_shorthand(source.values())
+            return Config.model_validate_json(json.dumps(values, default=str), context=_service_names(values))
         except ValidationError as error:
             checks = check_locations(source.tree)
             errors = [problem | {"loc": _as_written(problem["loc"], checks)} for problem in error.errors()]
             if not source.try_other_stand_ins(problem["loc"] for problem in errors):
                 lines = explain_errors(errors, source.tree, shape).splitlines()
                 raise ConfigError("\n".join(source.problems or lines)) from None  # pydantic's message shows every value
+
+
+def _service_names(values: dict[str, Any]) -> list[str]:
+    """Return the services that an OpenSLO file may name. A saved configuration has them only under ``cfa``."""
+    match values:
+        case {"cfa": {"services": dict(services)}} | {"services": dict(services)}:
+            return list(services)
+    return []
 
 
 def _as_written(location: KeyPath, checks: list[KeyPath]) -> KeyPath:
@@ -371,6 +393,8 @@ def _service_errors(config: Config) -> Iterator[dict[str, Any]]:
     problems = list(team_problems(config)) or report_problems(config.cfa, config.report)
     yield from (_error(*problem) for problem in problems)
     yield from (_error(*problem) for problem in page_problems(config.status_pages, config.cfa.inventory))
+    for place, message in customer_problems(config.customers, config.slas, config.status_pages, config.cfa.inventory):
+        yield _error(place, message)
     for service, message in was_problems(config.services):
         yield _error(("services", service, "was"), message)
     for service, message in shared_host_problems(config.collector.customers):

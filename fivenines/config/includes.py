@@ -1,7 +1,8 @@
-"""Read the files that ``include`` names, and merge them into one tree (shell).
+"""Read the files that ``include`` and ``customers`` name, and merge them into one tree (shell).
 
-Mappings are merged key by key and lists are joined. No file overrides another: a service, a status page or a value that
-two files define is an error. Top-level keys that begin with ``x-`` only hold anchors, and are dropped.
+Mappings are merged key by key and lists are joined. No file overrides another: a service, a status page, a contract, a
+customer or a value that two files define is an error. Top-level keys that begin with ``x-`` only hold anchors, and are
+dropped.
 """
 
 import glob
@@ -10,6 +11,7 @@ from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from pathlib import Path
 
+from fivenines.config.customer_file import read_customer_file
 from fivenines_core.io.encodings import FileError
 from fivenines_core.io.schema_shape import SchemaShape
 from fivenines_core.io.text_file import read_text_file
@@ -19,7 +21,12 @@ from fivenines_core.io.yaml_tree import parse_document
 from fivenines_core.io.yaml_values import expand_home
 
 EXTENSION_PREFIX = "x-"
-_DEFINED_ONCE: dict[KeyPath, str] = {("services",): "service", ("status_pages",): "status page"}
+_DEFINED_ONCE: dict[KeyPath, str] = {
+    ("services",): "service",
+    ("status_pages",): "status page",
+    ("slas",): "SLA",
+    ("customers",): "customer",
+}
 """The sections whose entries are never merged. Two pages that were merged would show each customer the other's parts."""
 
 
@@ -42,6 +49,8 @@ class Includes:
         self._seen.add(chain[-1])
         own = {key: node for key, node in root.mapping().items() if not key.startswith(EXTENSION_PREFIX)}
         patterns = own.pop("include", None)
+        if (customers := root.get("customers")) and isinstance(customers.value, str):
+            own["customers"] = self._read_customers(customers, file.parent)
         tree = replace(root, value=own)
         for pattern in _entries(patterns) if patterns and not patterns.is_null else ():
             for path in self._matches(pattern, file.parent, chain):
@@ -50,11 +59,28 @@ class Includes:
                     tree = _merge(tree, self.parse(_read(path, pattern), path, chain), ())
         return tree
 
-    def _matches(self, node: Node, folder: Path, chain: tuple[Path, ...]) -> Iterator[Path]:
+    def _read_customers(self, node: Node, folder: Path) -> Node:
+        path = folder / self._filled_path(node, "customers")
+        if path.suffix in (".yaml", ".yml"):
+            raise node.error("customers takes a CSV file", "name a YAML file under include")
+        self.files.append(path)  # before it is read, so that an automatic reload notices its correction
+        try:
+            customers, warnings = read_customer_file(path)
+        except FileError:
+            raise
+        except ValueError as error:
+            raise node.error(f"customers: {error}", "name a CSV file, starting at the folder of this file") from error
+        self.warnings += warnings
+        return customers
+
+    def _filled_path(self, node: Node, key: str) -> str:
         filled, variables = fill_variables(node, SchemaShape(), self._environ)
         if variables.unset:
-            raise node.error(f"include: the variable {variables.unset[0].name} is not set", "set it")
-        pattern = expand_home(filled.text())
+            raise node.error(f"{key}: the variable {variables.unset[0].name} is not set", "set it")
+        return expand_home(filled.text())
+
+    def _matches(self, node: Node, folder: Path, chain: tuple[Path, ...]) -> Iterator[Path]:
+        pattern = self._filled_path(node, "include")
         if not glob.has_magic(pattern):
             if (folder / pattern).resolve() in chain:
                 names = " includes ".join(path.name for path in (*chain, folder / pattern))

@@ -13,7 +13,7 @@ from fivenines_core.io.yaml_node import KeyPath, Node
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.name_lists import unknown_name_remedy
 from fivenines_core.model.similar_names import similar_names
-from fivenines_core.model.subject import owner_of
+from fivenines_core.model.subject import owner_of, service_of
 from fivenines_core.wire.api_monitoring import Mute
 
 
@@ -29,6 +29,15 @@ def misfit_settings(tree: Node, cfa: CfaConfig, public_services: Iterable[str]) 
             continue
         path, node, line = locate(location, tree)
         yield f"{node.file}:{line}: {'.'.join(map(str, path))}: {unknown_service(owner_of(name), inventory)}"
+
+
+def objectives_of_parts(cfa: CfaConfig) -> Iterator[tuple[KeyPath, str]]:
+    """Yield the place and the message for each objective of a part, such as ``api/acme``."""
+    for name in cfa.objectives.tables:
+        service = service_of(name)
+        if cfa.inventory.has_traffic_alert(service):
+            problem = f"the alerts and the uptime of {name} follow the objective of {service}, not this one"
+            yield ("cfa", "objectives", "tables", name), f"{problem}; for a customer's target, use slas and customers"
 
 
 def unrouted_services(tree: Node, cfa: CfaConfig) -> Iterator[str]:

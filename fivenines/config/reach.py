@@ -112,7 +112,9 @@ def is_meant_for_pages(name: str, cfa: CfaConfig) -> bool:
         return not all(map(_is_for_tickets, own_routes))
     is_mail_server = destination.smtp is not None and destination.smtp is cfa.mail_server and not destination.team
     mails_reports = any(receiver.addresses for report in cfa.all_reports for receiver in report.to)
-    return not (is_mail_server and (mails_reports or cfa.has_subscriptions))
+    has_customer_mail = cfa.has_subscriptions or any(customer.to for customer in cfa.customers)
+    mails_customers = has_customer_mail and not cfa.has_own_customer_mail_server
+    return not (is_mail_server and (mails_reports or mails_customers))
 
 
 def unreachable_destinations(tree: Node, cfa: CfaConfig) -> Iterator[str]:

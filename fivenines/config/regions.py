@@ -67,7 +67,9 @@ def _derive_region_config(config: Config, name: str, number: int) -> Config:
         "state_dir": config.state_dir / "regions" / name,
         "cluster": config.cluster.in_region(name),
         "status_pages": {},  # the services that they name are only watched in the first region
+        "slas": {},
         "customers": {},
+        "customer_mail": default.customer_mail,
         "status_url": None,
         "cfa.dedup_prefix": f"{config.cfa.dedup_prefix}{name}/",
         "canary.admin_ports": {zone: port + port_offset for zone, port in _canary_ports(config).items()},

@@ -6,14 +6,16 @@ from typing import Annotated, Any
 from pydantic import BeforeValidator, Discriminator, Field, Tag
 
 from cfa.config import CfaConfig
-from cfa.config.report import Receiver, Schedule
+from cfa.config.report import Receiver, ReportConfig, Schedule
 from fivenines.config.notify import Mail, as_list
 from fivenines.config.report_targets import split_targets, target_settings
-from fivenines.config.status_pages import name_problem
+from fivenines.config.status_pages import name_problem, part_doubt
 from fivenines_core.io.yaml_node import KeyPath
+from fivenines_core.model.contracts import Customer
 from fivenines_core.model.input_kinds import FilePlace, ListOf
 from fivenines_core.model.part_name import counted_form
 from fivenines_core.model.settings import Holds, Public
+from fivenines_core.model.status_page import is_part
 
 
 class To(Receiver):
@@ -84,14 +86,18 @@ Reports = Annotated[
 ]
 
 
-def report_problems(cfa: CfaConfig, written: Reports | None) -> Iterator[tuple[KeyPath, str]]:
-    """Yield the place and the message for each report with wrong services, or that cannot be told from another."""
+def _reports_by_place(cfa: CfaConfig, written: Reports | None) -> dict[KeyPath, ReportConfig]:
     listed = len(written) if isinstance(written, tuple) else 0
     places: list[KeyPath] = [("cfa", "reports", index) for index in range(len(cfa.reports) - listed)]
     places += [("report", index) for index in range(listed)]
     places += [("report",) if isinstance(written, ReportEntry) else ("cfa", "report")]
+    return dict(zip(places, cfa.all_reports, strict=False))
+
+
+def report_problems(cfa: CfaConfig, written: Reports | None) -> Iterator[tuple[KeyPath, str]]:
+    """Yield the place and the message for each report with wrong services, or that cannot be told from another."""
     seen = set()
-    for place, report in zip(places, cfa.all_reports, strict=False):
+    for place, report in _reports_by_place(cfa, written).items():
         key = "only" if place[0] == "cfa" else "services"
         if report.public and not report.only:
             yield (*place, "public"), f"a public report must name what its readers may see; add {key}: [NAME]"
@@ -101,3 +107,23 @@ def report_problems(cfa: CfaConfig, written: Reports | None) -> Iterator[tuple[K
         if report.id in seen:
             yield place, f"another {report.unit}ly report has the same services and title; give this one its own title"
         seen.add(report.id)
+
+
+def report_warnings(cfa: CfaConfig, written: Reports | None) -> Iterator[tuple[KeyPath, str]]:
+    """Yield the place and the message for each doubtful part, and for each report that a customer would get twice."""
+    for place, report in _reports_by_place(cfa, written).items():
+        for name in report.only:
+            if doubt := part_doubt(name, cfa.inventory):
+                yield place, doubt
+        if customer := next((each for each in cfa.customers if _duplicates(report, each)), None):
+            yield place, f"the customer {customer.name} has such a report, and this one goes out unreviewed; remove it"
+
+
+def _duplicates(report: ReportConfig, customer: Customer) -> bool:
+    if not report.public or report.unit != customer.sla.every or not set(report.only) <= set(customer.services):
+        return False
+    if any(map(is_part, report.only)):
+        return True
+    # Many customers have the same whole services, so only an address shows whose report it is.
+    address_lists = (receiver.smtp.recipients if receiver.smtp else receiver.addresses for receiver in report.to)
+    return any(address in customer.to for addresses in address_lists for address in addresses)

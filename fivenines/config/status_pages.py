@@ -137,21 +137,24 @@ def page_warnings(
     """Yield the place and the message for each part that will probably never have a request."""
     for page, settings in pages.items():
         for written in settings.written_names():
-            if doubt := _part_doubt(written.name, inventory):
+            if doubt := part_doubt(written.name, inventory):
                 yield ("status_pages", page, *written.place), doubt
     for index, name in enumerate(public_services):
         if owner_of(name) not in inventory.services:
             continue  # misfit_settings warns of it
-        if doubt := name_problem(name, inventory) or _part_doubt(name, inventory):
+        if doubt := name_problem(name, inventory) or part_doubt(name, inventory):
             yield ("console", "public_services", index), doubt
 
 
-def _part_doubt(name: str, inventory: Inventory) -> str | None:
+def part_doubt(name: str, inventory: Inventory) -> str | None:
+    """Say why this part will probably never have a request, or return None."""
     if not is_part(name):
         return None
     part = part_of(name)
     if part != part.strip():
         return f"this is read as the part {part!r}; remove the blank"
+    if "*" in part:
+        return f"* is not expanded, so this is read as the one part {part!r}; name each part, or the service alone"
     further_words = re.split(r"[,;\s]+", part)[1:]
     if any(owner_of(word) in inventory.services for word in further_words):
         return f"this is read as the one part {part!r}; for several names, write a list: [first, second]"

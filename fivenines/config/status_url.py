@@ -43,4 +43,7 @@ def status_url_warnings(cfa: CfaConfig, tree: Node) -> Iterator[tuple[KeyPath, s
     if misplaced and not misplaced.is_null and not cfa.status_url:
         yield ("cfa", "status_url"), "it has no effect here; move it to the top level of the file"
     if cfa.status_url and not cfa.has_subscriptions:
-        yield ("status_url",), "nobody can subscribe, because there is no mail server; add a mail destination to notify"
+        yield (
+            ("status_url",),
+            "nobody can subscribe, because there is no mail server; add customer_mail.server",
+        )

@@ -68,5 +68,5 @@ def stand_ins(name: str) -> Iterator[str]:
     """Yield texts to try for the unset variable ``name``, until the setting that holds it is valid."""
     word = _STAND_IN_MARK + name.lower().replace("_", "-").strip("-")[:40]
     yield from (f"${{{name}}}", word, "1", f"https://{word}", f"{word}@example.invalid", "127.0.0.1", "true", "0.99")
-    yield f"{word}:1"
+    yield from (f"{word}:1", "1/s")
     yield from (f"{kind.schemes[0]}://{word}:1" for kind in KINDS.values() if kind.schemes)

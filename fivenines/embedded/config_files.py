@@ -24,10 +24,11 @@ from fivenines_core.io.yaml_values import expand_home
 from fivenines_core.model.masking import without_login_and_query, without_secrets
 from fivenines_core.model.settings import NeededBy, Setting, fields_with, walk
 
+_COPIED_INTO_SECTIONS = (*Watched.model_fields, "supplier", "customer_mail")
 SECTIONS = tuple(
     name
     for name, field in Config.model_fields.items()
-    if name not in (*Watched.model_fields, "unfilled") and isinstance(field.default, BaseModel)
+    if name not in (*_COPIED_INTO_SECTIONS, "unfilled") and isinstance(field.default, BaseModel)
 )
 _STATUS_PAGES_SECTION = "console"
 """The status pages count as the console's, because it reads their logos."""

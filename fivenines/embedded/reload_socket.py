@@ -20,6 +20,7 @@ RESPONSE_TIMEOUT_SECONDS = 180.0
 COMPARISON_TIMEOUT_SECONDS = 20.0
 _NO_FILE = ""
 """No process uses this file. One of an older release, which cannot compare, therefore ignores the request."""
+MAX_KEYS_SHOWN = 20
 
 
 class ReloadRequest(msgspec.Struct, frozen=True):
@@ -68,9 +69,11 @@ class ReloadOutcome(msgspec.Struct, frozen=True):
     def __str__(self) -> str:
         if self.problems:
             return "\n  ".join([f"{self.process}: reload refused; the old settings still run.", *self.problems])
-        applied = (
-            f"reloaded {', '.join(self.edited or self.changed)}; restarted {', '.join(self.restarted) or 'nothing'}"
-        )
+        keys = self.edited or self.changed
+        listed = ", ".join(keys[:MAX_KEYS_SHOWN])
+        if len(keys) > MAX_KEYS_SHOWN:  # as after a new file of customers
+            listed += f" and {len(keys) - MAX_KEYS_SHOWN} more"
+        applied = f"reloaded {listed}; restarted {', '.join(self.restarted) or 'nothing'}"
         summary = f"{self.process}: {applied if self.changed else 'nothing changed'}."
         return "\n  warning: ".join([summary, *self.warnings])
 

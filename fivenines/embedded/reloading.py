@@ -45,7 +45,10 @@ logger = logging.getLogger("fivenines")
 
 REGISTRY_POLL_SECONDS = 0.25
 REGISTRY_RETRY_SECONDS = 30.0
-_SHARED_KEYS = ("state_dir", "time_zone", "defaults", "services", "notify", "teams", "status_pages", "status_url")
+_SHARED_KEYS = (
+    "state_dir", "time_zone", "defaults", "services", "notify", "teams", "status_pages", "status_url",
+    "slas", "customers", "supplier", "customer_mail",
+)  # fmt: skip
 """The top-level settings that belong to no single component."""
 _STORING_SECTIONS = {"alarm engine": "cfa", "collector": "collector"}
 """The section of each component that works from memory while it cannot store."""

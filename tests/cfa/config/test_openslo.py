@@ -61,6 +61,29 @@ def test_a_misspelt_annotation_is_a_warning(tmp_path: Path, key: str, remedy: st
         parse_objectives([("a.yaml", DEFAULT), ("b.yaml", misspelt)])
 
 
+def test_an_slo_applies_to_the_service_that_it_names(tmp_path: Path) -> None:
+    path = tmp_path / "slo.yaml"
+    path.write_text(f"{DEFAULT}---\n{DEFAULT.replace('service: shop', 'service: blog')}")
+    services = dict.fromkeys(("shop", "blog", "other"), "tcp://127.0.0.1:9")
+    config = parse(json.dumps({"services": services, "cfa": {"objectives": {"openslo": [str(path)]}}}), "my.yaml")
+    saved = parse(config.model_dump_json(exclude={"services"}), "resolved.json")
+    for each in (config, saved):
+        assert each.cfa.objectives.tables == {"shop": 0.9995, "blog": 0.9995}
+        assert each.cfa.objectives.default == 0.9999
+    assert not config.origin.warnings
+
+
+@pytest.mark.parametrize("service", ["blog", "shop"])
+def test_an_slo_whose_service_is_unknown_or_has_one_is_the_default_with_a_warning(tmp_path: Path, service: str) -> None:
+    path = tmp_path / "slo.yaml"
+    path.write_text(f"{DEFAULT}---\n{SLO.replace('orders', service)}")
+    settings = {"services": {service: "tcp://127.0.0.1:9"}, "cfa": {"objectives": {"openslo": [str(path)]}}}
+    config = parse(json.dumps(settings), "my.yaml")
+    assert config.cfa.objectives.default == 0.9995
+    (warning,) = config.origin.warnings
+    assert warning.startswith(f"{path}:8: this SLO is the default for all services")
+
+
 def test_a_labelled_slo_applies_to_its_table_and_another_sets_the_default() -> None:
     """Documents of other kinds are skipped."""
     found = parse_objectives([("a.yaml", f"{SERVICE}---\n{SLO}"), ("b.yaml", DEFAULT)])

@@ -112,6 +112,10 @@ def shorthand(fill):
         },
         "report": {"to": {"mail": fill("SmtpConfig", to="boss@example.org", username="me", security="tls")}},
         "status_pages": {"acme": fill("PageSettings", services="shop", logo_file=fill.file(LOGO, ".svg"))},
+        "slas": {"standard": {"target": 0.999}},
+        "customers": fill.file("name;sla;services;to\nacme;standard;shop;it@acme.example\n", ".csv"),
+        "supplier": fill("Supplier", logo_file=fill.file(LOGO, ".svg")),
+        "customer_mail": fill("CustomerMail", server=HOST, username="status@example.org", security="tls"),
         "teams": {"db": {"notify": {"slack": fill.file(URL + SECRET)}}},
         "notify": [
             fill("Notice", only=("slack",), slack=fill.file(URL + SECRET)),

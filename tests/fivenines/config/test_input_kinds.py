@@ -94,7 +94,7 @@ def test_every_list_of_texts_has_a_kind():
 @pytest.mark.slow
 def test_every_duration_and_time_zone_has_a_kind():
     for path, shape in positions():
-        if shape.types == {"string", "number"} and shape.setting != "objective":
+        if shape.types == {"string", "number"} and shape.setting not in ("objective", "target", "credits"):
             assert shape.marks & set(Duration), path
         if shape.setting == "time_zone":
             assert Calendar.TIME_ZONE in shape.marks, path

@@ -22,7 +22,7 @@ services:
   shop: http://127.0.0.1:9/
   404: http://127.0.0.1:9/missing
 """
-MAIL = "notify: {mail: ops@example.org}\n"
+MAIL = "notify: {mail: {to: ops@example.org, severities: ticket}}\n"
 
 
 @pytest.fixture(autouse=True)
@@ -115,7 +115,7 @@ def test_an_error_has_its_place_and_a_remedy(text, remedy):
         (page("[api/acme shop]"), "write a list"),
         (page("api/ acme"), "remove the blank"),
         ("console: {public_services: [shop/acme]}", "shop has no parts"),
-        ("status_url: status.example.org", "no mail server; add a mail destination"),
+        ("status_url: status.example.org", "no mail server; add customer_mail"),
         ("cfa: {status_url: status.example.org}", "move it to the top level"),
     ],
 )

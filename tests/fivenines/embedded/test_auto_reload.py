@@ -85,6 +85,20 @@ async def test_a_change_is_applied_once_when_it_has_stopped(file, start):
     assert (centre.loads, len(centre.output)) == (1, 1)
 
 
+async def test_the_file_of_customers_is_followed(file, start):
+    table = file.with_name("customers.csv")
+    table.write_text("name,sla,services\nacme,gold,shop\n")
+    file.write_text(SHOP + "slas: {gold: {target: 99.9}}\ncustomers: customers.csv\n")
+    centre = await start(file)
+    table.write_text("name,sla,services\n")
+    await centre.wait(15)
+    assert "customers.csv:1: no customer" in ticket()
+    table.write_text("name,sla,services\n" + "".join(f"{number},gold,shop\n" for number in range(30)))
+    await centre.wait(3)
+    assert len(centre.reloader.config.cfa.customers) == 30
+    assert centre.output[-1].endswith("customers.18 and 11 more; restarted cfa.")
+
+
 async def test_a_change_during_the_start_is_not_missed(file, monkeypatch):
     centre = Centre(file, monkeypatch)
     file.write_text(SHOP + BLOG)
