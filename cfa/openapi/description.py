@@ -29,7 +29,7 @@ _SECURITY: dict[str, list[dict[str, list[str]]]] = {
 @cache
 def describe() -> dict[str, Any]:
     """Return the body of ``GET /v1/openapi.json``."""
-    used = [kind for route in ROUTES for kind in (route.response, route.body, *route.query.values())]
+    used = [kind for route in ROUTES for kind in (route.response, route.pending, route.body, *route.query.values())]
     kinds = [Error, *(kind for kind in used if not isinstance(kind, str))]
     schemas, components = build_schemas(kinds)
     schema_of = dict(zip(kinds, schemas, strict=True))
@@ -60,6 +60,8 @@ def _operation(route: Route, schema_of: dict[Any, Any]) -> dict[str, Any]:
         for name, kind in route.query.items()
     ]
     responses = dict.fromkeys(_error_statuses(route), Error) | dict.fromkeys(route.statuses, route.response)
+    if route.pending:
+        responses[202] = route.pending
     return {
         "operationId": "_".join(re.findall(r"\w+", route.request.lower().replace("/v1", ""))),
         "summary": route.summary,

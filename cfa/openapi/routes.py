@@ -7,12 +7,14 @@ from cfa.deployments.gate.decision import GateQuery, GateResponse
 from cfa.openapi import shapes
 from cfa.openapi.shapes import AnyObject, Limit, Names, Offset, Period, Time
 from fivenines_core.wire import public_status
+from fivenines_core.wire.api_customers import CustomerList, SendBody, SendResult
+from fivenines_core.wire.api_exclusions import ExcludeBody, IncidentExclusions, Preview
 from fivenines_core.wire.api_history import History
 from fivenines_core.wire.api_incidents import Incident, Incidents, Notifications
 from fivenines_core.wire.api_monitoring import Mute, Mutes
 from fivenines_core.wire.api_parts import Parts, PartWithOutages
 from fivenines_core.wire.api_reports import Reports
-from fivenines_core.wire.api_requests import IncidentActionBody, MuteBody, NewUser, NoticeBody, UpdateBody
+from fivenines_core.wire.api_requests import IncidentActionBody, MuteBody, NewUser, NoticeBody, RetractBody, UpdateBody
 from fivenines_core.wire.api_services import ServiceDetail, Services
 from fivenines_core.wire.api_status import Status
 from fivenines_core.wire.api_status_pages import PageList, UpdatePreview
@@ -47,6 +49,8 @@ class Route:
     access: Literal["anyone", "reader", "user", "operator", "operator token", "standby"] = "reader"
     statuses: tuple[int, ...] = (200,)
     errors: tuple[int, ...] = ()
+    pending: type | None = None
+    """The type of the JSON that comes with the status 202, while the response is computed."""
 
 
 def _incident_action(name: str, summary: str) -> Route:
@@ -100,7 +104,7 @@ ROUTES = (
         {"page": str, "service": Names, "configured": shapes.OnlyConfigured},
         errors=(404,),
     ),
-    Route("GET /v1/status-pages", "List the status pages", PageList),
+    Route("GET /v1/status-pages", "List the status pages", PageList, {"idle_parts": bool}),
     Route(
         "GET /v1/status-pages/for-update",
         "List the status pages that would show an update",
@@ -134,7 +138,29 @@ ROUTES = (
     _incident_action("note", "Add a private note"),
     _incident_action("resolve", "Resolve an incident"),
     Route("POST /v1/incidents/{id}/publish", "Add a public update", Incident, body=UpdateBody, access="operator"),
-    _incident_action("retract", "Remove the newest update"),
+    Route("POST /v1/incidents/{id}/retract", "Remove a public update", Incident, body=RetractBody, access="operator"),
+    Route("GET /v1/incidents/{id}/exclusions", "List an incident's exclusions", IncidentExclusions),
+    Route(
+        "GET /v1/incidents/{id}/exclusions/preview",
+        "Show whose figures an exclusion would change",
+        Preview,
+        {"service": list[str], "undo": bool},
+        errors=(409, 422, 502),
+    ),
+    Route(
+        "POST /v1/incidents/{id}/exclude",
+        "Exclude an incident's downtime",
+        IncidentExclusions,
+        body=ExcludeBody,
+        access="operator",
+    ),
+    Route(
+        "POST /v1/incidents/{id}/include",
+        "Undo an exclusion",
+        IncidentExclusions,
+        body=IncidentActionBody,
+        access="operator",
+    ),
     *_collection("/v1/silences", "silence", Mute, MuteBody),
     *_collection("/v1/maintenance", "maintenance window", Mute, MuteBody),
     *_collection("/v1/notices", "notice", Notice, NoticeBody),
@@ -219,6 +245,38 @@ ROUTES = (
         {"since": Time, "until": Time},
     ),
     Route("GET /v1/report/outages", "Internal: the record behind every uptime", AnyObject, {"since": Time}),
+    # Customers
+    Route(
+        "GET /v1/customers",
+        "List customers with their credits, worst first",
+        CustomerList,
+        {"period": Period, "wait": bool},
+        errors=(502,),
+        pending=shapes.Computing,
+    ),
+    Route(
+        "GET /v1/customers/export",
+        "Download the list of customers",
+        "*/*",
+        {"period": Period, "format": Literal["csv", "xlsx"]},
+        errors=(502,),
+    ),
+    Route(
+        "GET /v1/customers/report",
+        "Download a customer's draft or sent report",
+        "*/*",
+        {"customer": str, "period": Period, "format": Literal["html", "pdf", "json"], "version": int},
+        required="customer",
+        errors=(404, 501, 502),
+    ),
+    Route(
+        "POST /v1/customers/send",
+        "Send customers' reports",
+        SendResult,
+        body=SendBody,
+        access="operator",
+        errors=(400, 404, 502),
+    ),
     # Programs
     Route(
         "POST /v1/ping",

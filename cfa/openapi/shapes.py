@@ -29,6 +29,7 @@ AnyObject = dict[str, Any]
 
 Error = _object("Error", "A code with a ``detail``, or a sentence alone.", error=str, detail=str, optional=("detail",))
 Ready = _object("Ready", ready=bool, reason=str, error=str, optional=("ready", "reason", "error"))
+Computing = _object("Computing", "The response to ``wait=false`` until it is ready.", period=str, computing=bool)
 Author = _object("Author", by=str)
 AvailabilityList = _object("AvailabilityList", at=float, availability=list[Availability])
 StoredPing = _object("StoredPing", service=str)

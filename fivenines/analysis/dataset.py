@@ -10,19 +10,23 @@ from typing import Any, TypeVar
 
 import pandas as pd
 
+from cfa.config import CfaConfig
 from cfa.parts.reading import read_part_counts
 from cfa.reports.generating.build import ReportTerms
 from cfa.reports.generating.compute import read_days
+from cfa.reports.generating.customers import CustomerFigures, record_needed_from
 from cfa.reports.model.period import Period
 from cfa.services.reading import read_shares
 from cfa.uptime.book import UptimeBook
 from cfa.uptime.part_book import PartUptime, divided_services, part_uptimes
 from cfa.uptime.scattered import MAX_UNREAD_SECONDS
+from cfa.uptime.terms import TermsHistory
 from fivenines.analysis.frames import CountFrames, outage_frame
-from fivenines.analysis.uptime_frames import downtime_frame, part_frame, steps_of, uptime_frame
+from fivenines.analysis.uptime_frames import customer_frame, downtime_frame, part_frame, steps_of, uptime_frame
 from fivenines.clients.records import Records
 from fivenines_core.model.inventory import BUDGET_SECONDS
 from fivenines_core.model.spans import Span
+from fivenines_core.wire.api_customers import CustomerRow
 from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of
 
 Time = str | float | dt.date
@@ -32,7 +36,7 @@ T = TypeVar("T")
 class Dataset:
     """The uptime, counts and incidents of an installation. Each call reads them afresh, and changes nothing.
 
-    Every method takes either a ``period`` (``2026-W47``, ``2026-11`` or ``2026-11-16``) or ``start`` and ``end``; the
+    Most methods take either a ``period`` (``2026-W47``, ``2026-11`` or ``2026-11-16``) or ``start`` and ``end``; the
     default is the last 30 days. Periods and times without an offset are in :attr:`time_zone`.
 
     ``by`` names one or more of ``service``, ``check``, ``location`` and ``table``. Counts also have the column
@@ -49,9 +53,11 @@ class Dataset:
         self, period: str | None = None, *, start: Time | None = None, end: Time | None = None, every: str | None = None
     ) -> pd.DataFrame:
         """Return each service's uptime, downtime and budget, for the whole time or ``every`` day, week or month."""
-        span, objective_of = self._exact_span(period, start, end), ReportTerms.of(self._records.config).objective_of
+        span = self._exact_span(period, start, end)
         steps = [step for step in steps_of(*span, every, self.time_zone) if step[0] <= self._clock()]
-        return uptime_frame(_run(self._read_book(*span)), steps, objective_of, self.time_zone)
+        book = _run(self._read_book(*span))
+        objectives = {step: ReportTerms.of(self._config_during(step, book)).objective_of for step in steps}
+        return uptime_frame(book, objectives, self.time_zone)
 
     def parts(
         self, period: str | None = None, *, start: Time | None = None, end: Time | None = None, every: str | None = None
@@ -60,6 +66,17 @@ class Dataset:
         span = self._exact_span(period, start, end)
         steps = [step for step in steps_of(*span, every, self.time_zone) if step[0] <= self._clock()]
         return part_frame(_run(self._read_parts(span, steps)), self.time_zone)
+
+    def customers(self, month: str | None = None) -> pd.DataFrame:
+        """Return the uptime and the credit for each service of each customer, the worst customer first.
+
+        ``month`` may also be a week, a quarter or a year. The default is the running month.
+        """
+        now = self._clock()
+        period = Period.parse(month, self.time_zone) if month else Period.containing(now, "month", self.time_zone)
+        if period.start > now:
+            raise ValueError(f"{period.name} has not begun")
+        return customer_frame(_run(self._read_customers(period, now)), self.time_zone)
 
     def downtime(
         self, period: str | None = None, *, start: Time | None = None, end: Time | None = None
@@ -105,6 +122,17 @@ class Dataset:
         span = self._span(period, start, end)
         return outage_frame(_run(self._records.read_incidents(span.start, span.end)), span)
 
+    def _config_during(self, step: Span, book: UptimeBook) -> CfaConfig:
+        """Return the configuration with the objectives that held at the end of a step."""
+        _, end = step
+        return TermsHistory(book.record.terms, book.inventory.renames).config_at(self._records.config, end)
+
+    async def _read_customers(self, period: Period, now: float) -> list[CustomerRow]:
+        config = self._records.config
+        record = await self._records.read_record(record_needed_from(config, period) - MAX_UNREAD_SECONDS, now)
+        async with self._records.open_ledger() as ledger:
+            return await CustomerFigures(config, record, now).rows(ledger, period)
+
     async def _read_book(self, start: float, end: float) -> UptimeBook:
         now, first = self._clock(), interval_of(start)
         stop = max(first, interval_of(min(end - 1e-3, now)) + INTERVAL_SECONDS)
@@ -121,6 +149,9 @@ class Dataset:
         by_start = {}
         async with self._records.open_ledger((interval_of(span[0]), ceil(span[1]))) as ledger:
             for start, end in steps:
+                inventory = self._config_during((start, end), book).inventory
+                if inventory != book.inventory:
+                    book = UptimeBook(inventory, book.record, book.at, await ledger.excluded_times(), book.shares)
                 counts = await read_part_counts(ledger, book, services, start, min(end, book.at))
                 by_start[start] = list(part_uptimes(book, counts, (start, end)))
         return by_start

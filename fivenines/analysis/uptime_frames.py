@@ -10,6 +10,7 @@ from cfa.uptime.book import UptimeBook
 from cfa.uptime.part_book import PartUptime
 from fivenines.analysis.frames import PERIOD_FORMATS, typed_frame
 from fivenines_core.model.spans import Span
+from fivenines_core.wire.api_customers import CustomerRow
 
 UPTIME_COLUMNS = {
     "uptime": "float64",
@@ -21,6 +22,7 @@ UPTIME_COLUMNS = {
     "planned_seconds": "float64",
     "planned_downtime_seconds": "float64",
     "uptime_estimated": "bool",
+    "excluded_downtime_seconds": "float64",
 }
 PART_COLUMNS = {
     "service": "string",
@@ -42,6 +44,30 @@ DOWNTIME_COLUMNS = {
     "summary": "string",
     "is_ongoing": "bool",
     "seen_by": "object",
+    "excluded_downtime_seconds": "float64",
+}
+CONTRACT_COLUMNS = {
+    "title": "string",
+    "sla": "string",
+    "target": "float64",
+    "period": "string",
+    "start": "time",
+    "end": "time",
+}
+LINE_COLUMNS = {
+    "service": "string",
+    "uptime": "float64",
+    "uptime_verdict": "string",
+    "uptime_estimated": "bool",
+    "downtime_seconds": "float64",
+    "downtime_allowed_seconds": "float64",
+    "time_left_seconds": "float64",
+    "watched_seconds": "float64",
+    "planned_downtime_seconds": "float64",
+    "excluded_downtime_seconds": "float64",
+    "credit_percent": "float64",
+    "credit_is_minimum": "bool",
+    "credit_rests_on_estimate": "bool",
 }
 
 
@@ -57,12 +83,13 @@ def steps_of(start: float, end: float, every: str | None, zone: str) -> list[Spa
     return list(pairwise(edges))
 
 
-def uptime_frame(book: UptimeBook, steps: list[Span], objective_of: ObjectiveOf, zone: str) -> pd.DataFrame:
+def uptime_frame(book: UptimeBook, objectives_by_step: dict[Span, ObjectiveOf], zone: str) -> pd.DataFrame:
     """Return a row for each service and step. A service that is not configured needs some watched time."""
     rows = []
     for service in book.services():
-        timeline, objective = book.timeline(service), objective_of("service", service)
-        for start, end in steps:
+        timeline = book.timeline(service)
+        for (start, end), objective_of in objectives_by_step.items():
+            objective = objective_of("service", service)
             figures = timeline.uptime(start, end, objective)
             if figures.watched_seconds or service in book.inventory.services:
                 rows.append([start, service, objective, *(getattr(figures, name) for name in UPTIME_COLUMNS)])
@@ -76,6 +103,17 @@ def part_frame(by_start: dict[float, list[PartUptime]], zone: str) -> pd.DataFra
         [start, *(getattr(line, name) for name in PART_COLUMNS)] for start, lines in by_start.items() for line in lines
     ]
     return typed_frame(rows, {"start": "time"} | PART_COLUMNS, zone)
+
+
+def customer_frame(customers: list[CustomerRow], zone: str) -> pd.DataFrame:
+    """Return a row for each service or part of each customer."""
+    rows = []
+    for customer in customers:
+        contract = [getattr(customer, name) for name in CONTRACT_COLUMNS]
+        for line in customer.lines:
+            figures = [getattr(line, name) for name in LINE_COLUMNS]
+            rows.append([customer.name, *contract, *figures])
+    return typed_frame(rows, {"customer": "string"} | CONTRACT_COLUMNS | LINE_COLUMNS, zone)
 
 
 def downtime_frame(book: UptimeBook, start: float, end: float, zone: str) -> pd.DataFrame:

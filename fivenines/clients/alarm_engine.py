@@ -11,10 +11,10 @@ import ssl
 import urllib.error
 import urllib.parse
 import urllib.request
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from functools import cache
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Self
+from typing import TYPE_CHECKING, Any, Self, TypeVar
 
 import msgspec
 
@@ -23,6 +23,8 @@ from fivenines.clients.instance import WRONG_INSTANCE_REMEDY
 from fivenines_core.io.certificates import verifying_context
 from fivenines_core.io.secret_file import read_token
 from fivenines_core.model.listening import listener_url
+from fivenines_core.wire.api_customers import CustomerList, SendBody, SendResult
+from fivenines_core.wire.api_exclusions import ExcludeBody, IncidentExclusions, Preview
 from fivenines_core.wire.api_incidents import Incident
 from fivenines_core.wire.api_monitoring import Mute
 from fivenines_core.wire.api_parts import Parts
@@ -32,11 +34,14 @@ from fivenines_core.wire.api_status import Status
 from fivenines_core.wire.api_status_pages import PageLink, PageList, UpdatePreview
 from fivenines_core.wire.api_subscriptions import REMOVE_SUBSCRIBER_PATH, SUBSCRIBERS_PATH
 from fivenines_core.wire.by_location import ByLocation
+from fivenines_core.wire.exclusion import IncidentExclusion
 from fivenines_core.wire.fleet import Fleet
 from fivenines_core.wire.notice import Notice
 
 if TYPE_CHECKING:
     from cfa.config import CfaConfig
+
+T = TypeVar("T")
 
 TIMEOUT_SECONDS = 3.0
 MAX_RESPONSE_BYTES = 64 * 1024 * 1024
@@ -192,7 +197,7 @@ class AlarmEngineClient:
 
     def incident_json(self, name: str) -> dict[str, Any]:
         """Return ``GET /v1/incidents/ID``; raise :class:`RequestRejected` if there is no such incident."""
-        return self._get(f"/v1/incidents/{urllib.parse.quote(name, safe='')}")
+        return self._get(_incident_path(name))
 
     def tables(self, order: str, limit: int) -> dict[str, Any]:
         """Return ``GET /v1/tables``; raise :class:`RequestRejected` if the engine evaluates no per-table counters."""
@@ -204,7 +209,7 @@ class AlarmEngineClient:
 
     def update_incident(self, name: str, kind: str, by: str, text: str, services: Sequence[str] = ()) -> dict[str, Any]:
         """Apply the action ``kind``, such as ``note`` or ``resolve``, to an incident, and return the updated incident."""
-        path = f"/v1/incidents/{urllib.parse.quote(name, safe='')}/{kind}"
+        path = f"{_incident_path(name)}/{kind}"
         return self._request("POST", path, {"by": by, "text": text, **({"services": services} if services else {})})
 
     def publish_update(self, name: str, by: str, text: str, to: Sequence[str]) -> dict[str, Any]:
@@ -212,7 +217,24 @@ class AlarmEngineClient:
         body: dict[str, Any] = {"by": by, "text": text}
         if to:  # an older engine refuses the field
             body["to"] = to
-        return self._request("POST", f"/v1/incidents/{urllib.parse.quote(name, safe='')}/publish", body)
+        return self._request("POST", f"{_incident_path(name)}/publish", body)
+
+    def retract_update(self, name: str, by: str, text: str, number: int) -> dict[str, Any]:
+        """Remove the public update with this number, and return the updated incident."""
+        return self._request("POST", f"{_incident_path(name)}/retract", {"by": by, "text": text, "update": number})
+
+    def exclusions(self, name: str) -> tuple[IncidentExclusion, ...]:
+        """Return an incident's exclusions that are in force."""
+        return msgspec.convert(self._get(f"{_incident_path(name)}/exclusions"), IncidentExclusions).exclusions
+
+    def preview_exclusion(self, name: str, services: Sequence[str], *, undo: bool) -> Preview:
+        """Return whose figures would change if an incident were excluded, or if that were undone."""
+        query = urllib.parse.urlencode({"service": services, "undo": "true" if undo else "false"}, doseq=True)
+        return msgspec.convert(self._get(f"{_incident_path(name)}/exclusions/preview?{query}"), Preview)
+
+    def exclude_incident(self, name: str, body: ExcludeBody) -> dict[str, Any]:
+        """Exclude an incident, and return its ``exclusions``."""
+        return self._request("POST", f"{_incident_path(name)}/exclude", msgspec.to_builtins(body))
 
     def preview_update(self, name: str, to: Sequence[str] = ()) -> UpdatePreview:
         """Return where an incident's update would appear, and to whom it can be addressed."""
@@ -280,10 +302,41 @@ class AlarmEngineClient:
         removed: list[dict[str, Any]] = self._request("POST", REMOVE_SUBSCRIBER_PATH, fields)["subscribers"]
         return removed
 
+    def customers(self, period: str) -> CustomerList:
+        """Return the customers' figures, and the states of their reports."""
+        return msgspec.convert(self.customers_json(period), CustomerList)
+
+    def customers_json(self, period: str) -> dict[str, Any]:
+        """Return ``GET /v1/customers``. An empty ``period`` means the running month."""
+        query = urllib.parse.urlencode({"period": period}, errors="replace")
+        return self._get(f"/v1/customers?{query}")
+
+    def export_customers(self, period: str, file_format: str) -> bytes:
+        """Return the list of customers as a ``csv`` or ``xlsx`` file."""
+        return self._download("/v1/customers/export", {"period": period, "format": file_format})
+
+    def customer_report(self, name: str, period: str, file_format: str, version: int | None) -> bytes:
+        """Return a customer's current report, or a ``version`` as it was sent."""
+        query = {"customer": name, "period": period, "format": file_format}
+        if version is not None:
+            query["version"] = str(version)
+        return self._download("/v1/customers/report", query)
+
+    def send_reports(self, body: SendBody) -> SendResult:
+        """Release customers' reports. They are mailed after this returns."""
+        return msgspec.convert(self._request("POST", "/v1/customers/send", msgspec.to_builtins(body)), SendResult)
+
+    def _download(self, path: str, query: dict[str, str]) -> bytes:
+        return self._exchange("GET", f"{path}?{urllib.parse.urlencode(query, errors='replace')}", None, bytes)
+
     def _get(self, path: str) -> dict[str, Any]:
         return self._request("GET", path)
 
     def _request(self, method: str, path: str, value: dict[str, Any] | None = None) -> dict[str, Any]:
+        decoded: dict[str, Any] = self._exchange(method, path, value, json.loads)
+        return decoded
+
+    def _exchange(self, method: str, path: str, value: dict[str, Any] | None, decode: Callable[[bytes], T]) -> T:
         if "@" in self._base_url:
             raise EngineUnreachable(
                 "The alarm engine takes no user or password in its URL. Set cfa.read_token_file instead."
@@ -296,8 +349,7 @@ class AlarmEngineClient:
         request = urllib.request.Request(self._base_url + path, body, headers, method=method)  # noqa: S310 -- the alarm engine's own address
         try:
             with self._opener.open(request, timeout=self._timeout_seconds) as response:
-                decoded: dict[str, Any] = json.loads(response.read(MAX_RESPONSE_BYTES))
-                return decoded
+                return decode(response.read(MAX_RESPONSE_BYTES))
         except urllib.error.HTTPError as error:
             needs_only_read_token = method == "GET" and not path.startswith(("/v1/users", SUBSCRIBERS_PATH))
             if error.code == 401 and needs_only_read_token:
@@ -315,6 +367,10 @@ class AlarmEngineClient:
                 f"Cannot reach the alarm engine at {self._base_url} ({reason}). "
                 "Start `fivenines up` (or `fivenines cfa run`), or pass --cfa."
             ) from error
+
+
+def _incident_path(name: str) -> str:
+    return f"/v1/incidents/{urllib.parse.quote(name, safe='')}"
 
 
 def _is_after_sending(error: Exception) -> bool:

@@ -66,6 +66,7 @@ class Instance(msgspec.Struct, frozen=True, kw_only=True):
     """The names of the checks and of the DynamoDB endpoints."""
     services_by_team: dict[str, list[str]]
     destination_titles: dict[str, str]
+    console_url: str = ""
 
     @classmethod
     def from_config(cls, config: "Config") -> Self:
@@ -89,4 +90,5 @@ class Instance(msgspec.Struct, frozen=True, kw_only=True):
             endpoints=checks | {endpoint.name for endpoint in canary.endpoints},
             services_by_team={team: inventory.services_of(team) for team in inventory.teams},
             destination_titles=dict(inventory.destinations),
+            console_url=cfa.console_url,
         )

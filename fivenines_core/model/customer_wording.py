@@ -18,7 +18,7 @@ STATES: dict[ReportState, str] = {
 EXPLANATIONS: dict[ReportState, str] = {
     "running": "The report can be sent 15 minutes after its period has ended.",
     "draft": "The report waits for an operator to send it.",
-    "no_address": "The customer has no mail address under `to`.",
+    "no_address": "The customer has no mail address in the configuration.",
     "sending": "The report waits for the mail server.",
     "sent": "The report has been sent.",
     "refused": "The mail server has refused an address.",
@@ -60,7 +60,7 @@ def time_left(line: CustomerLine) -> str:
 
 
 def summary(rows: Sequence[CustomerRow]) -> str:
-    """Sum up a list: ``150 customers: 3 missed their target, 2 are owed a credit.``"""
+    """Sum up a list: ``150 customers: 3 missed their target, 2 are owed a credit``."""
     if not rows:
         return "No customer has a contract in this period."
     missed = sum(_has_verdict(row, "missed") for row in rows)

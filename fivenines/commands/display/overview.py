@@ -141,7 +141,7 @@ def _table(rows: list[Service], response: Services | ServiceDetail, width: int) 
 
 
 def _uptime_lines(row: Service) -> Iterator[Text]:
-    """Yield the verdict with the allowance, and the downtime that planned work took out."""
+    """Yield the verdict with the allowance, and the downtime that planned work and exclusions took out."""
     if row.uptime is None or row.uptime_verdict is None:
         return
     verdict = row.uptime_verdict.replace("not_enough_watched", f"watched for only {duration(row.watched_seconds)}")
@@ -149,6 +149,8 @@ def _uptime_lines(row: Service) -> Iterator[Text]:
     yield _line(f"Objective: {row.objective * 100:.10g} % allows {allowed} down; {verdict}.")
     if row.planned_downtime_seconds:
         yield _line(f"Not counted: {duration(row.planned_downtime_seconds)} down during planned work.")
+    if row.excluded_downtime_seconds:
+        yield _line(f"Not counted: {duration(row.excluded_downtime_seconds)} of excluded downtime.")
 
 
 def _source_lines(service: ServiceDetail) -> Iterator[Text]:

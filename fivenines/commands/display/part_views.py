@@ -38,6 +38,8 @@ def render_part(part: PartWithOutages, overflow_warning: str | None = None) -> R
         lines.append(_line(f"  {rest}"))
     if part.planned_downtime_seconds:
         lines.append(_line(f"Not counted: {duration(part.planned_downtime_seconds)} down during planned work."))
+    if part.excluded_downtime_seconds:
+        lines.append(_line(f"Not counted: {duration(part.excluded_downtime_seconds)} of excluded downtime."))
     lines.append(_line(f"Requests: {part_wording.requests(part)}."))
     if overflow_warning:
         lines.append(_line(overflow_warning, "yellow"))

@@ -108,7 +108,7 @@ def _detail(trend: ServiceTrend, trends: Trends, width: int) -> Iterator[Text]:
         style = "red" if week.has_missed(trend.objective) else ""
         bar = "█" * ceil(_burn(week, trend.objective) / max_burn * max(0, min(width, 80) - 56))
         lost = trend_wording.downtime(week.downtime_seconds) if trend.has_uptime else f"{week.bad:,}"
-        line.append(f"{_figure(week, trend.objective):>10}", style)
+        line.append(f"{_figure(week, week.former_objective or trend.objective):>10}", style)
         line.append(f" {lost:>11} {_count([week.pages]):>6} {_count([week.blips]):>6}")
         yield line.append(f"  {bar}".rstrip(), style or "green")
     if trend.uptime_estimated:
@@ -143,6 +143,7 @@ def _burn(week: WeekTrend, objective: float) -> float:
     """Return a week's downtime, or else its failures, in multiples of what the objective allows."""
     if week.downtime_allowed_seconds is not None:
         return (week.downtime_seconds or 0.0) / max(week.downtime_allowed_seconds, 1e-12)
+    objective = week.former_objective or objective
     return 0.0 if week.ratio is None else (1 - week.ratio) / max(1 - objective, 1e-12)
 
 

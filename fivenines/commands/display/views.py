@@ -7,6 +7,7 @@ and the "matrix" is the list of all cells. The connection type is "fresh" (newly
 
 import re
 import textwrap
+from collections.abc import Iterator, Sequence
 from datetime import datetime
 from decimal import ROUND_FLOOR, Decimal
 from zoneinfo import ZoneInfo
@@ -24,11 +25,13 @@ from dashboards.console.service_detail import counts_heading, traffic_label
 from dashboards.console.timeline import audience_text, reason_text, shown_entries
 from fivenines_core.model.formatting import budget_percent, duration, local_time
 from fivenines_core.model.part_scopes import typed_scope
+from fivenines_core.model.public_updates import numbered_updates
 from fivenines_core.model.subject import is_check
 from fivenines_core.wire.api_incidents import Incident
 from fivenines_core.wire.api_monitoring import Mute
 from fivenines_core.wire.api_services import ServiceDetail, ServiceIncident
 from fivenines_core.wire.api_status import Cell, Status, Window
+from fivenines_core.wire.exclusion import IncidentExclusion
 from fivenines_core.wire.incident import UNCONFIRMED_ENDS, TimelineEntry
 
 OPERATIONS = ("write", "strong_read", "eventual_read", "query", "transaction", "batch", "control")
@@ -296,6 +299,16 @@ def incident_text(incident: Incident, width: int = 10_000) -> str:
     return "\n".join([*(wrap(escape_for_terminal(line)) for line in lines), "Timeline", *timeline])
 
 
+def exclusion_lines(exclusions: Sequence[IncidentExclusion], time_zone: str) -> Iterator[str]:
+    """Yield an incident's exclusions that are in force, with their authors and reasons."""
+    for each in exclusions:
+        made_at = format_timestamp(each.at, time_zone)
+        yield escape_for_terminal(f"Excluded for {each.service or 'everybody'} by {each.by} at {made_at}")
+        yield escape_for_terminal(f"  Reason: {each.reason}")
+        if each.public_reason:
+            yield escape_for_terminal(f"  Public reason: {each.public_reason}")
+
+
 def _extra_rows(incident: Incident) -> list[tuple[str, str]]:
     acknowledged_at = format_timestamp(incident.acknowledged_at, incident.time_zone)
     rows = {
@@ -306,15 +319,18 @@ def _extra_rows(incident: Incident) -> list[tuple[str, str]]:
         "Includes": ", ".join(incident.children),
         "Reopened": incident.earlier and f"{len(incident.earlier)}×",
     }
+    for number, update in numbered_updates(incident.timeline).items():
+        rows[f"Update {number}"] = update.note
     return [(name, str(text)) for name, text in rows.items() if text]
 
 
 def _format_timeline_entry(entry: TimelineEntry, time_zone: str) -> str:
+    event = f"retracted update {entry.retracts}" if entry.retracts else entry.event
     audience = f" {audience_text(entry)}".rstrip()
     by = f" by {entry.by}" if entry.by else ""
     note = f": {entry.note}" if entry.note else ""
     reason = "" if entry.reason in (entry.event, "note") else f" ({reason_text(entry.reason)})"
-    return f"{format_timestamp(entry.at, time_zone)}  {entry.event}{reason}{audience}{by}{note}"
+    return f"{format_timestamp(entry.at, time_zone)}  {event}{reason}{audience}{by}{note}"
 
 
 def format_recurrence(mute: Mute) -> str:

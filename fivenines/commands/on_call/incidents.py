@@ -1,4 +1,4 @@
-"""The command ``fivenines incidents``: list, show, acknowledge, annotate, publish and resolve incidents (shell)."""
+"""The command ``fivenines incidents``: list, show, acknowledge, annotate, publish, resolve or exclude (shell)."""
 
 import json
 from collections.abc import Sequence
@@ -9,22 +9,25 @@ from rich.console import Console
 
 from fivenines.clients.alarm_engine import AlarmEngineClient, EngineUnreachable, RequestRejected
 from fivenines.clients.instance import Instance
-from fivenines.commands.display.views import incident_table, incident_text
+from fivenines.commands.display.views import exclusion_lines, incident_table, incident_text
+from fivenines.commands.on_call.excluding import exclude_incident, undo_exclusion
 from fivenines.commands.on_call.publishing import check_addressees, pages_of_latest_update, print_readers
 from fivenines.commands.shared.config_options import ConfigOption, RegionOption
-from fivenines.commands.shared.connecting import find_instance, operator_client
+from fivenines.commands.shared.confirming import YesOption
+from fivenines.commands.shared.connecting import COMPUTING_TIMEOUT_SECONDS, find_instance, operator_client
 from fivenines.commands.shared.flag_kinds import names_option, warn
 from fivenines.commands.shared.name_checks import suggest_names
 from fivenines.commands.shared.options_operators import ByOption, CfaOption, escape_invalid_utf8, operator_name
 from fivenines.commands.shared.output import FINDING, JsonOption, fail, print_json
 from fivenines_core.model.status_page import is_part
 from fivenines_core.model.subject import owner_of
+from fivenines_core.wire.api_exclusions import ExcludeBody
 from fivenines_core.wire.api_incidents import Incident, Incidents
 from fivenines_core.wire.api_reading import read
 from fivenines_core.wire.incident import Severity
 
 API_ACTIONS = {"ack": "acknowledge", "retract": "retract", "resolve": "resolve"}
-USAGE_FORMS = "list · show ID · ack ID · note ID TEXT · publish ID TEXT · retract ID · resolve ID"
+USAGE_FORMS = "list · show ID · ack ID · note ID TEXT · publish ID TEXT · retract ID · resolve ID · exclude ID"
 CONFIRMATIONS = {
     "note": "note added to",
     "publish": "public update added to",
@@ -54,6 +57,15 @@ ToOption = Annotated[
 CommentOption = Annotated[
     str, typer.Option("--comment", help="A private comment for ack, retract or resolve, saved in the timeline.")
 ]
+UpdateOption = Annotated[
+    int | None, typer.Option("--update", min=1, help="With retract: the number that show prints. Default: the newest.")
+]
+ForOption = Annotated[
+    list[str] | None, names_option("--for", "With exclude: only these services, or parts such as api/acme.")
+]
+ReasonOption = Annotated[str, typer.Option("--reason", help="With exclude: the reason, which no customer sees.")]
+PublicReasonOption = Annotated[str, typer.Option("--public-reason", help="With exclude: a reason for customers.")]
+UndoOption = Annotated[bool, typer.Option("--undo", help="With exclude: count the downtime again.")]
 
 
 def incidents(
@@ -67,23 +79,35 @@ def incidents(
     limit: Annotated[int, typer.Option("--limit", min=1, max=1000, help="Show at most this many.")] = 1000,
     comment: CommentOption = "",
     to: ToOption = None,
+    update: UpdateOption = None,
+    only_for: ForOption = None,
+    reason: ReasonOption = "",
+    public_reason: PublicReasonOption = "",
+    undo: UndoOption = False,
+    yes: YesOption = False,
     by: ByOption = None,
     config: ConfigOption = None,
     _region: RegionOption = None,
     as_json: JsonOption = False,
     cfa: CfaOption = None,
 ) -> None:
-    """List, show, acknowledge, annotate or resolve incidents, or post a public update.
+    """List, show, acknowledge, annotate, resolve or exclude incidents, or post a public update.
 
     The list is sorted newest first. With list and show, the exit status is 1 if an incident shown is open.
 
-    A note is private. The text of publish appears on the status pages that the command prints; retract removes the newest such update.
+    A note is private. The text of publish appears on the status pages that the command prints; retract removes such an update.
+
+    With exclude, the incident's downtime no longer counts. It first shows whose figures change, and asks.
 
     Example: fivenines incidents ack i-20261124-090000-service-shop --comment "looking at it"
 
     Example: fivenines incidents publish i-20261124-090000-service-shop "We found the cause and are deploying a fix."
 
     Example: fivenines incidents publish i-20261124-090000-service-api "We are restoring your data." --to api/acme
+
+    Example: fivenines incidents retract i-20261124-090000-service-shop --update 2
+
+    Example: fivenines incidents exclude i-20261124-090000-service-api --for api/acme --reason "their own firewall"
     """
     instance = find_instance(config)
     client = operator_client(instance, cfa)
@@ -92,6 +116,22 @@ def incidents(
     filters["blips"] = "only" if blips else "exclude"
     try:
         match what or ["list"]:
+            case [verb, *_] if update is not None and verb != "retract":
+                fail("fivenines incidents: --update is only for retract ID.")
+            case ["exclude", *_] if service or team or to or comment:
+                # Ignoring the option would erase the downtime of every customer.
+                fail("fivenines incidents exclude: say whose downtime with --for, and why with --reason.")
+            case ["exclude", name]:
+                body = ExcludeBody(
+                    by=operator_name(by),
+                    reason=escape_invalid_utf8(reason),
+                    public_reason=escape_invalid_utf8(public_reason),
+                    services=tuple(map(escape_invalid_utf8, only_for or ())),
+                )
+                change = undo_exclusion if undo else exclude_incident
+                change(operator_client(instance, cfa, COMPUTING_TIMEOUT_SECONDS), name, body, yes=yes, as_json=as_json)
+            case _ if only_for or reason or public_reason or undo:
+                fail("fivenines incidents: --for, --reason, --public-reason and --undo are only for exclude ID.")
             case ["publish", *_] if any(map(is_part, services)):
                 # Ignoring the option would show everybody what is meant for one customer.
                 fail("fivenines incidents: say whom the update is for with --to, not with --service.")
@@ -114,7 +154,10 @@ def incidents(
                     _warn_if_unknown(services[0], client, instance)
                 _print_list(found, state, as_json)
             case ["show", name]:
-                _print_incident(client.incident_json(name), as_json)
+                _print_incident(client, name, as_json)
+            case ["retract", name] if update is not None:
+                updated = client.retract_update(name, operator_name(by), escape_invalid_utf8(comment), update)
+                _print_confirmation(updated, f"public update {update} removed from", as_json)
             case ["note", name, *text] if text:
                 _update(client, name, "note", by=by, text=" ".join(text), as_json=as_json)
             case ["ack" | "retract" | "resolve" as verb, name]:
@@ -161,10 +204,14 @@ def _print_list(response: dict[str, Any], state: str, as_json: bool) -> NoReturn
     raise typer.Exit(FINDING if any(incident.state == "open" for incident in found.incidents) else 0)
 
 
-def _print_incident(response: dict[str, Any], as_json: bool) -> NoReturn:
+def _print_incident(client: AlarmEngineClient, name: str, as_json: bool) -> NoReturn:
+    response = client.incident_json(name)
     console, incident = Console(), read(response, Incident)
     text = incident_text(incident, console.width) if console.is_terminal else incident_text(incident)
     typer.echo(json.dumps(response, indent=2) if as_json else text)
+    if not as_json and any(entry.event == "excluded" for entry in incident.timeline):
+        for line in exclusion_lines(client.exclusions(name), incident.time_zone):
+            typer.echo(line)
     raise typer.Exit(FINDING if incident.state == "open" else 0)
 
 

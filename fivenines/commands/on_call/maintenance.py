@@ -64,7 +64,7 @@ def add(
     end: EndOption = None,
     repeat: Annotated[Repeat | None, typer.Option("--repeat", case_sensitive=False, help="Repeat at the same local time until you expire it.")] = None,
     time_zone: Annotated[str | None, typer.Option("--time-zone", help="Time zone for --start, --end and --repeat, e.g. Europe/Berlin. Default: the setting time_zone.")] = None,
-    exclude: Annotated[bool, typer.Option("--exclude", help="Do not count downtime within the window. For work that is already over, use fivenines ledger exclude.")] = False,
+    exclude: Annotated[bool, typer.Option("--exclude", help="Do not count downtime within the window. For work that is already over, use fivenines incidents exclude.")] = False,
     comment: CommentOption = "",
     public_message: Annotated[str, typer.Option("--public-message", help="Text for the announcement on the status page. The comment stays private.")] = "",
     anyway: AnywayOption = False,
@@ -146,11 +146,23 @@ def _refuse_past_work(request: dict[str, Any], zone: ZoneInfo) -> None:
         "end": format_time(end, zone),
         "reason": request["comment"] or "maintenance",
     }
-    lines = ["That window is over already. To take its downtime out of the figures, run:"]
-    for filters in _suggested_filters(request["scope"]):
+    suggested = _suggested_filters(request["scope"])
+    lines = [
+        "That window is over already. To take one incident's downtime out of the figures, run:",
+        _incident_command(suggested, options["reason"]),
+        "To take out the whole time, run:",
+    ]
+    for filters in suggested:
         words = " ".join(f"--{name} {shlex.quote(value)}" for name, value in (filters | options).items())
         lines.append(f"fivenines ledger exclude {words}")
     fail("\n".join(lines))
+
+
+def _incident_command(suggested: list[dict[str, str]], reason: str) -> str:
+    words = ["fivenines", "incidents", "exclude", "ID"]
+    for filters in suggested:
+        words += ["--for", filters.get("table") or filters.get("service") or "NAME"]
+    return shlex.join([*words, "--reason", reason])
 
 
 def _suggested_filters(scope: dict[str, str]) -> list[dict[str, str]]:

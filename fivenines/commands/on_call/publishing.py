@@ -57,7 +57,7 @@ def print_readers(subject: str, find_pages: Callable[[], Sequence[PageLink]], *,
         typer.echo(f"Warning: the {subject} is saved, but its status pages are unknown: {error}", err=True)
         return
     if not pages:
-        advice = "The pages show only what console.public_services and status_pages list."
+        advice = "The pages show only what console.public_services, status_pages and customers list."
         typer.echo(f"Warning: nobody will see the {subject} on a status page. {advice}", err=True)
     elif not as_json:
         typer.echo(f"The {subject} appears on {plural(len(pages), 'status page')}:")

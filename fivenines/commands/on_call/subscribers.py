@@ -24,7 +24,7 @@ PageOption = Annotated[
         "--page",
         metavar="NAME",
         parser=escape_invalid_utf8,
-        help="A name under status_pages, or /status for the main page. Default: all pages.",
+        help="The NAME in a page's address /status/for/NAME, or /status for the main page. Default: all pages.",
     ),
 ]
 AddressArgument = Annotated[Recipients, recipients_argument("ADDRESS", "The subscriber's mail address.")]

@@ -141,21 +141,26 @@ def exclude(
     zone: Annotated[str | None, typer.Option("--zone", help="Only this zone.")] = None,
     endpoint: Annotated[str | None, typer.Option("--endpoint", help="Only this endpoint or check.")] = None,
     host: Annotated[str | None, typer.Option("--host", help="Only this canary host, server or customer.")] = None,
-    table: Annotated[str | None, typer.Option("--table", help="Only this table.")] = None,
+    table: Annotated[str | None, typer.Option("--table", help="Only this DynamoDB table. For a tenant, use --service api/acme.")] = None,
     operation: Annotated[str | None, typer.Option("--operation", help="Only this kind of operation.")] = None,
     vantage: Annotated[str | None, typer.Option("--vantage", help="Only counts from this source: canary, customer or server.")] = None,
     reason: Annotated[str | None, typer.Option("--reason", help="The reason, saved in the ledger.")] = None,
     anyway: AnywayOption = False,
     by: Annotated[str | None, typer.Option("--who", "--by", help="Your name. Default: login name.")] = None,
     undo: Annotated[int | None, typer.Option("--undo", help="Undo the exclusion with this number.")] = None,
+    dry_run: Annotated[bool, typer.Option("--dry-run", help="Only show whose figures would change.")] = False,
     list_: Annotated[bool, typer.Option("--list", help="List exclusions.")] = False,
     as_json: JsonOption = False,
     config: ConfigOption = None, _region: RegionOption = None,
 ) -> None:  # fmt: skip
     """Exclude a time span from all availability numbers. The data is kept, and every exclusion is recorded.
 
+    It first prints whose figures change. To take out exactly one outage, use fivenines incidents exclude.
+
     Example: fivenines ledger exclude --service shop --start "yesterday 14:00" --end 14:30 --reason "upgrade"
     """
+    from fivenines.commands.reporting import ledger_preview  # noqa: PLC0415 - slow to import
+
     settings = _load_settings(config)
     if list_:
         _list_exclusions(settings, as_json)
@@ -169,6 +174,9 @@ def exclude(
     except ValueError as error:
         fail(f"fivenines ledger exclude: {error}")
     if undo is not None and not (start or end or filters):
+        ledger_preview.preview_undo(settings, undo)
+        if dry_run:
+            return
         exclusion_id = _submit_exclusion(settings, request | {"undoes": undo})
         answer = f"exclusion {exclusion_id}: undoes {undo}; that time counts again"
     elif start and end and undo is None:
@@ -176,6 +184,9 @@ def exclude(
         start_at, end_at = read_past_range(start, end, time_zone)
         if not anyway:
             _check_filters(settings, filters, start_at, end_at)
+        ledger_preview.preview_exclusion(settings, start_at, end_at, filters)
+        if dry_run:
+            return
         exclusion_id = _submit_exclusion(settings, request | {"start": start_at, "end": end_at, "where": filters})
         answer = (
             f"exclusion {exclusion_id}: {format_time_range(start_at, end_at, time_zone)}, for {format_scope(filters)}\n"

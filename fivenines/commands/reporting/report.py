@@ -131,7 +131,8 @@ def report(
         content = _load_report(settings, chosen, period, history, services or [])
     except (ValueError, OSError) as error:
         fail(f"fivenines report: {error}")
-    _write_files(content, chosen.key, format_names, out or Path("reports", REGION.get() or ""))
+    folder = out or Path("reports", REGION.get() or "")
+    _write_files(content, chosen.key, format_names, folder, settings.cfa.supplier.logo_file)
     if send and not asyncio.run(_send(settings, chosen, content)):
         raise typer.Exit(1)
 
@@ -258,12 +259,12 @@ def _from_engine(cfa: CfaConfig, chosen: ReportConfig, period: Period, services:
     return content
 
 
-def _write_files(content: Report, key: str, formats: list[str], out: Path) -> None:
+def _write_files(content: Report, key: str, formats: list[str], out: Path, logo_file: Path | None = None) -> None:
     from cfa.reports.jobs import save_files  # noqa: PLC0415
     from cfa.reports.rendering.layout import counted_until, one_line_summary  # noqa: PLC0415
 
     with writing_to("report", out.expanduser()), spinner(f"Writing {', '.join(formats)}"):
-        names = save_files(content, key, formats, out.expanduser())
+        names = save_files(content, key, formats, out.expanduser(), logo_file=logo_file)
     typer.echo(f"{content.span}{': provisional' if content.provisional else ''}{counted_until(content)}", err=True)
     typer.echo(one_line_summary(content), err=True)
     for name in names:
@@ -277,7 +278,7 @@ async def _send(settings: Config, chosen: ReportConfig, content: Report) -> bool
 
     errors: dict[str, Exception | None] = {}
     with tempfile.TemporaryDirectory() as folder, spinner("Sending"):
-        edition = save_edition(chosen, content, Path(folder))
+        edition = save_edition(chosen, content, Path(folder), logo_file=settings.cfa.supplier.logo_file)
         for receiver, names in list_receivers(settings.cfa, chosen):
             errors |= dict.fromkeys(names) | await deliver(edition, Path(folder), receiver, names, time.time())
     for name, error in errors.items():

@@ -46,6 +46,9 @@ SECTIONS = {
     },
     "Reports and recorded data": {
         "report": "commands.reporting.report:report",
+        "customers": "commands.customers.listing:app",
+        "customers send": "commands.customers.sending:send",
+        "customers report": "commands.customers.saving:report",
         "trends": "commands.reporting.trends:trends",
         "ledger": "commands.reporting.ledger:ledger",
         "backtest": "commands.reporting.backtest:backtest",

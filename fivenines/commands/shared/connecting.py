@@ -15,6 +15,8 @@ from fivenines_core.io.secret_file import read_token
 
 OPERATOR_TIMEOUT_SECONDS = 15.0
 """People act during an outage, which is when the alarm engine is busiest."""
+COMPUTING_TIMEOUT_SECONDS = 600.0
+"""The figures of a thousand customers may take minutes."""
 
 
 def find_instance(path: Path | None, state_dir: Path | None = None, *, warn_of_edit: bool = True) -> Instance:
@@ -38,16 +40,18 @@ def reading_client(
     return AlarmEngineClient(url or instance.engine_url, timeout_seconds, token)
 
 
-def operator_client(instance: Instance, url: str | None) -> AlarmEngineClient:
+def operator_client(
+    instance: Instance, url: str | None, timeout_seconds: float = OPERATOR_TIMEOUT_SECONDS
+) -> AlarmEngineClient:
     """Return a client with the operator token, if there is one. ``url`` is the option ``--cfa``."""
     token_file = instance.operator_token_file
     try:
         if token_file is None or not token_file.exists():
-            return reading_client(instance, url, OPERATOR_TIMEOUT_SECONDS)
+            return reading_client(instance, url, timeout_seconds)
         token = read_token(token_file)
     except OSError as error:
         cause = f"{token_file}: {error.strerror}" if error.strerror else error
         fail(f"Cannot read cfa.operator_token_file: {cause}. Run this as the user that runs the alarm engine.")
     except ValueError as error:
         fail(f"cfa.operator_token_file: {error}")
-    return AlarmEngineClient(url or instance.engine_url, OPERATOR_TIMEOUT_SECONDS, token)
+    return AlarmEngineClient(url or instance.engine_url, timeout_seconds, token)

@@ -1,0 +1,1 @@
+"""The commands that list the customers and send their reports."""

@@ -1,0 +1,144 @@
+"""The command ``fivenines customers send``: show the reports that would go, send them, and follow the mail (shell)."""
+
+import time
+from collections import defaultdict
+from collections.abc import Collection, Sequence
+from typing import Annotated
+
+import msgspec
+import typer
+
+from cfa.customers.releasing import corrected_version, unreached
+from dashboards.console.wording import plural
+from fivenines.clients.alarm_engine import AlarmEngineClient, EngineUnreachable, RequestRejected
+from fivenines.commands.customers.options import FinishedMonthOption, period_or_last_month
+from fivenines.commands.display.customer_table import customer_lines, refusal_lines
+from fivenines.commands.shared.config_options import ConfigOption
+from fivenines.commands.shared.confirming import YesOption, confirm_or_exit
+from fivenines.commands.shared.connecting import COMPUTING_TIMEOUT_SECONDS, find_instance, operator_client
+from fivenines.commands.shared.errors import exit_on_error
+from fivenines.commands.shared.flag_kinds import Duration, duration_option, names_argument
+from fivenines.commands.shared.name_checks import suggest_names
+from fivenines.commands.shared.options_operators import ByOption, CfaOption, operator_name
+from fivenines.commands.shared.output import FINDING, fail
+from fivenines.commands.shared.progress import progress_bar, spinner
+from fivenines_core.model.customer_wording import EXPLANATIONS
+from fivenines_core.model.plain_text import one_line
+from fivenines_core.wire.api_customers import SENDABLE, CustomerList, CustomerRow, SendBody
+
+DEFAULT_WAIT = Duration("--wait", "1m")
+POLL_SECONDS = 1.0
+MAX_NAMES = 5
+
+
+def send(
+    names: Annotated[list[str] | None, names_argument("[NAME...]", "The customers. Default: all.")] = None,
+    month: FinishedMonthOption = "",
+    yes: YesOption = False,
+    wait: Annotated[Duration, duration_option("--wait", "How long to follow the mail's progress.")] = DEFAULT_WAIT,
+    by: ByOption = None,
+    config: ConfigOption = None,
+    cfa: CfaOption = None,
+) -> None:
+    """Send the customers' drafts and corrections by mail.
+
+    It first shows what would go, and asks. Repeating it sends nobody the same report again. The exit status is 1 if a report was refused or still waits; the alarm engine goes on sending.
+
+    Example: fivenines customers send
+
+    Example: fivenines customers send acme --month 2026-11 --yes
+    """
+    wait_seconds = wait.seconds()
+    instance = find_instance(config)
+    client = operator_client(instance, cfa, COMPUTING_TIMEOUT_SECONDS)
+    period = period_or_last_month(month, instance.time_zone)
+    with exit_on_error("customers send"), spinner("Computing the figures"):
+        listed = client.customers(period)
+    chosen = _choose(listed, names or [])
+    going = {row.name: row for row in chosen if _would_go(row, is_named=bool(names))}
+    _print_left_out([row for row in chosen if row.name not in going])
+    if not going:
+        typer.echo(f"There is nothing to send for {period}.")
+        raise typer.Exit(FINDING if any(row.state == "sending" for row in chosen) else 0)
+    if not listed.has_mail_server:
+        fail("fivenines customers send: there is no mail server; add customer_mail to the configuration")
+    _print_plan(msgspec.structs.replace(listed, customers=tuple(going.values())))
+    if not yes:
+        confirm_or_exit("Send now?")
+    body = SendBody(operator_name(by), period, tuple(names or ()), listed.digest)
+    with exit_on_error("customers send"), spinner("Storing the reports"):
+        result = client.send_reports(body)
+    typer.echo(f"Queued {plural(len(result.queued), 'report')}.")
+    _print_outcome(_follow(client, period, set(result.queued), wait_seconds), period)
+
+
+def _choose(listed: CustomerList, names: Sequence[str]) -> list[CustomerRow]:
+    known = {row.name for row in listed.customers}
+    for name in names:
+        if name not in known:
+            fail(one_line(f"No customer is called {name!r} in {listed.period}. {suggest_names(name, known)}"))
+    return [row for row in listed.customers if not names or row.name in names]
+
+
+def _would_go(row: CustomerRow, *, is_named: bool) -> bool:
+    """Return whether a report would be sent. An address that was added later gets it only if its customer is named."""
+    return (is_named or row.state in SENDABLE) and bool(_recipients(row))
+
+
+def _recipients(row: CustomerRow) -> tuple[str, ...]:
+    if row.state in ("draft", "changed"):
+        return row.to
+    return unreached(row) if row.sent else ()
+
+
+def _print_left_out(rows: Sequence[CustomerRow]) -> None:
+    by_reason = defaultdict(list)
+    for row in rows:
+        state = row.state if row.state and row.to else "no_address"
+        by_reason[EXPLANATIONS[state]].append(row.name)
+    for reason, names in by_reason.items():
+        typer.echo(f"Left out: {_some_of(names)}\n  {reason}")
+
+
+def _print_plan(going: CustomerList) -> None:
+    rows = going.customers
+    addresses = [address for row in rows for address in _recipients(row)]
+    corrections = [row.name for row in rows if row.state == "changed" and corrected_version(row.sent)]
+    typer.echo("\n".join(customer_lines(going)))
+    typer.echo(f"\n{plural(len(rows), 'report')} for {going.period} would go to {_some_of(addresses)}.")
+    if corrections:
+        typer.echo(f"Marked as a correction: {_some_of(corrections)}.")
+
+
+def _follow(client: AlarmEngineClient, period: str, names: Collection[str], seconds: float) -> list[CustomerRow]:
+    """Return these customers' rows as soon as no mail waits, or after ``seconds``."""
+    deadline = time.monotonic() + seconds
+    with progress_bar("Sending") as set_progress:
+        while True:
+            try:
+                rows = [row for row in client.customers(period).customers if row.name in names and row.sent]
+            except (EngineUnreachable, RequestRejected) as error:
+                fail(f"The reports are stored and will be sent, but their progress is unknown: {error}", FINDING)
+            waiting = [row for row in rows if row.sent[-1].waiting]
+            if not waiting or time.monotonic() >= deadline:
+                return rows
+            set_progress(1 - len(waiting) / len(rows))
+            time.sleep(POLL_SECONDS)
+
+
+def _print_outcome(rows: Sequence[CustomerRow], period: str) -> None:
+    sent = [row for row in rows if not unreached(row) and not row.sent[-1].waiting]
+    waiting = [row.name for row in rows if row.sent[-1].waiting]
+    typer.echo(f"Sent {len(sent):,} of {len(rows):,}.")
+    for line in refusal_lines(rows):
+        typer.echo(line)
+    if waiting:
+        typer.echo(f"Still waiting for the mail server: {_some_of(waiting)}.")
+        typer.echo(f"Sending goes on. To see how far it is: fivenines customers --month {period}")
+    if len(sent) < len(rows):
+        raise typer.Exit(FINDING)
+
+
+def _some_of(names: Sequence[str]) -> str:
+    shown = one_line(", ".join(names[:MAX_NAMES]))
+    return f"{shown} and {len(names) - MAX_NAMES:,} more" if len(names) > MAX_NAMES else shown

@@ -1,0 +1,79 @@
+"""Lay out the list of customers as lines of a terminal (pure)."""
+
+from collections.abc import Iterator, Sequence
+from urllib.parse import urlencode
+
+from fivenines.commands.display.views import format_percent
+from fivenines.commands.shared.output import align_columns
+from fivenines_core.model import customer_wording
+from fivenines_core.model.plain_text import one_line
+from fivenines_core.wire.api_customers import CustomerLine, CustomerList, CustomerRow
+
+HEADINGS = ("CUSTOMER", "TARGET", "UPTIME", "TIME LEFT", "CREDIT", "REPORT")
+WIDTH = 80
+
+
+def customer_lines(listed: CustomerList) -> Iterator[str]:
+    """Yield the table and its footnotes. A customer with several services has a line for each."""
+    cells = [each for row in listed.customers for each in _cells(row, listed.period)]
+    yield from _table([HEADINGS, *cells])
+    lines = [line for row in listed.customers for line in row.lines]
+    if any(line.uptime_estimated for line in lines):
+        yield "~ means estimated."
+    if any(line.uptime_verdict == "not_enough_watched" for line in lines):
+        yield "? means that too little was watched to say that the target was met."
+    if any(row.state == "changed" for row in listed.customers):
+        yield f"changed: {customer_wording.EXPLANATIONS['changed']}"
+    yield from refusal_lines(listed.customers)
+
+
+def _cells(row: CustomerRow, period: str) -> Iterator[tuple[str, ...]]:
+    name = one_line(row.name if row.period == period else f"{row.name} ({row.period})")
+    target = f"{row.target * 100:.10g} %"
+    state = customer_wording.state(row)
+    if len(row.lines) == 1:
+        yield name, target, *_figures(row.lines[0]), state
+        return
+    yield name, target, "", "", "", state
+    for line in row.lines:
+        yield f"  {one_line(line.service)}", "", *_figures(line), ""
+
+
+def _figures(line: CustomerLine) -> tuple[str, str, str]:
+    uptime = "no data" if line.uptime is None else format_percent(line.uptime)
+    if line.uptime_estimated:
+        uptime = f"~{uptime}"
+    if line.uptime_verdict == "not_enough_watched":
+        uptime += "?"
+    return uptime, customer_wording.time_left(line), customer_wording.credit(line)
+
+
+def _table(rows: Sequence[tuple[str, ...]]) -> Iterator[str]:
+    """Yield the aligned rows. A long name gets its own line instead of being cut, since other commands need it."""
+    names = [row[0] for row in rows]
+    figures = align_columns([row[1:] for row in rows])
+    room = WIDTH - 2 - max(map(len, figures))
+    name_width = min(room, max(map(len, names)))
+    for name, rest in zip(names, figures, strict=True):
+        if len(name) > name_width:
+            yield name
+            yield f"{' ' * name_width}  {rest}"
+        else:
+            yield f"{name.ljust(name_width)}  {rest}"
+
+
+def refusal_lines(rows: Sequence[CustomerRow]) -> Iterator[str]:
+    """Yield each address that the mail server has refused, with its reason."""
+    for row in rows:
+        if row.state in ("sending", "refused"):
+            for address, reason in row.sent[-1].refused.items():
+                yield one_line(f"Refused: {address} of {row.name}: {reason}")
+
+
+def link_lines(rows: Sequence[CustomerRow], console_url: str) -> Iterator[str]:
+    """Yield the addresses of each customer's status page, and of their report in the console."""
+    for row in rows:
+        query = urlencode({"customer": row.name, "period": row.period})
+        yield one_line(f"{row.name}: {row.title}")
+        yield f"  page    {row.page_url}"
+        yield f"  report  {console_url.rstrip('/')}/customers/report?{query}"

@@ -1,0 +1,79 @@
+"""The command ``fivenines incidents exclude``: take an incident's downtime out of the figures, or undo that (shell)."""
+
+import shlex
+from collections.abc import Sequence
+
+import msgspec
+import typer
+
+from fivenines.clients.alarm_engine import AlarmEngineClient
+from fivenines.commands.display.exclusion_preview import preview_text
+from fivenines.commands.shared.confirming import confirm_or_exit
+from fivenines.commands.shared.output import fail, print_json
+from fivenines.commands.shared.progress import spinner
+from fivenines_core.model.part_name import counted_form
+from fivenines_core.model.plain_text import one_line
+from fivenines_core.model.subject import owner_of
+from fivenines_core.wire.api_exclusions import ExcludeBody, Preview
+
+
+def exclude_incident(client: AlarmEngineClient, incident: str, body: ExcludeBody, *, yes: bool, as_json: bool) -> None:
+    """Show what would change, ask, and exclude the incident."""
+    if not body.reason.strip():
+        fail("fivenines incidents exclude: say why with --reason")
+    with spinner("Computing what would change"):
+        preview = client.preview_exclusion(incident, body.services, undo=False)
+    _refuse_without_effect(incident, body.services, preview)
+    typer.echo(preview_text(preview), err=as_json)
+    if preview.is_open:
+        typer.echo("The incident is still open. Downtime from now on will count.", err=as_json)
+    public_text = f"Excluded: {body.public_reason}" if body.public_reason else "Excluded"
+    typer.echo(one_line(f'Customers will read "{public_text}".'), err=as_json)
+    if not yes:
+        confirm_or_exit(f"Exclude it for {_whom(body.services)}?")
+    response = client.exclude_incident(incident, body)
+    if as_json:
+        print_json(response | msgspec.to_builtins(preview))
+    else:
+        typer.echo(f"{incident} is excluded for {_whom(body.services)}.")
+        typer.echo(f"To take it back: {_undo_command(incident, body.services)}")
+
+
+def undo_exclusion(client: AlarmEngineClient, incident: str, body: ExcludeBody, *, yes: bool, as_json: bool) -> None:
+    """Show what would change, ask, and undo. That may change no figure, if another exclusion covers the same time."""
+    if body.public_reason:
+        fail("fivenines incidents exclude: --undo takes no --public-reason")
+    with spinner("Computing what would change"):
+        preview = client.preview_exclusion(incident, body.services, undo=True)
+    typer.echo(preview_text(preview), err=as_json)
+    if not yes:
+        confirm_or_exit(f"Undo the exclusion for {_whom(body.services)}?")
+    response = client.update_incident(incident, "include", body.by, body.reason, body.services)
+    if as_json:
+        print_json(response | msgspec.to_builtins(preview))
+    else:
+        typer.echo(f"The exclusion of {incident} is undone for {_whom(body.services)}.")
+
+
+def _refuse_without_effect(incident: str, names: Sequence[str], preview: Preview) -> None:
+    """Exit if nothing would change, also for one name of several. A misspelt tenant must not pass for excluded."""
+    changed = {change.service for change in preview.changes}
+    changed |= set(map(owner_of, changed))
+    unchanged = [name for name in names if counted_form(name) not in changed]
+    if unchanged or not changed:
+        whom = _whom(unchanged) if unchanged else "anybody"
+        fail(
+            f"Not excluded: {incident} has no downtime that still counts for {whom}.\n"
+            f"Check the spelling, and what is excluded already: fivenines incidents show {incident}"
+        )
+
+
+def _whom(names: Sequence[str]) -> str:
+    return one_line(", ".join(names)) or "everybody"
+
+
+def _undo_command(incident: str, names: Sequence[str]) -> str:
+    words = ["fivenines", "incidents", "exclude", incident, "--undo"]
+    for name in names:
+        words += ["--for", name]
+    return shlex.join(words)

@@ -1,0 +1,26 @@
+"""The frames agree with the list of customers, and judge a finished month by the terms of its time."""
+
+import pytest
+
+from fivenines.analysis import Dataset
+from fivenines.clients.records import Records
+from tests.cfa.customers.closed_month import closed_month
+
+
+@pytest.mark.slow
+async def test_a_finished_month_has_its_exclusions_and_its_own_objective(tmp_path):
+    async with closed_month(tmp_path) as site:
+        await site.exclude(site.shared, "api/birch")
+        site.settings["services"]["api"]["objective"] = 99.0
+        await site.restart()
+        listed = await site.rows()
+    data = Dataset(Records.of(site.config), site.now)
+
+    lines = data.customers(site.month.name).set_index("service")
+    assert lines.loc["api/acme", "credit_percent"] == 10
+    assert lines.loc["api/birch", "excluded_downtime_seconds"] == pytest.approx(600, abs=1)
+    assert lines.loc["api/birch", "downtime_seconds"] == listed["birch"]["lines"][0]["downtime_seconds"]
+    for method in (data.uptime, data.parts):
+        months = method(start=site.month.start, every="month").query("service == 'api'")
+        assert months["objective"].unique().tolist() == pytest.approx([0.9999, 0.99])
+        assert months["excluded_downtime_seconds"].sum() > 0

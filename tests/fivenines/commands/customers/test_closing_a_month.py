@@ -1,0 +1,74 @@
+"""The commands list, export, save and send the customers' reports."""
+
+import csv
+import json
+import re
+import zipfile
+
+import pytest
+
+from tests.architecture.source_tree import ROOT
+from tests.cfa.customers.closed_month import CUSTOMERS, closed_month
+from tests.cfa.mail_server import Mailbox
+from tests.fivenines.commands.at_closed_month import run
+
+pytestmark = pytest.mark.slow
+
+
+async def test_the_guides_customers_get_a_report_once_and_then_a_correction(tmp_path):
+    guide = (ROOT / "docs/guide/customers.md").read_text()
+    (tmp_path / "customers.csv").write_text(re.search(r"```csv\n(.*?)```", guide, re.DOTALL)[1])
+    async with closed_month(tmp_path, customers=str(tmp_path / "customers.csv")) as site:
+        month = f"--month {site.month.name}"
+        assert "1 is owed a credit" in (await run(site, f"customers {month}")).stdout
+        await run(site, f"customers send {month}", answer="n\n", status=2)
+        assert "--yes" in (await run(site, f"customers send {month}", status=2)).stderr
+        assert "Did you mean acme?" in (await run(site, f"customers send acmee {month}", status=2)).stderr
+        assert (await site.rows())["acme"]["state"] == "draft"
+
+        assert "Sent 3 of 3." in (await run(site, f"customers send {month}", answer="y\n")).stdout
+        assert "nothing to send" in (await run(site, f"customers send acme {month}")).stdout
+        excluded = await run(site, f"incidents exclude {site.shared.id} --for api/acme --reason theirs --yes")
+        assert f"fivenines customers send {month}" in excluded.stdout
+        assert "Marked as a correction: acme." in (await run(site, f"customers send {month} --yes")).stdout
+        assert len(site.mails_to("it@acme.example")) == 2
+        assert len(site.mails_to("it@birch.example")) == 1
+
+        await run(site, f"customers report acme {month} --version 1 --out {tmp_path}/first.html")
+        await run(site, f"customers report acme {month} --out {tmp_path}/latest.html")
+        assert "Excluded" not in (tmp_path / "first.html").read_text()
+        assert "Excluded" in (tmp_path / "latest.html").read_text()
+
+
+async def test_the_list_fits_a_terminal_and_its_exports_hold_no_formula(tmp_path):
+    long_name = "birch-and-sons-international-holdings"
+    customers = {"acme": CUSTOMERS["acme"] | {"title": "=1+1"}, long_name: CUSTOMERS["birch"]}
+    async with closed_month(tmp_path, customers=customers) as site:
+        command = f"customers --month {site.month.name}"
+        listed = (await run(site, command)).stdout
+        assert long_name in listed
+        assert max(map(len, listed.splitlines())) <= 80
+        page = json.loads((await run(site, f"{command} --json")).stdout)["customers"][0]["page_path"]
+        assert page in (await run(site, f"{command} --links")).stdout
+        await run(site, f"subscribers --page {page.removeprefix('/status/for/')}")
+        assert page in (await run(site, "notice add delayed --service api/acme")).stdout
+        await run(site, f"{command} --out {tmp_path}/list.csv")
+        await run(site, f"{command} --out {tmp_path}/list.xlsx")
+        await run(site, f"{command} --out {tmp_path}/list.doc", status=2)
+
+    rows = list(csv.DictReader((tmp_path / "list.csv").read_text(encoding="utf-8-sig").splitlines()))
+    assert {row["service"]: float(row["credit_percent"]) for row in rows} == {"api/acme": 10, "shop": 0, "api/birch": 0}
+    assert rows[0]["title"] == "'=1+1"
+    with zipfile.ZipFile(tmp_path / "list.xlsx") as book:
+        assert b"<t>=1+1</t>" in book.read("xl/sharedStrings.xml")
+
+
+async def test_sending_names_what_was_refused_and_what_still_waits(tmp_path):
+    mailbox = Mailbox(refuses_for={"cfo@cedar.example": "550 5.1.1 no such user"})
+    async with closed_month(tmp_path, mailbox) as site:
+        options = f"--month {site.month.name} --yes"
+        assert "Refused: cfo@cedar.example" in (await run(site, f"customers send cedar {options}", status=1)).stdout
+        mailbox.refuses = "451 4.7.0 try again later"
+        said = (await run(site, f"customers send acme dune {options} --wait 0", status=1)).stdout
+        assert "Left out: dune" in said
+        assert "Still waiting for the mail server: acme." in said
