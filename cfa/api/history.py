@@ -60,7 +60,8 @@ class HistoryApi:
     def __init__(self, engine: Engine, services: ServicesApi, parts: PartsApi, tls: ssl.SSLContext | None) -> None:
         self._engine, self._services, self._tls = engine, services, tls
         self._parts = parts
-        self._cache: dict[tuple[range, bool], _CachedGraphs] = {}
+        self._cache: dict[tuple[range, bool, int], _CachedGraphs] = {}
+        """By the steps, the level of detail, and the operators' latest action, which may have been an exclusion."""
         self._locks: dict[int, asyncio.Lock] = defaultdict(asyncio.Lock)
         self._request_limit = asyncio.Semaphore(MAX_WAITING)
 
@@ -75,14 +76,15 @@ class HistoryApi:
         async with self._request_limit, self._locks[starts.step]:
             in_detail = range_name != "90d"  # its daily bars need neither latencies nor sources
             self._cache = {key: cached for key, cached in self._cache.items() if cached.is_fresh}
-            cached = self._cache.get((starts, in_detail)) or _CachedGraphs(starts)
+            last_action = self._engine.evaluator.triage.applied
+            cached = self._cache.get((starts, in_detail, last_action)) or _CachedGraphs(starts)
             await self._load_part_graphs(cached, set(filter(self._parts.is_part, names)) - cached.graphs.keys())
             if new := set(names) - cached.graphs.keys():
                 await self._load_graphs(cached, new, in_detail=in_detail)
             for name in set(names if by_location else ()) - cached.locations.keys():
                 cached.locations[name] = await self._read_locations(cached, name)
             cached.at = cached.at or time.monotonic()
-            self._cache[starts, in_detail] = cached
+            self._cache[starts, in_detail, last_action] = cached
         if len(cached.missing) == len(self._engine.config.ledger_urls):
             raise web.HTTPBadGateway(text=f"the collector's ledger: {'; '.join(cached.missing.values())}")
         graphs = {name: cached.graphs[name] for name in names}

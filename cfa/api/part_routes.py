@@ -100,7 +100,6 @@ class PartsApi:
         ranking = await live.ranking()
         if ranking is None:
             raise web.HTTPServiceUnavailable(text=f"no figures yet: {live.problem or 'try again in a few seconds'}")
-        await self._uptime.refresh()
         book = live.book(ranking.counts)
         known = book.parts()
         part = typed if typed in known else part_name(typed)  # a route may be typed with its slash

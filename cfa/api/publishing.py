@@ -49,7 +49,9 @@ class PublishingApi:
             customer=page.customer,
         )
 
-    async def _list(self, _: web.Request) -> web.Response:
+    async def _list(self, request: web.Request) -> web.Response:
+        if request.query.get("idle_parts") == "false":  # finding them reads the ledger
+            return json_response(PageList(pages=tuple(map(self._link, self._pages))))
         counts = (await self._content.situation()).part_counts
 
         def is_idle(name: str) -> bool:
@@ -59,7 +61,7 @@ class PublishingApi:
         return json_response(PageList(pages=tuple(links)))
 
     async def _for_notice(self, request: web.Request) -> web.Response:
-        names = [counted_form(name) for name in request.query.getall("service", [])]
+        names = {counted_form(name) for name in request.query.getall("service", [])}
         pages = [page for page in self._pages if not names or page.concerned_by(names)]
         return json_response(PageList(pages=tuple(map(self._link, pages))))
 

@@ -80,9 +80,9 @@ class ServicesApi:
 
     async def _list_services(self, request: web.Request) -> web.Response:
         stored = {incident.id: incident for incident in await self._database.run(self._database.open_incidents)}
-        incidents = worst_first(
-            incident for incident in (stored | self._live_incidents()).values() if incident.state == "open"
-        )
+        known = (stored | self._live_incidents()).values()
+        # The ticket that says that customers' reports are ready is no fault.
+        incidents = worst_first(each for each in known if each.state == "open" and not each.is_about_drafts)
         board, names = await self.board(), set(request.query.getall("service", ())) - {""}
         matches = board.find(request.query.get("q", ""), parse_choice(request, "state", STATES), names)
         inventory, counted = self._engine.config.inventory, board.order

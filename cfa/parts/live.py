@@ -11,7 +11,7 @@ from math import ceil
 
 from cfa.feeds.port import FeedUnavailable
 from cfa.parts.reading import read_part_counts
-from cfa.services.live import LiveUptime
+from cfa.services.live import Exclusions, LiveUptime
 from cfa.services.refresh import BackgroundRefresh
 from cfa.uptime.ledger.part_counts import PartCounts
 from cfa.uptime.part_book import PartBook, PartUptime, worst_first
@@ -46,13 +46,19 @@ class LiveParts:
         self._uptime = uptime
         self._service = service
         self._ranking: Ranking | None = None
+        self._exclusions: Exclusions = ()
+        """The exclusions with which the latest computation began."""
         self._refresh = BackgroundRefresh(WAIT_SECONDS)
         self._expiry: asyncio.TimerHandle | None = None
         self.problem: str | None = None
 
     async def ranking(self) -> Ranking | None:
         """Start a computation if one is due, and return the latest result, or None if there is none yet."""
+        await self._uptime.refresh()
+        if self._exclusions != self._uptime.known_exclusions:
+            self._refresh.rest(0.0)
         if self._refresh.is_due:
+            self._exclusions = self._uptime.known_exclusions
             self._refresh.start(self._update())
         await self._refresh.wait_briefly()
         return self._ranking

@@ -45,6 +45,7 @@ UNSEALED_SECONDS = 3 * INTERVAL_SECONDS
 LOOK_BACK_SECONDS = 86_400
 LOOK_BACK_EVERY_SECONDS = 3_600.0
 """Counts of requests may be delivered later still, so the last day is read again once an hour."""
+Exclusions = tuple[LedgerExclusion | IncidentExclusion, ...]
 
 
 class _Basis(NamedTuple):
@@ -105,6 +106,11 @@ class LiveUptime:
         """Return the exclusions of incidents that are in force."""
         await self._read_journal()
         return self.maintenance.exclusions
+
+    @property
+    def known_exclusions(self) -> Exclusions:
+        """The exclusions as :meth:`refresh` last read them. Figures that were computed with others are out of date."""
+        return (*self._exclusions, *self.maintenance.exclusions)
 
     async def refresh(self) -> None:
         """Read new maintenance, start a read of the ledgers if one is due, and wait briefly for that read."""

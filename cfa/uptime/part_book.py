@@ -31,7 +31,8 @@ from fivenines_core.model.spans import Span, seconds_between
 class PartUptime(Uptime):
     """A part's figures for one period. ``label`` says what it is, such as ``tenant``.
 
-    ``requests`` and ``failed_requests`` are as the source with the most failures counted them, with nothing taken off.
+    ``requests`` and ``failed_requests`` are as the source with the most failures counted them. Only the ledger's
+    exclusions are taken off.
     """
 
     service: str

@@ -6,6 +6,7 @@ and prefix.
 
 import asyncio
 from collections.abc import Awaitable, Callable
+from functools import partial
 
 from aiohttp import web
 from aiohttp.typedefs import Handler
@@ -13,9 +14,11 @@ from aiohttp.typedefs import Handler
 from dashboards.config import INTERNAL_STATUS_PATH, ConsoleConfig
 from dashboards.status.budget import TimeBudget
 from dashboards.status.feed import FILE_NAME
-from dashboards.status.site import Site, not_found
+from dashboards.status.generated import GeneratedSites
+from dashboards.status.site import Site, logo_in, not_found
 from dashboards.status.source import Fetch, SummarySource
-from fivenines_core.model.status_page import MAIN_PAGE
+from fivenines_core.io.logo import Logo
+from fivenines_core.model.status_page import MAIN_PAGE, StatusPage
 
 PAGE_PATHS = ("/status", "/status/for/{status_page}", INTERNAL_STATUS_PATH)
 REQUEST_SECONDS = 0.001
@@ -33,10 +36,15 @@ class StatusRoutes:
         fetching = TimeBudget()
         self._responding = TimeBudget()
         self._places = asyncio.Semaphore(MAX_REQUESTS)
-        self._sites = {
-            page.name: Site(page, config, SummarySource(page, fetch, fetching), self._responding)
-            for page in config.status_pages
-        }
+
+        def build_site(page: StatusPage, logo: Logo | None) -> Site:
+            return Site(page, config, SummarySource(page, fetch, fetching), self._responding, logo)
+
+        self._sites = {page.name: build_site(page, logo_in(page.logo_file)) for page in config.status_pages}
+        self._generated: GeneratedSites | None = None
+        if config.has_customers:
+            logo = logo_in(config.supplier_logo_file or config.status_logo_file)
+            self._generated = GeneratedSites(fetch, partial(build_site, logo=logo))
 
     def add_routes(self, app: web.Application) -> None:
         """Register what every page has."""
@@ -55,18 +63,23 @@ class StatusRoutes:
         """Register a handler below the path of every page."""
 
         async def handle(request: web.Request) -> web.StreamResponse:
-            return await handler(self._site_of(request), request)
+            return await handler(await self._site_of(request), request)
 
         app.add_routes(web.route(method, path + suffix, handle) for path in PAGE_PATHS)
 
-    def _site_of(self, request: web.Request) -> Site:
+    async def _site_of(self, request: web.Request) -> Site:
         if not is_for_customer_page(request):
             return self._sites[MAIN_PAGE]
         name = request.match_info["status_page"]
         # The main page may need a login, which /status/for/%2Fstatus must not bypass.
-        if name == MAIN_PAGE or name not in self._sites:
+        if name == MAIN_PAGE:
             raise not_found()
-        return self._sites[name]
+        site = self._sites.get(name)
+        if site is None and self._generated is not None:
+            site = await self._generated.find(name)
+        if site is None:
+            raise not_found()
+        return site
 
     @web.middleware
     async def _wait_for_turn(self, request: web.Request, handler: Handler) -> web.StreamResponse:
@@ -83,6 +96,8 @@ class StatusRoutes:
     async def _close(self, _app: web.Application) -> None:
         for site in self._sites.values():
             await site.close()
+        if self._generated is not None:
+            await self._generated.close()
 
 
 def is_for_customer_page(request: web.Request) -> bool:

@@ -48,12 +48,14 @@ class _Document(NamedTuple):
 class Site:
     """The handlers of one status page. Each document is rendered once for each snapshot."""
 
-    def __init__(self, page: StatusPage, config: ConsoleConfig, source: SummarySource, budget: TimeBudget) -> None:
+    def __init__(
+        self, page: StatusPage, config: ConsoleConfig, source: SummarySource, budget: TimeBudget, logo: Logo | None
+    ) -> None:
         self.page = page
         self._config = config
         self._source = source
         self._budget = budget
-        self._logo = _logo_of(page)
+        self._logo = logo
         self._documents: dict[str, _Document] = {}
 
     @property
@@ -142,9 +144,10 @@ def not_found() -> RequestRejected:
     return RequestRejected(404, "not_found", "there is nothing at this address")
 
 
-def _logo_of(page: StatusPage) -> Logo | None:
+def logo_in(file: Path | None) -> Logo | None:
+    """Return the logo, or None if there is none that can be read."""
     try:
-        return read_logo(page.logo_file) if page.logo_file else None
+        return read_logo(file) if file else None
     except ValueError as error:
-        logger.warning("the status page %r has no logo: %s", page.title, error)
+        logger.warning("a status page has no logo: %s", error)
         return None

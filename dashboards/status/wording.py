@@ -8,7 +8,7 @@ from datetime import date, datetime
 from zoneinfo import ZoneInfo
 
 from fivenines_core.model.formatting import duration, join_names, local_time, percent
-from fivenines_core.wire.public_status import Day, Incident, Maintenance, Notice, Outage, Service, Summary
+from fivenines_core.wire.public_status import Day, Exclusion, Incident, Maintenance, Notice, Outage, Service, Summary
 
 STATES: Mapping[str, str] = {
     "operational": "Operational",
@@ -95,7 +95,7 @@ def figure_text(service: Service) -> str:
 
 
 def downtime_text(service: Service) -> str:
-    """Return a service's downtime, and what was left out of it."""
+    """Return a service's downtime, and the planned work that was left out of it."""
     planned = service.planned_downtime_seconds
     excluded = f", excluding {_length(planned)} of planned work" if planned else ""
     return _downtime(service.downtime_seconds) + excluded
@@ -189,6 +189,10 @@ class Wording:
             kind = "partial outage" if is_partial else "outage"
             return f"{kind}, {span}, counted as {_length(outage.downtime_seconds)} of downtime"
         return f"lasted {length}, {span}"
+
+    def exclusion_line(self, exclusion: Exclusion) -> str:
+        """Return an exclusion's downtime and times."""
+        return f"Excluded: {_length(exclusion.downtime_seconds)}, {self.span(exclusion.started_at, exclusion.ended_at)}"
 
     def notice_title(self, notice: Notice) -> str:
         """Return a notice's title."""

@@ -27,11 +27,21 @@ class Day(msgspec.Struct, frozen=True, gc=False):
     downtime_seconds: float | None = None
 
 
+class Exclusion(msgspec.Struct, frozen=True, kw_only=True):
+    """Downtime that an operator has taken out of a service's figures. ``public_reason`` may be empty."""
+
+    started_at: datetime
+    ended_at: datetime
+    downtime_seconds: float
+    public_reason: str
+
+
 class Service(msgspec.Struct, frozen=True, kw_only=True):
     """A published service. Its figures cover 30 days, or the time from ``watched_since`` if that is set.
 
     ``availability`` is the share of probes or requests that succeeded; people see it only without ``has_uptime``.
-    ``planned_downtime_seconds`` was excluded from the downtime. ``has_notice`` is true while a notice names it.
+    The downtime leaves out ``planned_downtime_seconds`` for maintenance, and ``excluded_downtime_seconds`` for the
+    ``exclusions``. ``has_notice`` is true while a notice names it.
     ``limited_to`` is set while it is degraded because only some of its tenants or routes fail.
     """
 
@@ -47,6 +57,7 @@ class Service(msgspec.Struct, frozen=True, kw_only=True):
     downtime_seconds: float | None = None
     planned_downtime_seconds: float = 0.0
     excluded_downtime_seconds: float = 0.0
+    exclusions: tuple[Exclusion, ...] = ()
     availability: float | None = None
     meets_objective: bool | None = None
     watched_since: date | None = None
@@ -113,11 +124,13 @@ class Summary(msgspec.Struct, frozen=True, kw_only=True):
     """The whole page at the time ``at``. The console sets ``title``.
 
     ``state`` is that of the worst service. The totals are larger than their lists if those were cut off.
+    ``target`` is that of the customer's contract. If it is set, it takes the place of every service's objective.
     """
 
     title: str = ""
     at: datetime
     time_zone: str = "UTC"
+    target: float | None = None
     state: State = "no_data"
     services: tuple[Service, ...] = ()
     services_total: int = 0

@@ -1,5 +1,7 @@
 """A story of checks that also keeps what the alarm engine stores, and gives the status page's summary of it."""
 
+from msgspec.structs import replace
+
 from cfa.api.public.situation import Situation, may_be_listed
 from cfa.api.public.summary import page_content
 from cfa.incidents.actions import OperatorAction, RecordedAction
@@ -19,6 +21,7 @@ class StatusStory(Story):
     def __init__(self, services, **options):
         super().__init__(services, **options)
         self.stored, self.log, self.counts = {}, MaintenanceLog(), {}
+        self.shares = None
 
     def _plan(self, events):
         self.stored |= {event.incident.id: event.incident for event in events}
@@ -56,7 +59,8 @@ class StatusStory(Story):
         listed = list(filter(may_be_listed, incidents.values()))
         catalogue, at = ServiceCatalogue(self.config.cfa.services), max(self.evaluator.at, START + self.second)
         windows = excluded_windows(self.log.windows(0.0, at), self.config.cfa.region)
-        book = UptimeBook(self.config.cfa.inventory, self.evaluator.uptime_record(0.0, windows), at)
+        record = replace(self.evaluator.uptime_record(0.0, windows), excluded=self.log.exclusions)
+        book = UptimeBook(self.config.cfa.inventory, record, at, shares=self.shares)
         return Situation(self.evaluator, catalogue, listed, book, maintenance=self.log, part_counts=part_counts)
 
     def outages(self, *names):

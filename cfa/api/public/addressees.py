@@ -1,5 +1,6 @@
 """List the services, parts and pages to which an operator can address an incident's update (pure)."""
 
+from collections import defaultdict
 from collections.abc import Sequence
 
 from cfa.config import CfaConfig
@@ -7,7 +8,7 @@ from cfa.incidents.incident import Incident
 from cfa.incidents.public_updates import Readers, is_about_parts, readers_of
 from cfa.uptime.book import UptimeBook
 from fivenines_core.model.part_name import counted_form
-from fivenines_core.model.status_page import MAIN_PAGE
+from fivenines_core.model.status_page import MAIN_PAGE, is_part
 from fivenines_core.model.subject import owner_of
 from fivenines_core.wire.api_status_pages import Addressee
 from fivenines_core.wire.traffic import ALL_SOURCES
@@ -31,15 +32,22 @@ class UpdateAddressees:
     @property
     def choices(self) -> tuple[Addressee, ...]:
         """Each choice with its pages."""
+        # There may be a thousand parts and as many pages, so the pages are not searched for each part.
+        pages_showing = defaultdict(list)
+        for page in self._pages:
+            for name in page.services:
+                pages_showing[name].append(page)
         choices = []
         for name in self._names:
-            pages = tuple(page.name for page in self.readers([name]).pages)
+            candidates = pages_showing[name] if name != MAIN_PAGE and is_part(name) else self._pages
+            pages = tuple(page.name for page in readers_of([name], self._services, candidates).pages)
             choices.append(Addressee(name=name, pages=pages, has_failed=name in self._failed))
         return tuple(choices)
 
     def unknown(self, typed: Sequence[str]) -> list[str]:
         """Return the names that are no choice. Any part that has failed is one, for a report on demand."""
-        return [name for name in typed if counted_form(name) not in {*self._names, *self._failed}]
+        known = {*self._names, *self._failed}
+        return [name for name in typed if counted_form(name) not in known]
 
     def examples(self) -> str:
         """List the first choices for a message."""

@@ -65,11 +65,13 @@ def service_days(
     maintenance: Iterable[Span],
     *,
     timeline: Timeline | None,
+    common: Timeline | None = None,
     healthy: Iterable[Span] = (),
 ) -> tuple[Day, ...]:
     """Return a service's days. One that misses the objective without an incident is put down to its maintenance.
 
     Without a ``timeline``, as for the store, a day is judged by its counts.
+    ``common`` is the timeline without the work on single parts, if there is any.
     ``healthy`` holds the times in which a service without probes, a job, is known to have worked.
     """
     general = [impact for impact in impacts if impact.is_outage and not impact.is_limited_to_parts]
@@ -77,19 +79,20 @@ def service_days(
     degraded = calendar.touched_by(span[:2] for impact in impacts for span in impact.unplanned)
     maintained, operational = calendar.touched_by(maintenance), calendar.touched_by(healthy)
 
-    def state_of(index: int, ratio: float | None, excluded_seconds: float) -> State:
+    def state_of(index: int, ratio: float | None, planned_seconds: float) -> State:
         if index in degraded:
             return "disrupted" if index in disrupted else "degraded"
         if ratio is None:
             return "operational" if index in operational else "no_data"
         if ratio >= objective:
-            return "maintenance" if excluded_seconds else "operational"
+            return "maintenance" if planned_seconds else "operational"
         return "maintenance" if index in maintained else "degraded"
 
     days = []
     for index, (start, end) in enumerate(pairwise(calendar.midnights)):
         ratio = availability(*counts.get(start, (0, 0)))
         figures = timeline.uptime(start, end, objective) if timeline else Uptime()
-        state = state_of(index, figures.uptime if timeline else ratio, figures.planned_downtime_seconds)
+        of_everybody = common.uptime(start, end, objective) if common else figures
+        state = state_of(index, figures.uptime if timeline else ratio, of_everybody.planned_downtime_seconds)
         days.append(Day(calendar.dates[index], state, ratio, figures.uptime, figures.downtime_seconds))
     return tuple(days)

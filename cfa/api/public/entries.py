@@ -27,6 +27,17 @@ def moment(at: float) -> datetime:
     return datetime.fromtimestamp(int(at), UTC)
 
 
+def entry_id(incident: Incident, region: str) -> str:
+    """Return the public id of an incident."""
+    return _public_id(region, incident.id)
+
+
+def awaited(impacts: Sequence[Impact]) -> Sequence[Impact]:
+    """Return the impacts that must end for an incident to be over. Excluding one must not mail out "Resolved"."""
+    outages = [impact for impact in impacts if impact.is_outage and (impact.unplanned or impact.has_exclusion)]
+    return outages or impacts
+
+
 def incident_entry(incident: Incident, impacts: Sequence[Impact], page: str, region: str) -> public.Incident | None:
     """Return the entry for an incident's ``impacts`` on a page; None if it has no outage and no update."""
     failures = [(failure, impact.service) for impact in impacts if impact.is_outage for failure in impact.unplanned]
@@ -51,8 +62,8 @@ def incident_entry(incident: Incident, impacts: Sequence[Impact], page: str, reg
     else:
         started_at = updates[0].at
     return public.Incident(
-        id=_public_id(region, incident.id),
-        state=_state(shown),
+        id=entry_id(incident, region),
+        state=_state(awaited(impacts)),
         services=tuple(impact.service for impact in shown),
         started_at=moment(started_at),
         updated_at=moment(max(changes)),

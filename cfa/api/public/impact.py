@@ -11,7 +11,7 @@ from cfa.incidents.incident import Incident, outages_in
 from cfa.incidents.maintenance import Window
 from cfa.incidents.silence import ExpandScope
 from cfa.services.open_incidents import is_note
-from cfa.uptime.timeline import Timeline
+from cfa.uptime.timeline import DowntimeRow, Timeline
 from fivenines_core.model.spans import Span, clip, insert, subtract, union
 from fivenines_core.model.subject import owner_of
 from fivenines_core.wire.incident import UNCONFIRMED_ENDS
@@ -37,6 +37,7 @@ class Impact:
     ``is_planned`` is true if it fails now within maintenance, and ``is_of_traffic`` if real requests show it.
     ``has_open_alert`` is true until its recovery has lasted, and ``is_unconfirmed`` if it ended without one.
     ``is_limited_to_parts`` is true if a service has at no time failed as a whole.
+    ``has_exclusion`` is true if ``unplanned`` lacks some downtime because an operator has excluded it.
     """
 
     service: str
@@ -47,6 +48,7 @@ class Impact:
     is_limited_to_parts: bool = False
     is_planned: bool = False
     is_of_traffic: bool = False
+    has_exclusion: bool = False
     unplanned: Sequence[Failure] = ()
 
     @property
@@ -114,6 +116,7 @@ def impact_of(
     is_planned = is_open and all(failure.end < inf for failure in unplanned)
     if unplanned and unplanned[-1].end < outages[-1][0]:  # planned work does not reopen a disruption that was over
         is_open = False
+    rows = _rows_of(incident, (outages[0][0], outages[-1][1]), timeline, at)
     return Impact(
         service=service,
         is_outage=is_outage,
@@ -122,6 +125,7 @@ def impact_of(
         is_unconfirmed=ended_unconfirmed(incident, service),
         is_planned=is_planned,
         is_of_traffic=bool(affected and affected.traffic),
+        has_exclusion=any(row.excluded_downtime_seconds for row in rows),
         unplanned=unplanned,
     )
 
@@ -160,19 +164,31 @@ def _failures(
     incident: Incident, outage: Span, timeline: Timeline, planned: Sequence[Span], at: float
 ) -> list[Failure]:
     """Return the unplanned failures in one of an incident's outages: as recorded, or else by the incident's times."""
-    start, end = outage
     unplanned = subtract([outage], planned)
-    rows = [row for row in timeline.rows(start - 1, min(end, at) + 1) if row.incident == incident.id]  # it rounds
+    rows = _rows_of(incident, outage, timeline, at)
     if not rows:
         pauses = [(before[1], after[0]) for before, after in pairwise(timeline.watched)] if incident.affected else []
         return [Failure(*span) for span in subtract(unplanned, pauses)]
     spans: list[Span] = []
-    for stretch in timeline.outage_stretches(rows[0].began_at, rows[-1].ended_at):
-        insert(spans, stretch.start, stretch.end, MAX_GAP_SECONDS)
+    if counted := [row for row in rows if not is_wholly_excluded(row)]:
+        ended_at = max(row.ended_at for row in counted)
+        for stretch in timeline.outage_stretches(counted[0].began_at, ended_at):
+            insert(spans, stretch.start, stretch.end, MAX_GAP_SECONDS)
     spans = subtract(spans, planned)
     if unplanned and unplanned[-1][1] == inf:
         insert(spans, (clip(spans, *unplanned[-1]) or unplanned)[-1][0], inf)
     return [Failure(since, until, outage_seconds(timeline, since, min(until, at + 1))) for since, until in spans]
+
+
+def _rows_of(incident: Incident, span: Span, timeline: Timeline, at: float) -> list[DowntimeRow]:
+    start, end = span
+    rows = timeline.outage_rows(start - 1, min(end, at) + 1)  # the record rounds its times
+    return [row for row in rows if row.incident == incident.id]
+
+
+def is_wholly_excluded(outage: DowntimeRow) -> bool:
+    """Return whether an exclusion leaves nothing of an outage. Any downtime in its time is then another's."""
+    return outage.excluded_downtime_seconds > 0 and not outage.downtime_seconds
 
 
 def outage_seconds(timeline: Timeline, start: float, end: float) -> float | None:

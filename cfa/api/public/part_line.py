@@ -9,6 +9,7 @@ from collections.abc import Collection, Sequence
 from math import ceil, inf
 
 from cfa.api.public.days import service_days
+from cfa.api.public.exclusions import exclusion_entries
 from cfa.api.public.impact import (
     MAX_GAP_SECONDS,
     Failure,
@@ -16,6 +17,7 @@ from cfa.api.public.impact import (
     affects_customers,
     ended_unconfirmed,
     has_open_alert,
+    is_wholly_excluded,
     outage_seconds,
     planned_spans,
 )
@@ -56,18 +58,18 @@ class PartLineBuilder:
         self._timeline = book.timeline(part)
         self._outages = [row for row in self._timeline.rows(*book.period) if row.kind == "outage"]
 
-    def build(self) -> Line:
-        """Return the line."""
+    def build(self, target: float | None) -> Line:
+        """Return the line. It is judged by the ``target``, or else by its service's objective."""
         situation = self._situation
         inventory = situation.config.inventory
-        objective = inventory.services[self._service].objective
+        objective = inventory.services[self._service].objective if target is None else target
         impacts = self._impacts()
         # Without the ledger's counts, the figures would lack the scattered failures.
         has_counts = situation.part_counts is not None and situation.part_counts.includes(self._name)
         timeline = self._timeline if has_counts and self._has_requests else None
         end = ceil(situation.at)
         figures = timeline.uptime(end - BUDGET_SECONDS, end, objective) if timeline else Uptime()
-        maintained = [(window.start, min(window.end, situation.at)) for window in self._windows.started[self._name]]
+        maintained = self._windows.maintained_times(self._name)
         days = service_days(situation.calendar, {}, objective, list(impacts.values()), maintained, timeline=timeline)
         service = public.Service(
             name=self._name,
@@ -79,6 +81,8 @@ class PartLineBuilder:
             uptime_meets_objective=None if figures.uptime is None else figures.uptime >= objective,
             downtime_seconds=figures.downtime_seconds,
             planned_downtime_seconds=figures.planned_downtime_seconds,
+            excluded_downtime_seconds=figures.excluded_downtime_seconds,
+            exclusions=exclusion_entries(timeline, situation.at) if timeline else (),
             watched_since=first_day_if_recent(days, [day for day in days if day.uptime is not None]),
             days=days,
         )
@@ -108,6 +112,8 @@ class PartLineBuilder:
         at = self._situation.at
         failed: list[Span] = []
         for outage in outages:
+            if is_wholly_excluded(outage):
+                continue
             for stretch in self._timeline.outage_stretches(outage.began_at, outage.ended_at):
                 insert(failed, stretch.start, stretch.end, MAX_GAP_SECONDS)
         is_open = self._goes_on(incident, outages[-1])
@@ -126,6 +132,7 @@ class PartLineBuilder:
             has_open_alert=self._has_open_alert(incident),
             is_unconfirmed=self._is_unconfirmed(incident, outages[-1]),
             is_planned=is_open and all(failure.end < inf for failure in unplanned),
+            has_exclusion=any(outage.excluded_downtime_seconds for outage in outages),
             unplanned=unplanned,
         )
 

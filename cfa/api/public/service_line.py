@@ -3,15 +3,19 @@
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import replace
 from datetime import date, datetime
+from math import ceil
 from typing import NamedTuple
 from zoneinfo import ZoneInfo
 
 from cfa.api.public.days import CountsByDay, service_days
+from cfa.api.public.exclusions import exclusion_entries
 from cfa.api.public.impact import Impact, impact_of
 from cfa.api.public.situation import Situation
 from cfa.api.public.windows import PageWindows
 from cfa.config.policy import BLIND_SECONDS
 from cfa.services.open_incidents import recovered_at
+from cfa.uptime.timeline import Uptime
+from fivenines_core.model.inventory import BUDGET_SECONDS
 from fivenines_core.wire import public_status as public
 from fivenines_core.wire.api_services import Service
 
@@ -34,10 +38,14 @@ class Line(NamedTuple):
     impacts: Mapping[str, Impact]
 
 
-def service_line(situation: Situation, windows: PageWindows, name: str, counts: CountsByDay) -> Line:
-    """Return the line of a service that is on the board."""
+def service_line(
+    situation: Situation, windows: PageWindows, name: str, counts: CountsByDay, target: float | None
+) -> Line:
+    """Return the line of a service that is on the board. It is judged by the ``target``, or else by its objective."""
     row = situation.board.row(situation.numbers[name])
+    objective = row.objective if target is None else target
     timeline = situation.book.timeline(name)
+    common = situation.book.common_timeline(name) if row.has_uptime else None
     jobs = situation.evaluator.jobs.jobs
     limited = _incidents_of_parts(situation, name)
     impacts = {}
@@ -57,12 +65,17 @@ def service_line(situation: Situation, windows: PageWindows, name: str, counts: 
     days = service_days(
         situation.calendar,
         counts,
-        row.objective,
+        objective,
         list(impacts.values()),
-        [(window.start, min(window.end, situation.at)) for window in windows.started[name]],
+        windows.maintained_times(name),
         timeline=timeline if row.has_uptime else None,
+        common=common,
         healthy=job.healthy_spans(situation.at) if job else (),
     )
+    # One tenant's work or exclusion changes the uptime, but is not mentioned.
+    of_everybody = common or timeline
+    end = ceil(situation.at)
+    excused = Uptime() if row.uptime is None else of_everybody.uptime(end - BUDGET_SECONDS, end, objective)
     state = _state(situation, row, impacts.values())
     limited_to = _limited_to(situation, name, impacts) if state == "disrupted" else None
     service = public.Service(
@@ -73,11 +86,13 @@ def service_line(situation: Situation, windows: PageWindows, name: str, counts: 
         has_uptime=row.has_uptime,
         uptime=row.uptime,
         uptime_estimated=row.uptime_estimated,
-        uptime_meets_objective=None if row.uptime is None else row.uptime >= row.objective,
+        uptime_meets_objective=None if row.uptime is None else row.uptime >= objective,
         downtime_seconds=row.downtime_seconds,
-        planned_downtime_seconds=row.planned_downtime_seconds,
+        planned_downtime_seconds=excused.planned_downtime_seconds,
+        excluded_downtime_seconds=excused.excluded_downtime_seconds,
+        exclusions=exclusion_entries(of_everybody, situation.at) if excused.excluded_downtime_seconds else (),
         availability=row.availability,
-        meets_objective=None if row.availability is None else row.availability >= row.objective,
+        meets_objective=None if row.availability is None else row.availability >= objective,
         watched_since=_watched_since(row, days, situation.config.inventory.time_zone),
         days=days,
     )

@@ -47,6 +47,8 @@ class Situation:
         self.calendar = calendar_until(self.at, self.config.inventory.time_zone)
         self.notices = list(maintenance.notices.values())
         self.windows = maintenance.windows(self.calendar.midnights[0], self.at)
+        self.window_pieces = [piece for window in self.windows for piece in window.pieces()]
+        """The windows, divided wherever their team's services have changed."""
 
         self.incidents = {incident.id: incident for incident in incidents}
         self.incidents_of: dict[str, list[Incident]] = defaultdict(list)

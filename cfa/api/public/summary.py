@@ -7,7 +7,7 @@ from typing import NamedTuple
 from msgspec.structs import replace
 
 from cfa.api.public.days import CountsByDay
-from cfa.api.public.entries import incident_entry, moment, notice_entry
+from cfa.api.public.entries import awaited, entry_id, incident_entry, moment, notice_entry
 from cfa.api.public.impact import Impact, has_open_alert, impact_without_outage
 from cfa.api.public.part_line import PartLineBuilder
 from cfa.api.public.service_line import Line, service_line
@@ -47,16 +47,18 @@ def page_content(page: StatusPage, situation: Situation, counts: Mapping[str, Co
     """Return a page's content. ``counts`` holds the days of each service whose history could be read."""
     names = names_on(page, situation)
     windows = PageWindows(situation, page.name, names)
-    lines = [_line(situation, windows, name, counts.get(name, {})) for name in names]
+    lines = [_line(situation, windows, name, counts.get(name, {}), page.target) for name in names]
 
     entries = []
     open_alerts = set()
     for incident_id, impacts in _impacts_by_incident(page, situation, lines).items():
         incident = situation.incidents[incident_id]
-        if entry := incident_entry(incident, impacts, page.name, situation.config.region):
+        entry = incident_entry(incident, impacts, page.name, situation.config.region)
+        if entry:
             entries.append(entry)
-            if any(impact.has_open_alert for impact in impacts if impact.service in entry.services):
-                open_alerts.add(entry.id)
+        was_listed = entry is not None or any(impact.has_exclusion for impact in impacts)
+        if was_listed and any(impact.has_open_alert for impact in awaited(impacts)):
+            open_alerts.add(entry_id(incident, situation.config.region))
     entries.sort(key=lambda entry: (entry.state == "ongoing", entry.started_at, entry.id), reverse=True)
 
     notices = tuple(_notices(page, situation))
@@ -65,6 +67,7 @@ def page_content(page: StatusPage, situation: Situation, counts: Mapping[str, Co
     summary = public.Summary(
         at=moment(situation.at),
         time_zone=situation.config.inventory.time_zone,
+        target=page.target,
         state=next((state for state in public.STATES_WORST_FIRST if state in states), "no_data"),
         services=services,
         services_total=len(page.services or situation.configured_services()),
@@ -76,13 +79,13 @@ def page_content(page: StatusPage, situation: Situation, counts: Mapping[str, Co
     return PageContent(summary, frozenset(open_alerts))
 
 
-def _line(situation: Situation, windows: PageWindows, name: str, counts: CountsByDay) -> Line:
+def _line(situation: Situation, windows: PageWindows, name: str, counts: CountsByDay, target: float | None) -> Line:
     inventory = situation.config.inventory
     service = owner_of(name)
     if name in situation.numbers:
-        return service_line(situation, windows, name, counts)
+        return service_line(situation, windows, name, counts, target)
     if service in situation.numbers and inventory.has_traffic_alert(service):
-        return PartLineBuilder(situation, windows, name).build()
+        return PartLineBuilder(situation, windows, name).build(target)
     return Line(public.Service(name=name, title=inventory.title_of(service)), impacts={})
 
 

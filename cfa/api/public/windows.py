@@ -3,6 +3,7 @@
 from collections import defaultdict
 from collections.abc import Sequence
 from fnmatch import fnmatchcase
+from functools import cached_property
 
 from cfa.api.public.entries import maintenance_entry
 from cfa.api.public.impact import followed_spans
@@ -30,14 +31,23 @@ class PageWindows:
         self._names_by_mute: dict[tuple[int, int], list[str]] = {}
         self._followers: dict[tuple[int, float], set[str]] = defaultdict(set)
         """The services that failed because they need one under a window, by the window's number and start."""
-        self._pieces = [piece for window in situation.windows for piece in window.pieces()]
-        """The windows, divided wherever their team's services have changed."""
-        self.started: dict[str, list[Window]] = defaultdict(list)
-        """The pieces that have started, for each name whose failures they may explain."""
-        for piece in self._pieces:
-            if piece.has_started(situation.at):
+
+    @cached_property
+    def started(self) -> dict[str, list[Window]]:
+        """The pieces of windows that have started, for each name whose failures they may explain."""
+        started: dict[str, list[Window]] = defaultdict(list)
+        for piece in self._situation.window_pieces:
+            if piece.has_started(self._situation.at):
                 for name in self._names_in(piece):
-                    self.started[name].append(piece)
+                    started[name].append(piece)
+        return started
+
+    def maintained_times(self, name: str) -> list[Span]:
+        """Return the times so far of the work on a service or part, except work that is only for a tenant to know of."""
+        windows = self.started[name]
+        if self._config.has_customer_pages and name != self._situation.store_name:
+            windows = [window for window in windows if _includes_all_of(window.mute, name)]
+        return [(window.start, min(window.end, self._situation.at)) for window in windows]
 
     def _names_in(self, window: Window) -> list[str]:
         """Return :meth:`_names_under` the window's mute, computed only once for all its repetitions."""
@@ -63,7 +73,7 @@ class PageWindows:
         start = incident.episodes[0].first_failure_at
         end = incident.closed_at or self._situation.at
         followed: list[Span] = []
-        for window in self._pieces:
+        for window in self._situation.window_pieces:
             if not window.has_started(end) or window.end <= start:
                 continue
             needs = self._needs_under(window.mute, service)

@@ -33,14 +33,15 @@ def with_uptime(trend: ServiceTrend, book: UptimeBook, weeks: Sequence[Period], 
     budget = forecast_budget(np.array([watched - down, down]), objective, 1.0, now)
     blips = [row.downtime_seconds for row in timeline.rows(starts[0], now) if row.kind == "blip"]
     burned = sum(blips) / month.downtime_allowed_seconds if month.downtime_allowed_seconds else float(any(blips))
+    by_week = []
+    for own, week in zip(trend.weeks, weeks, strict=True):
+        figures = timeline.uptime(week.start, min(week.end, end), own.former_objective or objective)
+        by_week.append(replace(own, **_pick(figures, _WEEK_FIELDS)))
     return replace(
         trend,
         has_uptime=True,
         **_pick(timeline.uptime(weeks[0].start, end, objective), _FIELDS),
-        weeks=tuple(
-            replace(own, **_pick(timeline.uptime(week.start, min(week.end, end), objective), _WEEK_FIELDS))
-            for own, week in zip(trend.weeks, weeks, strict=True)
-        ),
+        weeks=tuple(by_week),
         downtime_budget=budget if budget.left is None else replace(budget, left=month.downtime_budget_remaining),
         downtime_blips=trend.blips and BlipCost(count=sum(map(bool, blips)), seconds=sum(blips), budget_burned=burned),
     )

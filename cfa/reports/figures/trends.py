@@ -2,7 +2,8 @@
 
 from bisect import bisect_right
 from collections import Counter
-from collections.abc import Collection, Iterable, Sequence
+from collections.abc import Collection, Iterable, Iterator, Sequence
+from dataclasses import replace
 
 import numpy as np
 
@@ -15,6 +16,7 @@ from cfa.reports.model.incidents import Outage, ReportedIncident
 from cfa.reports.model.trend_model import WEEKDAYS, FailingHour, ServiceTrend, Trends, WeekTrend
 from cfa.services.catalogue import ServiceCatalogue
 from cfa.uptime.book import UptimeBook
+from cfa.uptime.terms import TermsHistory
 from fivenines_core.model.inventory import Inventory, MonitoredService
 
 MIN_RECURRING_WEEKS = 3
@@ -34,11 +36,13 @@ def build_trends(
     first = min((int(np.argmax(counts.by_week(row).any(axis=0))) for _, row in rows.values()), default=0)
     weeks, store = counts.weeks[first:], ServiceCatalogue(inventory.services).store
     outages = None if incidents is None else OutageTrends(incidents, weeks[0].start, counts.until)
+    history = TermsHistory(book.record.terms if book else (), inventory.renames)
     services = []
     for service, (source, row) in rows.items():
         name, objective = service or store, objective_of("service" if service else "region", service or "")
         monitored = inventory.services.get(name) or MonitoredService(name=name, objective=objective)
-        by_week = _build_weeks(name, counts, row, outages)[first:]
+        all_weeks = _build_weeks(name, counts, row, outages)
+        by_week = tuple(_with_former_objectives(all_weeks, counts, history, objective))[first:]
         good, bad = sum(week.good for week in by_week), sum(week.bad for week in by_week)
         planned = monitored.probes_per_second if source == "canary" else 0.0
         services.append(
@@ -97,6 +101,15 @@ def _build_weeks(service: str, counts: TrendCounts, row: int, outages: OutageTre
         )
         for number, (week, (good, bad)) in enumerate(zip(counts.weeks, counts.by_week(row).T.tolist(), strict=True))
     )
+
+
+def _with_former_objectives(
+    trends: Sequence[WeekTrend], counts: TrendCounts, history: TermsHistory, present: float
+) -> Iterator[WeekTrend]:
+    for trend, week in zip(trends, counts.weeks, strict=True):
+        objective = history.objective_at(trend.service, week.end, present)
+        is_finished = week.end <= counts.until
+        yield replace(trend, former_objective=objective) if is_finished and objective != present else trend
 
 
 def _count_by_week(outages: Iterable[Outage], starts: Sequence[int]) -> Counter[int]:

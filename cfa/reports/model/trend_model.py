@@ -11,6 +11,7 @@ WEEKDAYS = ("Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun")
 class WeekTrend:
     """One ISO week of a service. ``ratio`` is None without requests; ``pages`` and ``blips`` if they are not known.
 
+    ``former_objective`` is set if the week ended under another objective than its service has now.
     The fields from ``uptime`` on are those of :class:`cfa.uptime.timeline.Uptime`, if the service has an uptime.
     """
 
@@ -22,6 +23,7 @@ class WeekTrend:
     ratio: float | None
     pages: int | None
     blips: int | None
+    former_objective: float | None = None
     uptime: float | None = None
     downtime_seconds: float | None = None
     watched_seconds: float | None = None
@@ -36,10 +38,10 @@ class WeekTrend:
         return self.uptime if self.uptime_verdict else self.ratio
 
     def has_missed(self, objective: float) -> bool:
-        """Return whether the week has missed the objective."""
+        """Return whether the week has missed the service's ``objective``, or the one of its own time."""
         if self.uptime_verdict:
             return self.uptime_verdict == "missed"
-        return self.ratio is not None and self.ratio < objective
+        return self.ratio is not None and self.ratio < (self.former_objective or objective)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

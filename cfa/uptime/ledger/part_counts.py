@@ -31,6 +31,7 @@ class PartRequests(NamedTuple):
 
     good: int
     bad: int
+    """Like a report's totals, both leave out what the ledger has flagged as excluded."""
     starts: Ints
     requests: Ints
     failed: Ints
@@ -57,7 +58,8 @@ class PartCounts:
         self._lines: dict[str, dict[str, dict[int, int]]] = defaultdict(lambda: defaultdict(dict))
         """By service, part and source, the number of a *line*, which indexes ``_sums`` and ``_failing``."""
         self._line_of_key: dict[TotalKey, int] = {}
-        self._sums = np.zeros((2, 0), np.int64)
+        self._sums = np.zeros((3, 0), np.int64)
+        """A row each for the good, the bad and the excluded requests."""
         self._first_counted_at = np.zeros(0)
         self._failing: list[bytearray] = []
         """The four numbers of each failing interval, packed. Thousands of small arrays would take far more memory."""
@@ -92,10 +94,10 @@ class PartCounts:
         """Return a part's requests by each source that has counted some."""
         by_source = {}
         for source, line in self._lines[service].get(part, {}).items():
-            good, bad = self._sums[:, line].tolist()
+            good, bad, excluded = self._sums[:, line].tolist()
             failing = np.frombuffer(self._failing[line], np.uint32).reshape(-1, 4).T.astype(np.int64)
             starts, requests, failed, flagged = failing
-            if good or bad or failing.size:
+            if good or bad or excluded or failing.size:
                 by_source[source] = PartRequests(
                     good, bad, starts, requests, failed, flagged, self._worked_before.get(line, ())
                 )
@@ -109,7 +111,10 @@ class PartCounts:
     def add_sums(self, totals: Totals) -> None:
         """Add totals that hold all requests of a time, however they are dated."""
         totals, lines = self._own_rows(totals)
-        for sums, counts in zip(self._sums, good_and_bad(totals), strict=True):
+        good, bad = good_and_bad(totals)
+        is_excluded = np.array([key.excluded for key in totals.keys], np.bool_)[totals.key]
+        rows = (good * ~is_excluded, bad * ~is_excluded, (good + bad) * is_excluded)
+        for sums, counts in zip(self._sums, rows, strict=True):
             np.add.at(sums, lines, counts)
         np.minimum.at(self._first_counted_at, lines, totals.start)
 

@@ -146,6 +146,25 @@ async def test_the_report_has_every_tenant_and_the_public_one_has_none(config, t
     assert odd["part"] == f"'{ODD_NAME}"
 
 
+async def test_the_parts_and_the_totals_leave_out_the_same_requests(config):
+    async def without_failures():
+        report = await compute_report(config, DAY, ledgers, (), time.time())
+        return report if not any(line.bad for line in report.totals if line.scope == "shop") else None
+
+    exclusion = {
+        "start": DAY.start,
+        "end": DAY.end,
+        "reason": "a load test",
+        "who": "ann",
+        "where": {"service": "shop"},
+    }
+    async with open_collectors(config) as ledgers, aiohttp.ClientSession(raise_for_status=True) as session:
+        await session.post(f"{config.ledger_urls[0]}/v1/exclusions", json=exclusion)
+        report = await eventually(without_failures, 60)
+    assert len(report.parts) == 213
+    assert {(line.requests, line.failed_requests) for line in report.parts} == {(0, 0)}
+
+
 async def test_the_data_frame_has_a_row_for_each_tenant_and_day_with_requests(config):
     data = analysis.Dataset(Records(config))
     frame = await asyncio.to_thread(data.parts, start=DAY.start - 86_400, end=DAY.end, every="day")

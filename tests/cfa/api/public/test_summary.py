@@ -7,7 +7,9 @@ import pytest
 
 from cfa.api.public.days import calendar_until
 from cfa.api.public.impact import affects_customers
+from cfa.api.public.summary import page_content
 from cfa.incidents.actions import OperatorAction
+from fivenines_core.model.status_page import ServiceGroup, StatusPage
 from fivenines_core.wire.incident import IncidentEvidence
 from tests.cfa.detectors.checks.story import down
 from tests.cfa.shell_world import incident
@@ -316,3 +318,14 @@ def test_nothing_private_is_in_the_summary():
     assert [word for word in private if word in text] == []
     assert "We are on it" in text
     assert [window.services for window in summary.maintenance] == [("shop",), ()]
+
+
+@pytest.mark.parametrize(("target", "state"), [(0.999, "degraded"), (0.9, "operational")])
+def test_a_page_with_a_target_judges_by_it(story, target, state):
+    story.run(2, down("shop"))
+    story.run(30)
+    page = StatusPage(groups=(ServiceGroup("", ("shop",)),), target=target)
+    summary = page_content(page, story.situation(), {}).summary
+    (shop,) = summary.services
+    assert (summary.target, shop.days[-1].state) == (target, state)
+    assert shop.uptime_meets_objective == shop.meets_objective == (state == "operational")

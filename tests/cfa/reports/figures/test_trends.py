@@ -16,9 +16,11 @@ from cfa.reports.model.period import Period
 from cfa.reports.rendering import trend_wording
 from cfa.uptime.book import UptimeBook, UptimeRecord
 from cfa.uptime.record import RecordedOutage, WatchedTime
+from cfa.uptime.terms import ServiceTerms
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.spans import Stretch
 from fivenines_core.wire.codec import IntervalRow
+from fivenines_core.wire.exclusion import IncidentExclusion
 from fivenines_core.wire.observation import OperationClass, Outcome
 from fivenines_core.wire.totals import sum_rows
 from tests.cfa.detectors.checks.story import Story, down
@@ -90,16 +92,38 @@ def test_a_few_hours_give_no_forecast() -> None:
     assert (forecast([50], days=1).state, forecast([], days=0).left) == ("unknown", None)
 
 
-def timed_trends(until, now, outages):
+def timed_trends(until, now, outages, **recorded):
     """The shop and a removed service, watched for 40 days. Half of their probes failed, at one location."""
     counts, watched = TrendCounts(until, 2, ZONE), [(now - 40 * DAY, now)]
     counts.add(sum_rows("tables", [row(name, until - 300, 50, 50) for name in ("gone", "shop")]))
-    record = UptimeRecord(watched=WatchedTime(watched, {"gone": watched, "shop": watched})).with_outages(
-        RecordedOutage(id=str(at), service=name, started_at=at, stretches=(Stretch(at, at + down),), is_blip=down < 20)
+    record = UptimeRecord(watched=WatchedTime(watched, {"gone": watched, "shop": watched}), **recorded).with_outages(
+        RecordedOutage(
+            id=str(at),
+            incident=str(at),
+            service=name,
+            started_at=at,
+            stretches=(Stretch(at, at + down),),
+            is_blip=down < 20,
+        )
         for name, at, down in outages
     )
     inventory = Story({"shop": {}}).config.cfa.inventory
     return build_trends(counts, [], inventory, lambda *_: 0.999, book=UptimeBook(inventory, record, now))
+
+
+def test_an_excluded_incident_costs_no_downtime_or_budget() -> None:
+    start, end = LAST_WEEK.start, LAST_WEEK.end
+    outages = [("shop", start, 1390), ("shop", start + DAY, 10)]
+    excluded = [IncidentExclusion(incident=str(at), service=None, at=end, by="ada", reason="x") for _, at, _ in outages]
+    assert timed_trends(end, end + 60, outages, excluded=excluded) == timed_trends(end, end + 60, [])
+
+
+@pytest.mark.parametrize(("seconds_after_the_week", "has_missed"), [(30, False), (-30, True)])
+def test_a_new_objective_changes_no_finished_week(seconds_after_the_week, has_missed) -> None:
+    end = LAST_WEEK.end
+    terms = [ServiceTerms(0, "shop", 0.99), ServiceTerms(end + seconds_after_the_week, "shop", 0.999)]
+    shop, _ = timed_trends(end, end + 60, [("shop", LAST_WEEK.start, 1390)], terms=terms).services
+    assert shop.weeks[-1].has_missed(shop.objective) == has_missed
 
 
 def test_people_see_downtime_and_json_keeps_the_probe_counts() -> None:
