@@ -25,11 +25,10 @@ def finished_periods(customer: Customer, history: TermsHistory, today: Period) -
     """Yield a customer's latest periods. Those from before it was configured are sent only on request."""
     contract = period_at(customer, history, today.start, today.zone)
     for _ in range(CATCH_UP_PERIODS):
-        contract = period_at(customer, history, contract.period.start - 1, today.zone)
+        contract = period_at(customer, history, contract.previous_end - 1, today.zone)
         if not contract.has_begun or contract.period.end <= history.configured_at(customer.name):
             return
-        if contract.period.end <= today.start:  # a new unit may reach back into the running period
-            yield contract
+        yield contract
 
 
 class Closing:
@@ -78,8 +77,11 @@ class Closing:
         names: dict[Period, set[str]] = {}
         if self._config.customer_mail_server is None:
             return names
+        # Turning it off holds a finished period's reports too, and turning it on sends no old drafts.
+        still_automatic = {customer.name for customer in self._config.customers if customer.sla.send == "automatically"}
         for contract in self._unsent():
-            if contract.customer.sla.send == "automatically" and contract.period not in self._tried:
+            is_automatic = contract.customer.sla.send == "automatically" and contract.customer.name in still_automatic
+            if is_automatic and contract.period not in self._tried:
                 names.setdefault(contract.period, set()).add(contract.customer.name)
         return names
 

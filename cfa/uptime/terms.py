@@ -79,9 +79,13 @@ class TermsHistory:
                 yield of_customer
 
     def objective_at(self, service: str, end: float, present: float) -> float:
-        """Return a service's objective for a period with this end."""
-        history = self._services.get(service)
-        return _in_force(history, end).objective if history else present
+        """Return the objective of a service or table for a period with this end."""
+        if history := self._services.get(service):
+            return _in_force(history, end).objective
+        if not self._general:
+            return present
+        general = _in_force(self._general, end)
+        return general.tables.get(service, general.default)
 
     def config_at(self, config: CfaConfig, end: float) -> CfaConfig:
         """Return a configuration with the objectives for a period with this end, also of services since removed."""

@@ -15,14 +15,17 @@ class ContractPeriod:
 
     customer: Customer
     period: Period
+    previous_end: int = 0
+    """The end of the customer's previous period. After a change from months to quarters, it may lie within this one."""
 
     @property
     def start(self) -> int:
         """The time from which the contract counts. It is the period's end if the customer began later."""
+        start = max(self.period.start, self.previous_end)
         if self.customer.since is None:
-            return self.period.start
+            return start
         first_day = Period.parse(self.customer.since.isoformat(), self.period.zone)
-        return min(self.period.end, max(self.period.start, first_day.start))
+        return min(self.period.end, max(start, first_day.start))
 
     @property
     def has_begun(self) -> bool:
@@ -32,10 +35,20 @@ class ContractPeriod:
 
 def period_at(customer: Customer, history: TermsHistory, at: float, zone: str) -> ContractPeriod:
     """Return the week, month, quarter or year of a customer's contract that contains ``at``."""
-    period = Period.containing(at, history.customer_at(customer, at).sla.every, zone)
+    period = _calendar_period(customer, history, at, zone)
+    # A period that finished under an earlier unit must not earn its credit twice.
+    previous_end = period.start
+    while (earlier := _calendar_period(customer, history, previous_end, zone)).end <= at:
+        previous_end = earlier.end
+    return ContractPeriod(history.customer_at(customer, period.end), period, previous_end)
+
+
+def _calendar_period(customer: Customer, history: TermsHistory, at: float, zone: str) -> Period:
+    unit = history.customer_at(customer, at).sla.every
+    period = Period.containing(at, unit, zone)
     # If the contract has changed its unit within that period, the new unit applies.
-    period = Period.containing(at, history.customer_at(customer, period.end).sla.every, zone)
-    return ContractPeriod(history.customer_at(customer, period.end), period)
+    new_unit = history.customer_at(customer, period.end).sla.every
+    return period if new_unit == unit else Period.containing(at, new_unit, zone)
 
 
 def periods_for(
@@ -65,4 +78,4 @@ def contract_of_report(
         return ContractPeriod(Customer(name="", title="", sla=without_credits, services=()), period)
     if period.unit != strictest.sla.every:  # a bad week earns no credit under a monthly contract
         return ContractPeriod(replace(strictest, sla=without_credits), period)
-    return ContractPeriod(strictest, period)
+    return ContractPeriod(strictest, period, period_at(strictest, history, period.end - 1, period.zone).previous_end)
