@@ -18,6 +18,7 @@ import time
 from collections.abc import AsyncIterator
 from pathlib import Path
 from typing import Any
+from unittest.mock import patch
 
 import aiohttp
 
@@ -25,6 +26,7 @@ from cfa import process as engine
 from cfa.reports.model.period import SEALED_SECONDS, Period
 from collector import process as collector
 from collector.config import CollectorConfig
+from collector.ledger.ledger import Ledger
 from dashboards.console import app as console
 from fivenines.config import load
 from tests.cfa.customers.stored_month import Fault, write_state
@@ -126,11 +128,17 @@ class ClosedMonth:
         self.config_file.write_text(json.dumps(self.settings))
         self.config = load(self.config_file)
 
+    async def start_collector(self) -> None:
+        """Start only the collector, without the targets to scrape."""
+        # Sealing the empty intervals between our few counts, and rolling them up, would cost each test twenty seconds.
+        self._running.enter_context(patch.object(Ledger, "fill_gaps", return_value=0))
+        running = started(collector.run, CollectorConfig(**self.settings["collector"]), collector.Ports(clock=self.now))
+        self.collector_url = await self._running.enter_async_context(running)
+
     async def start(self) -> None:
         """Start the collector, the engine and the console."""
+        await self.start_collector()
         enter = self._running.enter_async_context
-        ledger = CollectorConfig(**self.settings["collector"])  # without the targets to scrape
-        self.collector_url = await enter(started(collector.run, ledger, collector.Ports(clock=self.now)))
         self.engine_url = await enter(started(engine.run, self.config.cfa, engine.Ports(clock=self.now)))
         self.console_url = await enter(started(console.run, self.config.console))
 
@@ -187,7 +195,8 @@ class ClosedMonth:
 
     async def include(self, fault: Fault, *services: str) -> Any:
         """Undo an exclusion."""
-        return await self.call("POST", f"/v1/incidents/{fault.id}/include", {"by": "ada", "services": services})
+        body = {"by": "ada", "services": services} if services else {"by": "ada"}
+        return await self.call("POST", f"/v1/incidents/{fault.id}/include", body)
 
     def mails_to(self, address: str) -> list[Any]:
         """Return the mails that an address has got so far."""
