@@ -44,6 +44,7 @@ if TYPE_CHECKING:
     from cfa.detectors.counters.routes import TablesApi
     from cfa.excluding.routes import ExclusionsApi
     from cfa.fire_drills.runner import FireDrillRunner
+    from cfa.mail.account import MailAccount
     from cfa.reports.routes import ReportsApi
     from cfa.subscriptions.service import Subscriptions
 
@@ -85,6 +86,8 @@ class Features:
         router.add_get("/v1/reports", _on_request(lambda: self._reports.list_reports))
         router.add_get("/v1/reports/{period}/{file}", _on_request(lambda: self._reports.get_file))
         router.add_get("/v1/customers", _on_request(lambda: self._customers.api.list_customers))
+        router.add_get("/v1/customers/report", _on_request(lambda: self._customers.reports.get))
+        router.add_get("/v1/customers/export", _on_request(lambda: self._customers.export))
         router.add_post("/v1/customers/send", _on_request(lambda: self._customers.api.send))
         router.add_get("/v1/incidents/{id}/exclusions", _on_request(lambda: self._exclusions.list_exclusions))
         router.add_get("/v1/incidents/{id}/exclusions/preview", _on_request(lambda: self._exclusions.preview))
@@ -214,15 +217,39 @@ class Features:
     def _customers(self) -> "Customers":
         from cfa.customers.service import Customers
 
-        return Customers(self.engine, self.database, self.uptime, self.terms, self.clock)
+        return Customers(
+            self.engine, self.database, self.uptime, self.terms, account=self._mail_account, clock=self.clock
+        )
+
+    @cached_property
+    def _mail_account(self) -> "MailAccount | None":
+        if self.engine.config.customer_mail_server is None:
+            return None
+        from cfa.mail.account import MailAccount
+
+        return MailAccount(self.engine.config, self.clock, self.permit)
 
     async def customer_tasks(self, stack: AsyncExitStack) -> dict[str, Work]:
-        """Return the background tasks for customers' reports by name, if there are customers or ever were."""
-        if not self.engine.config.customers and not await self.database.run(self.database.has_customer_reports):
-            return {}
-        await self._customers.sent.load()
-        stack.push_async_callback(self._customers.drafts.close)
-        return {}
+        """Return the background tasks for customers' reports, and for the account that they share with subscribers."""
+        tasks: dict[str, Work] = {}
+        has_customers = await self._has_or_had_customers()
+        if has_customers:
+            await self._customers.sent.load()
+            stack.push_async_callback(self._customers.drafts.close)
+            self.registry.register(self._customers)
+            tasks |= self._customers.tasks()
+        sends_mail = has_customers or self.engine.config.has_subscriptions
+        if sends_mail and self._mail_account is not None:
+            stack.push_async_callback(self._mail_account.close)
+            tasks["customer-mail"] = self._mail_account.run
+        return tasks
+
+    async def _has_or_had_customers(self) -> bool:
+        database = self.database
+        if self.engine.config.customers or await database.run(database.has_customer_reports):
+            return True
+        # The ticket must close even if the last customer was removed before any report was sent.
+        return any(incident.is_about_drafts for incident in await database.run(database.open_incidents))
 
     @cached_property
     def _exclusions(self) -> "ExclusionsApi":
@@ -239,7 +266,7 @@ class Features:
     def _subscriptions(self) -> "Subscriptions":
         from cfa.subscriptions.service import Subscriptions
 
-        return Subscriptions(self.engine, self.database, self.status_pages, self.permit)
+        return Subscriptions(self.engine, self.database, self.status_pages, self._mail_account)
 
     async def _load_subscriptions(self) -> Work:
         config, database = self.engine.config, self.database

@@ -26,7 +26,7 @@ from fivenines_core.io.responses import RequestRejected, json_body, json_respons
 from fivenines_core.model.part_scopes import stored_scope, with_services_of_parts
 from fivenines_core.model.subject import owner_of
 from fivenines_core.model.time_zones import canonical_time_zone
-from fivenines_core.wire.api_requests import IncidentActionBody, MuteBody
+from fivenines_core.wire.api_requests import IncidentActionBody, MuteBody, RetractBody
 
 MAX_ACTIONS_PER_MINUTE = 120
 STATUS_BY_REASON = {
@@ -74,14 +74,16 @@ class OperatorApi:
 
     async def _act_on_incident(self, request: web.Request) -> web.Response:
         """Serve ``POST /v1/incidents/ID/acknowledge``, ``…/note``, ``…/retract`` and ``…/resolve``."""
-        body = await parse_body(request, IncidentActionBody)
         kind: ActionKind = request.path.rsplit("/", 1)[1]  # type: ignore[assignment]  # the routes allow no other value
+        body = await parse_body(request, RetractBody if kind == "retract" else IncidentActionBody)
+        update = body.update if kind == "retract" else None
         name = request.match_info["id"]
         services = body.services
         if services and (incident := await self.find_incident(name)):
             # A service has one alert for all its parts, so a part that fails stands for its service.
             services = tuple(dict.fromkeys(owner_of(each) if names_part(incident, each) else each for each in services))
-        await self.submit(OperatorAction(kind=kind, by=body.by, subject=name, text=body.text, services=services))
+        action = OperatorAction(kind=kind, by=body.by, subject=name, text=body.text, services=services, update=update)
+        await self.submit(action)
         return json_response(await self.incident_json(name) or {})
 
     async def find_incident(self, incident_id: str) -> Incident | None:

@@ -205,7 +205,7 @@ class Committer:
 def _log_event(event: IncidentEvent) -> None:
     """Log an event. A problem of the engine itself is logged in full, because its own message may not get out."""
     incident = event.incident
-    if incident.is_internal and incident.state == "open":
+    if incident.is_internal and incident.state == "open" and not incident.is_about_drafts:
         logger.error("%s %s: %s (%s)", incident.id, event.event, incident.severity, incident.summary)
     else:
         logger.info("%s %s: %s (%s)", incident.id, event.event, incident.severity, event.reason)

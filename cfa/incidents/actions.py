@@ -15,6 +15,7 @@ from cfa.incidents.incident import Incident, IncidentEvent, alerts_of
 from cfa.incidents.lifecycle import append_event
 from cfa.incidents.silence import Mute, validate_mute
 from cfa.incidents.timeline import with_entry
+from fivenines_core.model.public_updates import numbered_updates
 from fivenines_core.wire.incident import EventName, Severity, TimelineEntry
 from fivenines_core.wire.marks import ServiceName, Timestamp
 
@@ -64,7 +65,7 @@ class OperatorAction:
     """An action by the operator ``by`` on ``subject``, the id of an incident, mute or notice.
 
     The kind ``mute`` creates the mute in the field ``mute``, and ``expire`` ends a mute early. ``publish`` shows
-    ``text`` as a public update of an incident on the status page, and ``retract`` takes the latest update back. If
+    ``text`` as a public update of an incident on the status page, and ``retract`` takes an update back. If
     ``services`` is not empty, an acknowledgement, an update or a notice applies only to those services.
 
     ``exclude`` takes an incident's downtime out of the figures of ``services``, or of all, for the reason in ``text``.
@@ -86,6 +87,8 @@ class OperatorAction:
     public_reason: str = ""
     folded: tuple[str, ...] = ()
     """For an exclusion: the reason that customers read, and the incidents that were folded into its subject."""
+    update: int | None = None
+    """For a retraction: the number of the update, unless it is the newest one that is standing."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -196,14 +199,22 @@ def _validate_annotation(action: OperatorAction, incident: Incident) -> ActionRe
         return ActionRejection("bad_value", f"{incident.id} is not about a service, so the status page cannot show it")
     if action.kind == "retract":
         # The limit on notes does not apply, so that a wrong public update can always be taken back.
-        if not incident.public_updates:
-            return ActionRejection("bad_value", f"{incident.id} has no public update")
-        return None
+        return _validate_retraction(action.update, incident)
     if action.kind == "include":
         return None  # likewise
     notes = sum(entry.note is not None for entry in incident.timeline)
     if notes >= MAX_NOTES:
         return ActionRejection("too_many", f"{incident.id} has {notes} notes already")
+    return None
+
+
+def _validate_retraction(number: int | None, incident: Incident) -> ActionRejection | None:
+    standing = numbered_updates(incident.timeline)
+    if not standing:
+        return ActionRejection("bad_value", f"{incident.id} has no public update")
+    if number is not None and number not in standing:
+        known = ", ".join(map(str, standing))
+        return ActionRejection("bad_value", f"{incident.id} has no public update {number}; you can retract {known}")
     return None
 
 
@@ -248,4 +259,5 @@ def annotation_entry(action: OperatorAction, severity: Severity, at: float) -> T
         note=action.text or None,
         services=action.services,
         pages=action.pages,
+        retracts=action.update,
     )

@@ -142,7 +142,7 @@ class Incident(IncidentRecord):
 
     @property
     def public_updates(self) -> list[TimelineEntry]:
-        """The operators' updates for the status page, oldest first. Each retraction removes the newest one."""
+        """The operators' updates for the status page, oldest first, without the retracted ones."""
         return current_updates(self.timeline)
 
     @property
@@ -165,6 +165,11 @@ class Incident(IncidentRecord):
     def is_internal(self) -> bool:
         """True if it is about the alarm engine itself rather than something monitored (:mod:`cfa.delivery.commit`)."""
         return self.source is DetectorKind.ENGINE
+
+    @property
+    def is_about_drafts(self) -> bool:
+        """True if it only says that customers' reports wait to be sent (:mod:`cfa.customers.ticket`)."""
+        return self.is_internal and "drafts" in self.scope
 
     @property
     def trouble(self) -> TroubleKind | None:

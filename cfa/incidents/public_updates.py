@@ -8,7 +8,7 @@ from collections.abc import Collection, Sequence
 from dataclasses import dataclass
 
 from cfa.incidents.incident import Incident
-from fivenines_core.model.public_updates import pages_of
+from fivenines_core.model.public_updates import pages_of, update_changes
 from fivenines_core.model.status_page import MAIN_PAGE, StatusPage, is_concerned, is_part
 from fivenines_core.model.subject import owner_of
 from fivenines_core.wire.incident import AffectedService, TimelineEntry
@@ -66,16 +66,4 @@ def is_in_report(update: TimelineEntry, name: str) -> bool:
 
 def update_times(incident: Incident, page: str) -> list[float]:
     """Return the times at which a page has gained or lost one of an incident's updates."""
-    times = []
-    standing: list[TimelineEntry] = []
-    for entry in incident.timeline:
-        if entry.event == "published":
-            standing.append(entry)
-            changed = entry
-        elif entry.event == "retracted" and standing:
-            changed = standing.pop()
-        else:
-            continue
-        if is_on_page(changed, page):
-            times.append(entry.at)
-    return times
+    return [change.entry.at for change in update_changes(incident.timeline) if is_on_page(change.update, page)]

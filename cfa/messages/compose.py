@@ -96,6 +96,8 @@ def _open_message(
         link=context.link("Acknowledge" if wants_acknowledgement else "Details", incident.id),
         runbook=next((Link("Runbook", service.runbook) for service in services[:1] if service.runbook), None),
     )
+    if link := description.console_link:
+        message = replace(message, link=Link(link.label, context.console_url.rstrip("/") + link.url))
     owners = [Fact("Owner", service.owner) for service in services[:1] if service.owner]
     related = [Fact("Already failing", situation.names(incident.related))] if incident.related else []
     cost = list(cost_facts(situation, description))

@@ -5,7 +5,7 @@ from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass
 
 from cfa.incidents.incident import Incident
-from cfa.messages.message import MAX_QUOTE_CHARS, MAX_QUOTE_WORDS, Fact, ServiceRow
+from cfa.messages.message import MAX_QUOTE_CHARS, MAX_QUOTE_WORDS, Fact, Link, ServiceRow
 from fivenines_core.model.formatting import duration, join_names, local_time
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.plain_text import shorten
@@ -36,6 +36,8 @@ class Description:
     steps: tuple[str, ...]
     recovery: str = "back"
     spends_budget: bool = False
+    console_link: Link | None = None
+    """A path in the console that is of more use than the incident's own page."""
 
 
 @dataclass(frozen=True, slots=True)

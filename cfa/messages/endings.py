@@ -54,6 +54,8 @@ def describe_ending(situation: Situation, description: Description) -> Ending:
             "downtime. Any outage that the others saw is reported separately."
         )
         return Ending(f"{subject}: false alarm, the centre had lost its network", lead, ("check the centre's network",))
+    if incident.is_about_drafts:
+        return _describe_end_of_drafts(incident, subject)
     if incident.is_test:
         return Ending(f"{subject} has ended", "Nothing was wrong.")
     if incident.closed_reason == "learned_late":
@@ -67,10 +69,20 @@ def describe_ending(situation: Situation, description: Description) -> Ending:
         return Ending(f"{subject}: not fixed after {lasted}", lead, ("follow that ticket",))
     if incident.closed_reason in _MEASURED:
         return _describe_recovery(situation, description)
-    by = next((entry.by for entry in incident.timeline[::-1] if entry.event == "closed"), None)
+    by = _closed_by(incident)
     how = f"closed by {by}" if by else _UNMEASURED.get(incident.closed_reason or "", "closed")
     lead = f"It began at {began}. Recovery was not confirmed."
     return Ending(f"{subject}: {how} after {lasted}", lead, ("check that it works",))
+
+
+def _closed_by(incident: Incident) -> str | None:
+    return next((entry.by for entry in incident.timeline[::-1] if entry.event == "closed"), None)
+
+
+def _describe_end_of_drafts(incident: Incident, subject: str) -> Ending:
+    if by := _closed_by(incident):
+        return Ending(f"{subject}: closed by {by}", "The remaining drafts can still be sent.")
+    return Ending(f"{subject}: no draft is waiting", "The list of customers shows which reports have been mailed.")
 
 
 def _unmuted_since(incident: Incident) -> float | None:

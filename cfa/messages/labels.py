@@ -15,6 +15,7 @@ INTERNAL_ALERT_NAMES = {
     "task": "JudgementTaskFails",
     "fire_drill": "FireDrillLate",
     "trouble": "MonitorInTrouble",
+    "drafts": "CustomerReportsWaiting",
 }
 """The alert name of an incident about the alarm engine itself, by the key in its scope."""
 

@@ -8,6 +8,7 @@ from cfa.messages import monitoring, risks
 from cfa.messages.checks import describe_checks
 from cfa.messages.counters import describe_counters, describe_slowness
 from cfa.messages.description import Description, Situation
+from cfa.messages.drafts import describe_drafts
 from cfa.messages.jobs import describe_job
 from cfa.messages.locations import describe_locations
 from cfa.messages.message import Fact
@@ -21,6 +22,7 @@ NO_INVENTORY = Inventory()
 
 _KINDS: tuple[tuple[Callable[[Incident], object], Callable[[Situation], Description]], ...] = (
     (lambda incident: incident.is_test, monitoring.describe_test),
+    (lambda incident: incident.is_about_drafts, describe_drafts),
     (lambda incident: incident.is_about_delivery, monitoring.describe_destination),
     (lambda incident: incident.is_internal and "fire_drill" in incident.scope, monitoring.describe_late_test),
     (lambda incident: incident.is_internal and "trouble" in incident.scope, describe_trouble),

@@ -114,10 +114,10 @@ WORDING = {
         "usable again",
     ),
     TroubleKind.SUBSCRIBER_MAIL_FAILED: Wording(
-        "mail to subscribers",
-        "fivenines cannot mail the subscribers of its status pages",
-        "Customers may miss what you publish.",
-        "check the mail server, its login, and that it relays to outside addresses",
+        "mail to customers",
+        "fivenines cannot mail your customers",
+        "Subscribers' updates and customers' reports may be late or missing.",
+        "check the mail server, its login and quota, and that it relays to outside addresses",
     ),
     TroubleKind.DATA_DAMAGED: Wording(
         "damaged data of fivenines",

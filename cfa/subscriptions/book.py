@@ -19,6 +19,7 @@ from fivenines_core.wire.troubles import TroubleKind
 
 MAX_SUBSCRIBERS = 20_000
 MAX_CONFIRMATIONS_PER_HOUR = 200
+POSTPONE_EVERY_SECONDS = 3600.0
 
 
 @dataclass(slots=True)
@@ -105,6 +106,7 @@ class SubscriptionBook:
             )
         subscription.requested_at = now
         subscription.is_confirmation_due = True
+        subscription.uses_daily_limit = True
         self._request_times.append(now)
         self._index(subscription)
         await self.save_mailings(mailing_list)  # with the secret behind the token
@@ -120,6 +122,18 @@ class SubscriptionBook:
         """End a subscription, with the mails that it is still owed."""
         subscription.cancel()
         await self.save(subscription)
+
+    async def postpone_expiry(self, now: float) -> None:
+        """Record that all queued mail waits for a quota or the rate, so that none of it is given up."""
+        for subscription in list(self.to_confirm.values()):
+            if now - subscription.held_back_at >= POSTPONE_EVERY_SECONDS:
+                subscription.held_back_at = now
+                await self.save(subscription)
+        for mailing_list in self.lists.values():
+            mailings = mailing_list.mailings
+            if mailings.queue and now - mailings.held_back_at >= POSTPONE_EVERY_SECONDS:
+                mailings.held_back_at = now
+                await self.save_mailings(mailing_list)
 
     async def forget_expired(self, now: float) -> None:
         """Delete the subscriptions that were cancelled, or never confirmed."""

@@ -7,12 +7,11 @@ from collections.abc import Mapping
 
 import msgspec
 
+from cfa.mail.pace import GIVE_UP_SECONDS
 from cfa.subscriptions.topics import News, Post, Topic, withdrawal
 
 NEWS_SECONDS = 86_400.0
 """An older post is not mailed, as when a page gains a service, or subscriptions were off for a while."""
-GIVE_UP_SECONDS = 4 * 86_400.0
-"""How long a mailing is retried (RFC 5321 §4.5.4.1)."""
 
 
 class Mailing(msgspec.Struct, frozen=True, kw_only=True):
@@ -41,6 +40,8 @@ class PageMailings(msgspec.Struct, kw_only=True):
     """The recent posts that have been queued, with their times."""
     open_topics: dict[str, News] = {}
     """The latest news of each topic whose ending is still owed."""
+    held_back_at: float = 0.0
+    """When the queue last waited for a quota or the rate."""
 
     @property
     def awaits_recovery(self) -> bool:
@@ -55,7 +56,10 @@ class PageMailings(msgspec.Struct, kw_only=True):
 
     def drop_finished(self, done_number: int, now: float) -> None:
         """Drop the mailings up to the one that all subscribers have passed, and those that are given up."""
-        self.queue = [each for each in self.queue if each.number > done_number and now - each.at < GIVE_UP_SECONDS]
+        self.queue = [each for each in self.queue if each.number > done_number and not self._is_given_up(each, now)]
+
+    def _is_given_up(self, mailing: Mailing, now: float) -> bool:
+        return now - max(mailing.at, self.held_back_at) >= GIVE_UP_SECONDS
 
     def _drop_outdated(self, topics: Mapping[str, Topic]) -> None:
         for mailing in list(self.queue):

@@ -1,65 +1,49 @@
-"""Send each subscriber the mails that it is owed, in order, over connections of their own (shell).
+"""Send each subscriber the mails that it is owed, in order (shell).
 
 Each result is stored before its connection takes the next mail, so a crash repeats at most one mail for each.
 """
 
 import asyncio
-import contextlib
 import heapq
-import logging
 import math
 from collections import Counter
 from collections.abc import Callable
 from functools import partial
 
 from cfa.config import CfaConfig
+from cfa.mail.account import CONNECTIONS, MailAccount
+from cfa.mail.connection import MailConnection
 from cfa.subscriptions.book import MailingList, SubscriptionBook
-from cfa.subscriptions.connection import Failure, MailConnection
 from cfa.subscriptions.letters import Letters
 from cfa.subscriptions.subscription import Subscription
-from fivenines_core.io.troubles import TROUBLES
-from fivenines_core.wire.troubles import TroubleKind
 
-logger = logging.getLogger("cfa.subscriptions")
-
-CONNECTIONS = 2
-"""Some providers allow an account only three, and one must stay free for the team's pages."""
 MAILS_PER_TURN = 50
 """The pages share each turn, so that a long list holds up neither a short one nor a confirmation."""
 PAUSE_SECONDS = 0.02
 POLL_SECONDS = 0.5
-IDLE_SESSION_SECONDS = 2.0
-SERVER_RETRY_SECONDS = 15.0
-TROUBLE_AFTER_SECONDS = 300.0
-COMPONENT = "mail server"
 
 
 class Sender:
-    """``permit`` returns the seconds for which this engine stays the active one. ``is_current`` is the watcher's."""
+    """The background task. ``is_current`` is the watcher's."""
 
     def __init__(
         self,
         config: CfaConfig,
         book: SubscriptionBook,
+        account: MailAccount,
         *,
         clock: Callable[[], float],
-        permit: Callable[[], float],
         is_current: Callable[[str], bool],
     ) -> None:
-        assert config.mail_server is not None
-        self._server = config.mail_server
+        self._account = account
         self._letters = {
-            page.name: Letters(page.title, config.status_page_url(page), self._server.sender)
+            page.name: Letters(page.title, config.status_page_url(page), account.server.sender)
             for page in config.status_pages
         }
         self._book = book
         self._clock = clock
-        self._permit = permit
         self._is_current = is_current
         self._under_way: set[str] = set()
-        self._paused_until = 0.0
-        self._failing_since: float | None = None
-        self._problem = ""
         self.results = Counter(sent=0, deferred=0, refused=0)
 
     async def run(self) -> None:
@@ -68,33 +52,24 @@ class Sender:
         ready: asyncio.Queue[Subscription] = asyncio.Queue(maxsize=1)
         async with asyncio.TaskGroup() as tasks:
             for _ in range(CONNECTIONS):
-                tasks.create_task(self._serve_connection(ready))
+                tasks.create_task(self._serve(ready))
             while True:
-                self.report_trouble()
                 due = self.due()
                 for subscription in due:
                     self._under_way.add(subscription.token)
                     await ready.put(subscription)
                 await asyncio.sleep(PAUSE_SECONDS if due else POLL_SECONDS)
 
-    async def _serve_connection(self, ready: asyncio.Queue[Subscription]) -> None:
-        with contextlib.closing(MailConnection(self._server)) as connection:
-            while True:
-                try:
-                    async with asyncio.timeout(IDLE_SESSION_SECONDS):
-                        subscription = await ready.get()
-                except TimeoutError:
-                    await connection.quit()
-                    continue
+    async def _serve(self, ready: asyncio.Queue[Subscription]) -> None:
+        while True:
+            subscription = await ready.get()
+            async with self._account.connection() as connection:
                 await self.send_next(subscription, connection)
-                self._under_way.remove(subscription.token)
-
-    def _may_send(self) -> bool:
-        return self._permit() > 0 and self._clock() >= self._paused_until
+            self._under_way.remove(subscription.token)
 
     def due(self) -> list[Subscription]:
         """Return those whose turn it is: all who wait for a confirmation, and some subscribers of each page."""
-        if not self._may_send():
+        if not self._account.may_send():
             return []
         now = self._clock()
         due = [each for each in self._book.to_confirm.values() if self._is_ready(each, now)]
@@ -114,7 +89,7 @@ class Sender:
 
     async def send_next(self, subscription: Subscription, connection: MailConnection) -> None:
         """Send one mail. It is chosen only now, because the address may have left or an update been retracted."""
-        if not self._may_send():
+        if not self._account.may_send():
             return
         letters = self._letters[subscription.page]
         queue = self._book.lists[subscription.page].mailings.queue
@@ -128,7 +103,7 @@ class Sender:
         else:
             return
 
-        failure = await connection.send(mail, subscription.address)
+        failure = await self._account.send(connection, mail, subscription.address)
         if failure is None:
             self.results["sent"] += 1
             finish("")
@@ -138,25 +113,5 @@ class Sender:
         else:
             self.results["deferred"] += 1
             subscription.defer(failure.problem, self._clock())
-        self._track_server(failure)
         await self._book.save(subscription)
         await asyncio.sleep(PAUSE_SECONDS)  # a fast server must not let a mailing take the whole processor
-
-    def _track_server(self, failure: Failure | None) -> None:
-        if failure is None:
-            self._failing_since = None
-            TROUBLES.clear(TroubleKind.SUBSCRIBER_MAIL_FAILED, COMPONENT)
-            return
-        if failure.is_about_mailbox:
-            return
-        self._problem = failure.problem
-        if self._failing_since is None:
-            self._failing_since = self._clock()
-            logger.warning("a mail to a subscriber failed: %s", failure.problem)
-        if failure.stops_all:
-            self._paused_until = self._clock() + SERVER_RETRY_SECONDS
-
-    def report_trouble(self) -> None:
-        """Open a ticket if the server has failed a while ago, and has accepted no mail since."""
-        if self._failing_since is not None and self._clock() - self._failing_since >= TROUBLE_AFTER_SECONDS:
-            TROUBLES.report(TroubleKind.SUBSCRIBER_MAIL_FAILED, COMPONENT, self._problem)

@@ -1,13 +1,14 @@
 """Assemble the parts of subscriptions, run their tasks and export their metrics (shell)."""
 
 import asyncio
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 
 from prometheus_client.core import Metric
 from prometheus_client.registry import Collector
 
 from cfa.api.status_page import StatusPageApi
 from cfa.engine.engine import Engine
+from cfa.mail.account import MailAccount
 from cfa.state.database import EngineDatabase
 from cfa.statistics.metric_families import counter, gauge
 from cfa.subscriptions.book import SubscriptionBook
@@ -22,17 +23,18 @@ class Subscriptions(Collector):
     """The whole feature. While it is not configured, it sends nothing, and only looks after the stored addresses."""
 
     def __init__(
-        self, engine: Engine, database: EngineDatabase, pages: StatusPageApi, permit: Callable[[], float]
+        self, engine: Engine, database: EngineDatabase, pages: StatusPageApi, account: MailAccount | None
     ) -> None:
         config = engine.config
         self._clock = engine.real_time
+        self._account = account
         self.book = SubscriptionBook(database, config.status_pages)
         self.api = SubscriptionsApi(config, self.book, engine.real_time)
         self._watcher = PageWatcher(engine, pages, self.book)
         self._sender: Sender | None = None
-        if config.has_subscriptions:
+        if config.has_subscriptions and account is not None:
             is_current = self._watcher.is_current
-            self._sender = Sender(config, self.book, clock=engine.now, permit=permit, is_current=is_current)
+            self._sender = Sender(config, self.book, account, clock=engine.now, is_current=is_current)
 
     async def run(self) -> None:
         """Run until cancelled."""
@@ -41,6 +43,8 @@ class Subscriptions(Collector):
                 tasks.create_task(self._watcher.run())
                 tasks.create_task(self._sender.run())
             while True:
+                if self._sender and self._account and self._account.is_at_limit():
+                    await self.book.postpone_expiry(self._clock())
                 await self.book.forget_expired(self._clock())
                 await asyncio.sleep(FORGET_EVERY_SECONDS)
 

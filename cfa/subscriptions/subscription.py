@@ -6,12 +6,11 @@ from collections.abc import Sequence
 
 import msgspec
 
+from cfa.mail.pace import FIRST_RETRY_SECONDS, MAX_RETRY_SECONDS
 from cfa.subscriptions.mailings import Mailing
 from fivenines_core.wire.api_subscriptions import CONFIRM_WITHIN_DAYS, MAX_ADDRESS_CHARACTERS
 
 DAY_SECONDS = 86_400.0
-FIRST_RETRY_SECONDS = 60.0
-MAX_RETRY_SECONDS = 1800.0
 TOKEN_BYTES = 16
 # RFC 5321 allows more, but "%" and "!" can route a mail to somebody else, and "=?" begins an encoded word.
 _ATOM = r"[A-Za-z0-9#$&'*+/=^_~-]+"
@@ -48,6 +47,10 @@ class Subscription(msgspec.Struct, kw_only=True, gc=False):
     is_confirmation_due: bool = False
     confirmed_at: float | None = None
     is_cancelled: bool = False
+    uses_daily_limit: bool = True
+    """False if the latest confirmation cannot have bothered a stranger: it was refused, or a subscriber has left."""
+    held_back_at: float = 0.0
+    """When its confirmation last waited for a quota or the rate."""
 
     done_number: int = 0
     """Its place in the page's queue: the last mailing that was sent, refused or not meant for it."""
@@ -59,7 +62,7 @@ class Subscription(msgspec.Struct, kw_only=True, gc=False):
 
     def may_request_again(self, now: float) -> bool:
         """Return whether the address may get another mail that asks for its confirmation."""
-        return now - self.requested_at >= DAY_SECONDS
+        return not self.uses_daily_limit or now - self.requested_at >= DAY_SECONDS
 
     def may_confirm(self, now: float) -> bool:
         """Return whether the link in that mail works."""
@@ -69,10 +72,13 @@ class Subscription(msgspec.Struct, kw_only=True, gc=False):
         """Return whether it can be forgotten."""
         if self.is_cancelled:
             return self.may_request_again(now)
-        return self.confirmed_at is None and now - self.requested_at >= CONFIRM_WITHIN_DAYS * DAY_SECONDS
+        waited_seconds = now - max(self.requested_at, self.held_back_at)
+        return self.confirmed_at is None and waited_seconds >= CONFIRM_WITHIN_DAYS * DAY_SECONDS
 
     def cancel(self) -> None:
-        """Forget the address. The token stays for the rest of the day, to enforce the limit on confirmations."""
+        """Forget the address. If it was never confirmed, the token stays for a day, to limit the confirmations."""
+        if self.confirmed_at is not None:
+            self.uses_daily_limit = False
         self.is_cancelled = True
         self.address = ""
         self.confirmed_at = None
@@ -97,6 +103,8 @@ class Subscription(msgspec.Struct, kw_only=True, gc=False):
     def finish_confirmation(self, problem: str = "") -> None:
         """Record that the request to confirm was sent, or was refused for good with this ``problem``."""
         self.is_confirmation_due = False
+        if problem:
+            self.uses_daily_limit = False
         self._stop_retrying(problem)
 
     def finish_mailing(self, mailing: Mailing, problem: str = "") -> None:

@@ -14,6 +14,8 @@ PAUSE_SECONDS = 0.05
 """The pause after each page, which leaves most of the processor to the evaluation."""
 BUSY_PAGE_SECONDS = 5.0
 QUIET_PAGE_SECONDS = 60.0
+IDLE_PAGES_PER_SECOND = 1.0
+"""Pages that owe no mail take turns, so that a thousand of them cost no more than sixty."""
 
 
 class _Look(NamedTuple):
@@ -68,5 +70,10 @@ class PageWatcher:
 
         # An action counts as applied a moment before it is stored, and only then does the page show all of it.
         is_busy = follows_action or bool(mailings.queue) or mailings.awaits_recovery
-        wait = BUSY_PAGE_SECONDS if is_busy else QUIET_PAGE_SECONDS
+        if is_busy:
+            wait = BUSY_PAGE_SECONDS
+        elif mailings.open_topics:
+            wait = QUIET_PAGE_SECONDS
+        else:
+            wait = max(QUIET_PAGE_SECONDS, len(self._looks) / IDLE_PAGES_PER_SECOND)
         self._looks[page.name] = _Look(last_action, time.monotonic() + wait)

@@ -19,6 +19,15 @@ class IncidentActionBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True
     services: Annotated[tuple[str, ...], msgspec.Meta(min_length=1)] = ()
 
 
+class RetractBody(IncidentActionBody, frozen=True, forbid_unknown_fields=True):
+    """The request body of a retraction. ``update`` counts all of the incident's public updates, from 1.
+
+    Without it, the newest update that is still standing is retracted.
+    """
+
+    update: Annotated[int, msgspec.Meta(ge=1)] | None = None
+
+
 class UpdateBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     """The request body for a public update. ``to`` names services, parts or ``/status``."""
 

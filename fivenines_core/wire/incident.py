@@ -143,6 +143,8 @@ class TimelineEntry:
 
     A ``published`` entry has the ``services`` and parts that it was addressed to, and the status ``pages`` that showed
     any of them at that time. ``pages`` is None in all other entries, and in the updates of older releases.
+
+    A ``retracted`` entry ``retracts`` the update with that number, or else the newest one that was still standing.
     """
 
     at: Timestamp
@@ -153,6 +155,7 @@ class TimelineEntry:
     note: str | None = None
     services: tuple[ServiceName, ...] = ()
     pages: tuple[str, ...] | None = None
+    retracts: int | None = None
 
 
 @dataclass(frozen=True, slots=True)

@@ -9,6 +9,7 @@ from cfa.config import CfaConfig
 from cfa.config.destinations import SmtpConfig
 from cfa.config.report import Receiver, ReportConfig
 from cfa.delivery.destinations.port import DeliveryFailed
+from cfa.mail.quota import is_about_quota
 from cfa.reports.generating.job_process import run_in_child
 from cfa.reports.publishing.edition import MAIL_HTML, MAIL_TEXT, Edition, media_type
 from fivenines_core.model.plain_text import one_line, shorten
@@ -16,6 +17,10 @@ from fivenines_core.model.plain_text import one_line, shorten
 MAX_SUBJECT_CHARS = 200
 MAX_ATTACHMENT_BYTES = 7_000_000
 """In base64, attachments of this size stay below Postfix's default ``message_size_limit`` of 10,240,000 bytes."""
+
+
+class QuotaReached(DeliveryFailed):
+    """The mail account has sent too much. That passes, even if the server's code says otherwise."""
 
 
 def list_receivers(config: CfaConfig, report: ReportConfig) -> Iterator[tuple[Receiver, list[str]]]:
@@ -34,8 +39,15 @@ def list_receivers(config: CfaConfig, report: ReportConfig) -> Iterator[tuple[Re
         elif not receiver.addresses:
             yield receiver, [receiver.bucket or f"{receiver.folder}/"]
     for group in groups(tuple(dict.fromkeys(address for receiver in report.to for address in receiver.addresses))):
-        local = SmtpConfig(security="plain", sender=f"fivenines@{group[0].rpartition('@')[2]}", recipients=group[:1])
-        yield _by_mail(next((each.smtp for each in config.destinations if each.smtp), local), group)
+        yield _by_mail(_default_server(config, report, group[0]), group)
+
+
+def _default_server(config: CfaConfig, report: ReportConfig, address: str) -> SmtpConfig:
+    if report.public and config.has_own_customer_mail_server:
+        assert config.customer_mail_server is not None
+        return config.customer_mail_server
+    local = SmtpConfig(security="plain", sender=f"fivenines@{address.rpartition('@')[2]}", recipients=(address,))
+    return next((each.smtp for each in config.destinations if each.smtp), local)
 
 
 def _by_mail(server: SmtpConfig, addresses: tuple[str, ...]) -> tuple[Receiver, list[str]]:
@@ -52,17 +64,22 @@ async def deliver(
             return {}
         from cfa.delivery.destinations.mail import send_mail  # noqa: PLC0415 -- not loaded at rest
 
-        refused = await send_mail(to.smtp, await asyncio.to_thread(_build_mail, edition, folder, to.smtp, now), names)
+        refused = await send_mail(to.smtp, await asyncio.to_thread(build_mail, edition, folder, to.smtp, now), names)
     except DeliveryFailed as error:
+        if to.smtp and is_about_quota(str(error)):  # it quotes the server's reply
+            return dict.fromkeys(names, QuotaReached(str(error)))
         return dict.fromkeys(names, error)
     except OSError as error:
         return dict.fromkeys(names, DeliveryFailed(str(error)))
-    return {
-        name: DeliveryFailed(f"SMTP {code} {reply}", permanent=code >= 500) for name, (code, reply) in refused.items()
-    }
+    return {name: _refusal(code, reply) for name, (code, reply) in refused.items()}
 
 
-def _build_mail(edition: Edition, folder: Path, smtp: SmtpConfig, now: float) -> EmailMessage:
+def _refusal(code: int, reply: str) -> DeliveryFailed:
+    text = f"SMTP {code} {reply}"
+    return QuotaReached(text) if is_about_quota(reply) else DeliveryFailed(text, permanent=code >= 500)
+
+
+def build_mail(edition: Edition, folder: Path, smtp: SmtpConfig, now: float) -> EmailMessage:
     """Build the mail. The same report gets the same Message-ID, so a mailbox can drop a repeat sent after a crash."""
     from cfa.delivery.destinations.mail import message_id, new_message  # noqa: PLC0415 -- not loaded at rest
 

@@ -8,14 +8,18 @@ again.
 import asyncio
 import logging
 from collections.abc import Awaitable, Callable
+from pathlib import Path
 
 from cfa.config import CfaConfig
 from cfa.config.report import Receiver, ReportConfig
+from cfa.delivery.destinations.port import DeliveryFailed
+from cfa.mail.finishing import finish_before_cancel
+from cfa.mail.pace import Pace
 from cfa.reports.generating.job_process import ReportFailed, run_in_child
 from cfa.reports.generating.order import Order, ReadRecord, with_engine_state
 from cfa.reports.model.period import Period
 from cfa.reports.publishing.edition import Edition, delete_old_editions, edition_name, read_edition
-from cfa.reports.publishing.receivers import deliver, list_receivers
+from cfa.reports.publishing.receivers import QuotaReached, deliver, list_receivers
 from cfa.reports.publishing.schedule import (
     BEFORE_FIRST,
     due_periods,
@@ -32,7 +36,6 @@ START_DELAY_SECONDS = 10.0
 """The delay before the first report, because the collector may be starting at the same time."""
 RECHECK_SECONDS = 60.0
 """The longest single sleep, because a sleep does not notice a suspended machine or a changed clock."""
-FINISH_SECONDS = 2.0
 REPORTS_AT_ONCE = 4
 """A receiver that hangs delays no other report, and yet the number of connections and processes is bounded."""
 
@@ -51,6 +54,8 @@ class ScheduledReports:
         """Create the task. ``permit`` returns the number of seconds for which this engine remains the active one."""
         self._config, self._database, self._clock, self._permit = config, database, clock, permit
         self._read_record = read_record
+        self._paces: dict[tuple[str, int | None, str | None], Pace] = {}
+        """The pace of each mail account, by its host, port and user."""
         self._working, self._computing = asyncio.Semaphore(REPORTS_AT_ONCE), asyncio.Lock()
 
     async def run(self, sleep: Callable[[float], Awaitable[None]] = asyncio.sleep) -> None:
@@ -89,7 +94,7 @@ class ScheduledReports:
                     sent = await database.run(database.reports_sent)
                     owed = (name for name in names if sent[mark_key(report, name)] < period_number(period))
                     if waiting := [name for name in owed if name not in problems]:
-                        problems |= await _finish_before_cancel(self._send(report, period, edition, receiver, waiting))
+                        problems |= await finish_before_cancel(self._send(report, period, edition, receiver, waiting))
         if problems:
             raise ReportFailed("; ".join(problems.values()))
 
@@ -112,22 +117,25 @@ class ScheduledReports:
         if self._permit() <= 0:
             raise ReportFailed("this alarm engine is not the active one")
         folder = self._config.reports_dir / edition_name(period.name, report.key)
-        failed = await deliver(edition, folder, to, names, self._clock())
+        failed = await self._deliver(edition, folder, to, names)
         done = [mark_key(report, name) for name in names if name not in failed or failed[name].permanent]
         await self._database.run(self._database.mark_reported, done, period_number(period))
         if reached := [name for name in names if name not in failed]:
             logger.info("sent the report of %s to %s", folder.name, ", ".join(reached))
         return {name: f"{name} did not get the report of {period.name}: {error}" for name, error in failed.items()}
 
-
-async def _finish_before_cancel(sending: Awaitable[dict[str, str]]) -> dict[str, str]:
-    """Await a delivery, giving it a moment to finish if cancelled.
-
-    Otherwise a reload between the mail server's response and our record of it would send the mail twice.
-    """
-    task = asyncio.ensure_future(sending)
-    try:
-        return await asyncio.shield(task)
-    except asyncio.CancelledError:
-        await asyncio.gather(asyncio.wait_for(task, FINISH_SECONDS), return_exceptions=True)
-        raise
+    async def _deliver(
+        self, edition: Edition, folder: Path, to: Receiver, names: list[str]
+    ) -> dict[str, DeliveryFailed]:
+        """Deliver, unless the mail account is paused. Otherwise a quota would cost a login a minute for each reader."""
+        if to.smtp is None:
+            return await deliver(edition, folder, to, names, self._clock())
+        pace = self._paces.setdefault((to.smtp.host, to.smtp.port, to.smtp.username), Pace())
+        if not pace.allows(self._clock()):
+            return dict.fromkeys(names, QuotaReached("the mail account has reached a quota or rate limit"))
+        failed = await deliver(edition, folder, to, names, self._clock())
+        if any(isinstance(error, QuotaReached) for error in failed.values()):
+            pace.record_quota(self._clock())
+        elif not failed:
+            pace.record_success(self._clock())
+        return failed

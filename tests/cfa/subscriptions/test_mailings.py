@@ -84,6 +84,16 @@ def test_a_queued_update_that_is_retracted_is_dropped_with_its_end(story):
     assert story.mails() == ["Resolved"]
 
 
+def test_retracting_an_earlier_update_leaves_the_later_one_on_the_page_and_in_the_queue(story):
+    story.fail_and_publish()
+    story.act("publish", story.incident_id, text="We have a fix")
+    story.look()
+    story.act("retract", story.incident_id, update=1)
+    story.look()
+    assert [mailing.news.text for mailing in story.mailings.queue] == ["We have a fix"]
+    assert [update.text for update in story.summary("shop").incidents[0].updates] == ["We have a fix"]
+
+
 @pytest.mark.slow
 def test_a_queued_end_waits_if_the_incident_reopens(story):
     story.fail_and_publish()

@@ -4,10 +4,11 @@ import contextlib
 
 import pytest
 
+from cfa.mail.account import MailAccount
+from cfa.mail.connection import MailConnection
 from cfa.state.database import EngineDatabase
 from cfa.subscriptions import sender
 from cfa.subscriptions.book import MAX_CONFIRMATIONS_PER_HOUR, SubscriptionBook
-from cfa.subscriptions.connection import MailConnection
 from cfa.subscriptions.subscription import DAY_SECONDS
 from cfa.subscriptions.topics import News, Post, Topic
 from fivenines_core.io.troubles import TROUBLES
@@ -34,11 +35,12 @@ class Rig:
         self.book = SubscriptionBook(self.database, self.config.status_pages)
         await self.book.load()
         self.acme = self.book.lists["acme"]
+        self.account = MailAccount(self.config, lambda: self.now, lambda: self.lease_seconds)
         self.sender = sender.Sender(
             self.config,
             self.book,
+            self.account,
             clock=lambda: self.now,
-            permit=lambda: self.lease_seconds,
             is_current=lambda _: self.is_current,
         )
 
@@ -54,7 +56,7 @@ class Rig:
         with contextlib.closing(MailConnection(self.config.mail_server)) as connection:
             while due := self.sender.due():
                 await self.sender.send_next(due[0], connection)
-        self.sender.report_trouble()
+        self.account.report_trouble()
 
     def texts(self, address):
         """Return the first paragraph of each mail to an address."""
@@ -92,7 +94,7 @@ async def test_one_bad_address_holds_up_nobody_and_only_a_4xx_is_retried(rig, co
     assert rig.texts(BOB) == ["one", "two"]
 
 
-@pytest.mark.parametrize("code", ["421 4.3.2", "451 4.3.0", "530 5.7.0"])
+@pytest.mark.parametrize("code", ["421 4.3.2", "451 4.3.0", "530 5.7.0", "550 5.4.5"])
 async def test_a_failing_server_loses_no_mail_and_gives_a_ticket_without_an_address(rig, code, caplog):
     rig.mailbox.refuses = f"{code} not for {ANN}"
     await rig.publish("one")
@@ -156,6 +158,46 @@ async def test_one_confirmation_a_day_holds_across_leaving_and_a_restart(rig):
     first, second = rig.mailbox.mails
     assert token_in(first, "unsubscribe") == token_in(second, "unsubscribe")
     assert token_in(first, "confirm") not in rig.book.by_confirm_token
+
+
+async def test_a_refused_confirmation_does_not_use_up_the_days_one(rig):
+    rig.mailbox.refuses = "554 5.7.1 the sender is not verified"
+    await rig.book.request(rig.acme, NEW, rig.now)
+    await rig.send()
+    rig.mailbox.refuses = None
+    for _ in range(2):
+        await rig.book.request(rig.acme, NEW, rig.now)
+        await rig.send()
+    assert rig.mailbox.reached == [[NEW]]
+
+
+async def test_a_subscriber_who_leaves_can_return_on_the_same_day(rig):
+    await rig.book.request(rig.acme, NEW, rig.now)
+    await rig.send()
+    subscription = rig.book.by_confirm_token[token_in(rig.mailbox.mails[0], "confirm")]
+    await rig.book.confirm(subscription, rig.now)
+    await rig.book.cancel(subscription)
+    for _ in range(2):
+        await rig.book.request(rig.acme, NEW, rig.now)
+        await rig.send()
+    assert rig.mailbox.reached == [[NEW], [NEW]]
+
+
+async def test_nothing_expires_during_a_week_over_the_quota(rig):
+    rig.mailbox.refuses = "550 5.4.5 Daily user sending quota exceeded"
+    await rig.publish("one")
+    await rig.book.request(rig.acme, NEW, rig.now)
+    for _ in range(7):
+        await rig.send(after=DAY_SECONDS)
+        assert rig.account.is_at_limit()
+        await rig.book.postpone_expiry(rig.now)
+    await rig.start()
+    await rig.book.forget_expired(rig.now)
+    rig.acme.mailings.drop_finished(0, rig.now)
+    rig.mailbox.refuses = None
+    await rig.send(after=3600)
+    assert rig.mailbox.reached == [[NEW], [ANN], [BOB]]
+    assert rig.book.by_confirm_token[token_in(rig.mailbox.mails[0], "confirm")].may_confirm(rig.now + DAY_SECONDS)
 
 
 @pytest.mark.slow

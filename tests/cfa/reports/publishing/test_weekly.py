@@ -252,7 +252,7 @@ async def test_a_reload_while_the_server_takes_the_mail_repeats_nothing(
     site: Site, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """Nor is an unknown address tried again; and the mail names an attachment that is too large."""
-    monkeypatch.setattr(weekly, "FINISH_SECONDS", 120)
+    monkeypatch.setattr("cfa.mail.finishing.FINISH_SECONDS", 120)
     monkeypatch.setattr(receivers, "MAX_ATTACHMENT_BYTES", 100)
     take, site.mailbox.refuses_for = site.mailbox.handle_DATA, {TEAM: "550 no such user"}
 
@@ -336,3 +336,24 @@ async def test_tables_that_are_counted_in_columns_are_in_the_report(tmp_path: Pa
         )
     assert [(one["scope"], one["n"], one["bad"]) for one in report["totals"]] == [("orders", 20, 10), ("carts", 10, 0)]
     assert report["provisional"]
+
+
+@pytest.mark.slow
+async def test_a_quota_pauses_the_mail_and_loses_no_report(site: Site) -> None:
+    report = {"to": [BOSS, TEAM], "public": True, "services": ["shop"], "formats": ["html"]}
+    site.mailbox.refuses = "550 5.4.5 Daily user sending quota exceeded"
+    async with site.collector():
+        with pytest.raises(ReportFailed, match=r"5\.4\.5.*team@example.org.*has reached a quota"):
+            await site.run("10-25T12:00", "10-26T12:00", **report)
+        site.mailbox.refuses = None
+        await site.run("10-27T12:00", "10-27T12:05", **report)
+    assert site.mailbox.reached == [[BOSS], [TEAM]]
+
+
+@pytest.mark.parametrize(("is_public", "host"), [(True, "bulk.example"), (False, HOST)])
+async def test_only_a_public_report_uses_the_customers_own_server(site: Site, is_public: bool, host: str) -> None:
+    config = site.config(public=is_public, services=["shop"], formats=["html"])
+    own = config.mail_server.model_copy(update={"host": "bulk.example"})
+    config = config.model_copy(update={"own_customer_mail_server": own})
+    ((receiver, _),) = receivers.list_receivers(config, config.all_reports[0])
+    assert receiver.smtp.host == host

@@ -13,6 +13,7 @@ import aiosmtplib
 from cfa.config.destinations import SmtpConfig
 from cfa.delivery.destinations.mail import QUIT_SECONDS, RESPONSE_SECONDS, open_session
 from cfa.delivery.destinations.port import DeliveryFailed
+from cfa.mail.quota import is_about_quota
 
 MAX_MAILS_PER_SESSION = 100
 _CLOSING = 421
@@ -26,13 +27,14 @@ class Failure:
     """A failed attempt to send a mail.
 
     If it ``is_about_mailbox``, there is nothing for an operator to repair. If it ``stops_all``, the server takes no
-    mail for anybody.
+    mail for anybody. That is also so if it ``is_about_quota``.
     """
 
     problem: str
     is_permanent: bool = False
     is_about_mailbox: bool = False
     stops_all: bool = False
+    is_about_quota: bool = False
 
 
 class MailConnection:
@@ -91,10 +93,12 @@ class MailConnection:
 
 
 def _refusal(reply: aiosmtplib.SMTPResponseException) -> Failure:
-    """Classify a reply by its code (RFC 5321 §4.2.1) and its enhanced code (RFC 3463)."""
+    """Classify a reply by its code (RFC 5321 §4.2.1), its enhanced code (RFC 3463) and its words."""
     codes = f"SMTP {reply.code}"
     if enhanced := _ENHANCED_CODE.match(reply.message):
         codes += f" {enhanced[0]}"
+    if is_about_quota(reply.message):
+        return Failure(f"the account has reached a quota or rate limit ({codes})", stops_all=True, is_about_quota=True)
     is_permanent = reply.code >= 500
     if reply.code not in (_CLOSING, _LOGIN_REQUIRED):
         if isinstance(reply, aiosmtplib.SMTPRecipientRefused):

@@ -1,0 +1,144 @@
+"""Mail the released reports, one mail for each address (shell).
+
+Each result is stored before the next mail leaves, so a crash repeats at most one mail.
+"""
+
+import asyncio
+from collections import Counter
+from collections.abc import Callable
+from email.message import EmailMessage
+from itertools import takewhile
+from pathlib import Path
+from typing import NamedTuple
+
+from cfa.config import CfaConfig
+from cfa.customers.files import ReportFiles
+from cfa.customers.sent import ReportKey, SentReport, SentReports
+from cfa.delivery.destinations.mail import message_id
+from cfa.mail.account import MailAccount
+from cfa.mail.connection import Failure
+from cfa.mail.finishing import finish_before_cancel
+from cfa.mail.pace import FIRST_RETRY_SECONDS, GIVE_UP_SECONDS, MAX_RETRY_SECONDS
+from cfa.reports.publishing.edition import Edition
+from cfa.reports.publishing.receivers import build_mail
+
+REPORTS_PER_BATCH = 20
+POLL_SECONDS = 0.5
+REMOVED = "not sent, because the address was removed"
+
+
+class _Deferral(NamedTuple):
+    since: float
+    wait_seconds: float
+    retry_at: float
+
+
+class ReportSender:
+    """The background task. All mails for a deferred address wait, so that a correction never overtakes its report."""
+
+    def __init__(
+        self, config: CfaConfig, sent: SentReports, files: ReportFiles, account: MailAccount, clock: Callable[[], float]
+    ) -> None:
+        self._addresses = {customer.name: customer.to for customer in config.customers}
+        self._sent = sent
+        self._files = files
+        self._account = account
+        self._clock = clock
+        self._deferrals: dict[str, _Deferral] = {}
+        self._batch: set[ReportKey] = set()
+        self.results = Counter(sent=0, deferred=0, refused=0)
+
+    async def run(self) -> None:
+        """Send until cancelled."""
+        while True:
+            self._sent.has_work.clear()
+            await self.send_due()
+            if self._account.may_send() and not self._sent.waiting():
+                await self._sent.has_work.wait()
+            else:
+                await asyncio.sleep(POLL_SECONDS)
+
+    async def send_due(self) -> None:
+        """Send all that can be sent now."""
+        while self._account.may_send():
+            # One time for the whole batch, or an address's wait could end between a report and its correction.
+            now = self._clock()
+            reports = self._next_batch(now)
+            if not reports:
+                return
+            await self._send_batch(reports, now)
+
+    def _next_batch(self, now: float) -> list[SentReport]:
+        """Return the first due reports. A batch is not refilled, or a low rate would start a process for each mail."""
+        due = [report for report in self._sent.waiting() if self._due_addresses(report, now)]
+        if rest := list(takewhile(lambda report: report.key in self._batch, due)):
+            return rest
+        reports = due[:REPORTS_PER_BATCH]
+        self._batch = {report.key for report in reports}
+        return reports
+
+    def _due_addresses(self, report: SentReport, now: float) -> list[str]:
+        return [address for address in report.sent.waiting if not self._is_deferred(address, now)]
+
+    def _is_deferred(self, address: str, now: float) -> bool:
+        return address in self._deferrals and now < self._deferrals[address].retry_at
+
+    async def _send_batch(self, reports: list[SentReport], now: float) -> None:
+        editions = await self._files.editions([report.key for report in reports])
+        for report, (edition, folder) in zip(reports, editions, strict=True):
+            for address in self._due_addresses(report, now):
+                if self._is_removed(report.customer, address):
+                    await self._sent.finish(report.key, address, REMOVED)
+                    continue
+                mail = await asyncio.to_thread(self._mail, report, edition, folder, address)
+                was_tried = await finish_before_cancel(self._send(report.key, mail, address))
+                if not was_tried:
+                    return
+
+    def _is_removed(self, customer: str, address: str) -> bool:
+        """Return whether an address has left a customer. A customer who has left is still owed the last report."""
+        return customer in self._addresses and address not in self._addresses[customer]
+
+    def _mail(self, report: SentReport, edition: Edition, folder: Path, address: str) -> EmailMessage:
+        server = self._account.server.model_copy(update={"recipients": (address,)})
+        mail = build_mail(edition, folder, server, self._clock())
+        # The id must not depend on the text, which another engine may have written afresh.
+        identity = f"{report.key.id} {report.sent.released_at} {address}"
+        mail.replace_header("Message-ID", message_id(server.sender, identity))
+        return mail
+
+    async def _send(self, key: ReportKey, mail: EmailMessage, address: str) -> bool:
+        """Send one mail and store the result. Return False if the account may not send now."""
+        async with self._account.connection() as connection:
+            if not self._account.may_send():
+                return False
+            failure = await self._account.send(connection, mail, address)
+        if failure is None:
+            self.results["sent"] += 1
+            await self._finish(key, address, None)
+        elif failure.is_permanent or self._is_given_up(address, failure):
+            self.results["refused"] += 1
+            await self._finish(key, address, failure.problem)
+        else:
+            self.results["deferred"] += 1
+            self._defer(address, failure)
+        return True
+
+    async def _finish(self, key: ReportKey, address: str, refusal: str | None) -> None:
+        self._deferrals.pop(address, None)
+        await self._sent.finish(key, address, refusal)
+
+    def _is_given_up(self, address: str, failure: Failure) -> bool:
+        if failure.stops_all or address not in self._deferrals:
+            return False
+        return self._clock() - self._deferrals[address].since >= GIVE_UP_SECONDS
+
+    def _defer(self, address: str, failure: Failure) -> None:
+        now = self._clock()
+        since = now
+        wait_seconds = FIRST_RETRY_SECONDS
+        if earlier := self._deferrals.get(address):
+            wait_seconds = min(2 * earlier.wait_seconds, MAX_RETRY_SECONDS)
+            if not failure.stops_all:  # the time for which the whole account fails does not count against an address
+                since = earlier.since
+        self._deferrals[address] = _Deferral(since, wait_seconds, now + wait_seconds)
