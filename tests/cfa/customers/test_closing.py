@@ -1,0 +1,63 @@
+"""At a period's end, reports go automatically or wait as drafts."""
+
+import pytest
+
+from cfa.reports.model.period import Period
+from tests.cfa.customers.office import CLOSED_AT, DECEMBER, SETTINGS, office_in
+
+AUTOMATIC = SETTINGS.replace("manually", "automatically")
+
+
+async def close(office):
+    """Return the periods of the released reports, and the drafts that are left."""
+    await office.closing.release_automatic()
+    return sorted(report.period for report in office.sent.waiting()), office.closing.waiting_drafts()
+
+
+async def test_drafts_wait_for_an_operator(tmp_path):
+    async with office_in(tmp_path) as office:
+        assert await close(office) == ([], {"2026-12": 1})
+        await office.send()
+        assert office.closing.waiting_drafts() == {}
+
+
+async def test_an_automatic_report_goes_once_and_only_when_the_counts_are_final(tmp_path):
+    async with office_in(tmp_path, AUTOMATIC) as office:
+        office.set_downtime(3600)
+        office.now = CLOSED_AT - 1
+        assert await close(office) == ([], {})
+        office.now = CLOSED_AT
+        assert await close(office) == (["2026-12"], {})
+
+        office.set_downtime(60)
+        await office.start(AUTOMATIC)
+        assert await close(office) == (["2026-12"], {})
+        assert (await office.acme()).state == "changed"
+
+
+async def test_a_stop_over_the_ends_of_months_loses_no_report(tmp_path):
+    async with office_in(tmp_path, AUTOMATIC) as office:
+        office.now = Period.parse("2027-02-03").start
+        await office.start(AUTOMATIC)
+        assert await close(office) == (["2026-12", "2027-01"], {})
+
+
+@pytest.mark.parametrize(("seconds", "is_held"), [(3600, True), (60, False)])
+async def test_an_estimate_holds_a_report_only_if_a_credit_rests_on_it(tmp_path, seconds, is_held):
+    async with office_in(tmp_path, AUTOMATIC) as office:
+        office.set_downtime(seconds, estimate="dead")
+        _, drafts = await close(office)
+        assert bool(drafts) == is_held
+
+
+async def test_a_half_watched_month_is_held(tmp_path):
+    async with office_in(tmp_path, AUTOMATIC) as office:
+        office.watched_from = (DECEMBER.start + DECEMBER.end) / 2
+        assert await close(office) == ([], {"2026-12": 1})
+
+
+@pytest.mark.parametrize(("before", "after"), [(AUTOMATIC, SETTINGS), (SETTINGS, AUTOMATIC)], ids=["off", "on"])
+async def test_switching_after_the_months_end_sends_nothing(tmp_path, before, after):
+    async with office_in(tmp_path, before) as office:
+        await office.start(after)
+        assert await close(office) == ([], {"2026-12": 1})
