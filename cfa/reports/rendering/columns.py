@@ -188,6 +188,7 @@ TABLES = {
             "uptime_verdict",
             "downtime_allowed_seconds",
             "downtime_budget_remaining",
+            "former_objective",
         ),
     ),
     "locations": ExportedTable(

@@ -18,6 +18,7 @@ RATIO_COLUMNS = (
     "low",
     "high",
     "objective",
+    "former_objective",
     "target",
     "coverage",
     "budget_burned",

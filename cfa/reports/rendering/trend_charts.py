@@ -40,6 +40,8 @@ def weeks_chart(trend: ServiceTrend) -> str:
         if week.downtime_seconds:
             tooltip += f", down {trend_wording.downtime(week.downtime_seconds)}"
         tooltip += " (estimated)" * week.uptime_estimated
+        if week.former_objective:
+            tooltip += f"; the objective was {wording.percent(week.former_objective)}"
         elements.append(
             f'<rect x="{x + step * 0.15:.1f}" y="{top}" width="{step * 0.7:.1f}" height="{max(2, (bottom - top) * lost / scale):.1f}"'
             f' fill="{colour}"><title>{tooltip}</title></rect>'

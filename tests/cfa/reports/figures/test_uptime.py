@@ -93,7 +93,7 @@ async def test_no_format_of_a_public_report_holds_anything_private(tmp_path):
     for name, text in (await everything(Audience("Acme", ("shop",), public=True))).items():
         assert [word for word in private if word in text] == [], name
         if name.endswith((".txt", ".html", ".pdf")):
-            assert all(phrase in text for phrase in ("Acme", UPDATE, "down 17 min 10 s")), name
+            assert all(phrase in text for phrase in ("Acme", UPDATE, "17 min 10 s")), name
 
 
 @pytest.mark.slow

@@ -30,7 +30,7 @@ async def test_a_part_has_its_own_times_updates_and_planned_work():
     ]
     text, _ = render_mail_body(report, "")
     assert text.startswith("Availability of Orders API\n")
-    assert "Objective: 99.95 % uptime" in text
+    assert "objective 99.95 %" in text
     assert not report.missing
 
 

@@ -231,6 +231,7 @@ def test_every_figure_in_the_csv_is_in_the_json(tmp_path: Path) -> None:
         for ending in (
             "-coverage.csv",
             "-days.csv",
+            "-exclusions.csv",
             "-figures.csv",
             "-incidents.csv",
             "-intervals.csv",
@@ -293,7 +294,7 @@ async def test_a_report_is_fetched_from_the_engine_and_written_to_files(tmp_path
             paths = write_report(await fetch_report(api, "2026-W46"), ("csv", "html", "json"), tmp_path / "out")
             with pytest.raises(ValueError, match="2026-W47"):
                 await fetch_report(api, "46")
-    assert len(paths) == 16
+    assert len(paths) == 17
     report = msgspec.json.decode((tmp_path / "out" / "fivenines-2026-W46.json").read_bytes(), type=Report)
     assert (figure(report, "canary", "sla").n, figure(report, "server", "sla").n) == (100, 5)
     assert report.coverage[0].unobserved == 3
