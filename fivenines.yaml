@@ -37,7 +37,7 @@ teams: {}
 notify: []
 # A scheduled report, or a list of them (docs/guide/report.md), e.g. {every: monday 08:00, to: [boss@example.org, ./reports]}.
 report: null
-# A status page for each customer (docs/guide/customers.md), e.g. {acme-7f3k: {title: Status for Acme, services: [api/acme]}}.
+# A status page for each customer (docs/guide/status-page.md), e.g. {acme-7f3k: {title: Status for Acme, services: [api/acme]}}.
 status_pages: {}
 # The address at which customers reach the status pages. With a mail server, it lets them subscribe.
 status_url: null

@@ -4,6 +4,7 @@ The line of each node is its row, so that all later errors name the row too.
 """
 
 import re
+import unicodedata
 from collections.abc import Iterator
 from contextlib import suppress
 from itertools import zip_longest
@@ -73,7 +74,8 @@ def _build_tree(cells_by_row: dict[int, dict[str, str]], file: str) -> Node:
     customers: dict[str, Node] = {}
     first_rows: dict[str, int] = {}
     for row, cells in cells_by_row.items():
-        name = " ".join(cells["name"].split())
+        # A page's address follows from the name, so it must not depend on how a program encodes accents.
+        name = unicodedata.normalize("NFC", " ".join(cells["name"].split()))
         if _ROUNDED_NUMBER.fullmatch(name):
             raise FileError(file, row, f"the spreadsheet has rounded the name {name}; format the column as text")
         first_row = first_rows.setdefault(name.casefold(), row)

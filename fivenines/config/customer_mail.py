@@ -14,7 +14,7 @@ FALLBACK_SENDER = "fivenines@localhost"
 
 
 class CustomerMail(Frozen):
-    """How customers get their reports, and subscribers their updates (docs/reference/customers.md)."""
+    """The settings of mail to customers and subscribers (docs/reference/customers.md)."""
 
     model_config = ConfigDict(serialize_by_alias=True)
 

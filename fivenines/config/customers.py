@@ -1,6 +1,7 @@
 """Parse ``customers`` and ``supplier`` (pure). A CSV file of customers has become a mapping before it gets here."""
 
 import datetime as dt
+import unicodedata
 from collections.abc import Collection, Mapping
 from typing import Annotated, Any
 
@@ -54,6 +55,15 @@ class CustomerSettings(Frozen):
     )
     page: str | None = Field(None, description="The customer's entry in `status_pages`. By default, one is generated.")
 
+    @field_validator("title")
+    @classmethod
+    def _on_one_line(cls, written: str) -> str:
+        """Remove line breaks, because the title is also in the subjects of mails."""
+        title = " ".join(written.split())
+        if "Cc" in map(unicodedata.category, title):
+            raise ValueError(f"{title!r} has a control character; type the title again")
+        return title
+
     @field_validator("to")
     @classmethod
     def _check_addresses(cls, addresses: tuple[str, ...]) -> tuple[str, ...]:
@@ -82,7 +92,7 @@ def build_customers(
         services = (renames.name(counted_form(service)) for service in settings.services)
         customer = Customer(
             name=name,
-            title=" ".join(settings.title.split()) or name,  # it is also in the subjects of mails
+            title=settings.title or name,
             sla=contracts[sla],
             services=tuple(dict.fromkeys(services)),
             to=settings.to,

@@ -45,6 +45,8 @@ def order_of(column: Iterable[str]) -> DateOrder | None:
 def _readings(text: str) -> dict[DateOrder, dt.date]:
     """Return the day that a text means in each order in which it is a date."""
     text = _MIDNIGHT.sub("", text.strip())
+    with suppress(ValueError):  # the usual form, and much faster than trying formats
+        return dict.fromkeys(DateOrder, dt.date.fromisoformat(text))
     words = _SEPARATORS.sub(" ", _ORDINAL_ENDING.sub("", text)).strip().replace("Sept ", "Sep ")
     readings = {}
     for order in DateOrder:

@@ -65,7 +65,7 @@ class WrittenName(NamedTuple):
 
 
 class PageSettings(BaseModel):
-    """A status page for one customer (docs/guide/customers.md)."""
+    """A status page for one customer (docs/guide/status-page.md)."""
 
     model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 

@@ -32,6 +32,7 @@ def save(state_dir: Path, given: Config, resolved: Config) -> None:
     the others. The values of variables are saved for commands that run in a shell without them.
     """
     origin, values = given.origin, json.loads(resolved.model_dump_json(exclude=SHORTHAND_SECTIONS))
+    del values["cfa"]["customers"]  # loading derives them again, which is much faster than reading them
     if origin.variables:
         _write_private(state_dir / VARIABLES, json.dumps({"values": origin.variables, "secrets": origin.secrets}))
     else:

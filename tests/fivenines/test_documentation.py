@@ -73,12 +73,15 @@ EXAMPLES = dict(examples())
 
 @pytest.mark.parametrize("where", EXAMPLES)
 def test_every_example_of_the_configuration_loads(where: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """As it stands, in a folder that has the OpenSLO files that an example names."""
+    """As it stands, in a folder that has the OpenSLO and CSV files that an example names."""
     monkeypatch.chdir(tmp_path)
     (tmp_path / "slo").mkdir()
     for table in ("orders", "defaults"):
         (tmp_path / "slo" / f"{table}.yaml").write_text(SLO.replace("TABLE", table), encoding="utf-8")
-    parse(EXAMPLES[where], where, Purpose(needs=()))  # without its variables
+    page = (ROOT / where.rpartition(" ")[0]).read_text(encoding="utf-8")
+    if table := re.search(r"(?s)```csv\n(.*?)```", page):
+        (tmp_path / "customers.csv").write_text(table[1], encoding="utf-8")
+    parse(EXAMPLES[where], "fivenines.yaml", Purpose(needs=()))  # without its variables
 
 
 def test_there_are_examples() -> None:
@@ -97,12 +100,20 @@ def test_the_annotated_configuration_names_every_setting() -> None:
         ]
 
     documented = yaml.safe_load((ROOT / "fivenines.yaml").read_text(encoding="utf-8"))
+    customer_mail = ("own_customer_mail_server", "customer_mail_sender", "customer_mail_rate")
     derived = {
         "joined_locations": True,
         "unfilled": True,
         "collector": {"renamed", "published_parts", "verdicts"},
-        "cfa": {"status_pages", "status_url"},
-        "console": {"renamed", "customer_pages", "proxy_url", "has_subscriptions"},
+        "cfa": {"status_pages", "status_url", "customers", "supplier", *customer_mail},
+        "console": {
+            "renamed",
+            "customer_pages",
+            "proxy_url",
+            "has_subscriptions",
+            "has_customers",
+            "supplier_logo_file",
+        },
     }
     assert missing(documented, Config().model_dump(mode="json", exclude=derived), "") == []
 

@@ -99,6 +99,8 @@ def test_a_date_is_read_as_its_column_shows(since, other):
         (HEADER + 'a,gold,"shop\n' + ACME, 2, "does not close"),
         (HEADER + ACME + "\nAcme,gold,shop", 4, "already in row 2"),
         (HEADER + 'a,gold,"api\nshop"\nb,,shop', 3, "has no sla"),
+        (HEADER + "\u00fc,gold,shop\nu\u0308,gold,shop", 3, "already in row 2"),
+        ("name,sla,services,title\na,gold,shop,A\x1b", 2, "control character"),
         (HEADER + "1.23E+11,gold,shop", 2, "rounded"),
         (HEADER + "a,gould,shop", 2, "did you mean 'gold'"),
         (HEADER + "a,gold,shob", 2, "did you mean 'shop'"),
