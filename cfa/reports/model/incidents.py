@@ -144,7 +144,9 @@ class ReportedIncident:
             title=title_of(incident, inventory) if titled else "",
             blip=incident.is_blip,
             is_job=incident.job is not None,
-            own_notes=tuple(text for event, text in notes if event not in ("published", "retracted", "excluded")),
+            own_notes=tuple(
+                text for event, text in notes if event not in ("published", "retracted", "excluded", "included")
+            ),
             updates=tuple(entry.note for entry in incident.public_updates if entry.note),
             published=tuple(incident.public_updates),
             outages=tuple(outage for service in dict.fromkeys(services) for outage in _outages(incident, service)),

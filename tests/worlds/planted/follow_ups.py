@@ -65,7 +65,7 @@ FAULTS = {
     ),
     "an_excluded_window_counts": Fault(
         "cfa.uptime.pieces:split_at_excuses",
-        "spans = subtract(spans, excluded)",
+        "spans = subtract(spans, excused)",
         "pass",
     ),
     "any_restart_excuses_a_job": Fault(
