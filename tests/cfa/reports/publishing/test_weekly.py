@@ -353,7 +353,7 @@ async def test_a_quota_pauses_the_mail_and_loses_no_report(site: Site) -> None:
 @pytest.mark.parametrize(("is_public", "host"), [(True, "bulk.example"), (False, HOST)])
 async def test_only_a_public_report_uses_the_customers_own_server(site: Site, is_public: bool, host: str) -> None:
     config = site.config(public=is_public, services=["shop"], formats=["html"])
-    own = config.mail_server.model_copy(update={"host": "bulk.example"})
+    own = config.mail_server.model_copy(update={"host": "bulk.example", "security": "tls"})
     config = config.model_copy(update={"own_customer_mail_server": own})
     ((receiver, _),) = receivers.list_receivers(config, config.all_reports[0])
     assert receiver.smtp.host == host
