@@ -59,6 +59,14 @@ def commonest_status(incident: Incident, service: str) -> str:
     return traffic.status if traffic else ""
 
 
+def is_limited_to_parts(incident: Incident, service: str) -> bool:
+    """Return whether only certain parts of a service have failed, and none of its checks."""
+    for each in incident.affected:
+        if each.service == service and each.traffic:
+            return each.traffic.is_limited_to_parts and not each.checks
+    return False
+
+
 def traffic_findings(incident: Incident) -> Iterator[tuple[str, str]]:
     """Yield what the servers and clients of each service have counted."""
     for service, traffic in _traffic_by_service(incident):

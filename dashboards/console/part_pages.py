@@ -7,7 +7,7 @@ from aiohttp import web
 
 from dashboards.console.engine_client import AlarmEngineClient, NotFound
 from dashboards.console.histories import HistoryCache, HistoryQuery
-from dashboards.console.incident_traffic import commonest_status
+from dashboards.console.incident_traffic import commonest_status, is_limited_to_parts
 from dashboards.console.pages import RANGES, offset_param, range_param, text_param, times_param
 from dashboards.console.rendering import Renderer, View, segment
 from fivenines_core.wire.api_incidents import Incident, Incidents
@@ -48,17 +48,30 @@ class PartPages:
         full_name = f"{part.service}/{part.part}"
         span = range_param(request)
         times = times_param(request)
-        series, incidents = await asyncio.gather(
-            self._histories.get([full_name], HistoryQuery(span)), self._incidents(full_name, times)
+        series, latest, in_period = await asyncio.gather(
+            self._histories.get([full_name], HistoryQuery(span)),
+            self._incidents(full_name),
+            self._incidents_in_period(part, times),
         )
-        statuses = {incident.id: commonest_status(incident, part.service) for incident in incidents}
+        statuses = {incident.id: commonest_status(incident, part.service) for incident in latest}
         graph = {"ranges": RANGES, "span": span, "series": series.get(full_name)}
-        past = {"times": times, "own_incidents": incidents, "statuses": statuses}
+        past = {"times": times, "in_period": in_period, "statuses": statuses}
         return View("part.html", {"part": part, "parts": parts, "now": part.at, **past, **graph})
 
-    async def _incidents(self, part: str, times: dict[str, int]) -> list[Incident]:
-        """Return the latest incidents that name a part."""
-        query = urlencode({"state": "all", "service": part, "limit": PAGE_SIZE, **times})
+    async def _incidents_in_period(self, part: PartWithOutages, times: dict[str, int]) -> list[Incident]:
+        """Return the incidents that name a part, and then those of its whole service; none without ``times``."""
+        if not times:
+            return []
+        own, of_service = await asyncio.gather(
+            self._incidents(f"{part.service}/{part.part}", **times), self._incidents(part.service, **times)
+        )
+        shared = [each for each in of_service if not is_limited_to_parts(each, part.service)]
+        by_id = {each.id: each for each in (*own, *shared)}
+        return list(by_id.values())
+
+    async def _incidents(self, name: str, **times: int) -> list[Incident]:
+        """Return the latest incidents that name a service or a part."""
+        query = urlencode({"state": "all", "service": name, "limit": PAGE_SIZE, **times})
         found = await self._engine.read_optional(f"/v1/incidents?{query}", Incidents) or Incidents()
         return found.incidents
 

@@ -78,6 +78,8 @@ class FakeEngine:
             case ["status-pages", *_]:
                 main = {"name": "/status", "title": "Service status", "path": "/status", "url": f"{self.url}/status"}
                 return web.json_response({"pages": [main, *self.answers.get("status_pages", [])]})
+            case ["incidents", _, "exclusions", "preview"]:
+                return web.json_response(self.answers["preview"])
             case ["customers"]:
                 listed = self.answers.get("customers") or sample_customers.customer_list()
                 return web.json_response(listed, status=202 if "computing" in listed else 200)

@@ -39,9 +39,9 @@ async def find_who_is_owed_a_credit(page, site):
     assert b"Acme Inc." in (await (await download.value).path()).read_bytes()
 
 
-async def open_acmes_incident(page):
+async def open_acmes_incident(page, site):
     await follow(page, "api/acme")
-    await page.locator("#period-incidents li a").click()
+    await page.locator(f"#incident-{site.shared.id} a").click()
 
 
 async def exclude_acmes_own_fault(page):
@@ -134,13 +134,14 @@ async def test_a_month_is_closed_and_corrected_without_a_shell(tmp_path):
     async with closed_month(tmp_path, console={"private": True}, supplier=supplier) as site, browser() as page:
         await sign_in(page, site, "ada", "operator")
         await find_who_is_owed_a_credit(page, site)
-        await open_acmes_incident(page)
+        await open_acmes_incident(page, site)
         await exclude_acmes_own_fault(page)
-        await check_that_a_viewer_cannot_act(await page.context.browser.new_page(), site)
+        async with await page.context.browser.new_page() as viewers_page:
+            await check_that_a_viewer_cannot_act(viewers_page, site)
         await return_to_acmes_row(page)
         await look_at_the_draft(page)
         await send_all(page, site)
-        await open_acmes_incident(page)
+        await open_acmes_incident(page, site)
         await undo_the_exclusion(page)
         await return_to_acmes_row(page)
         await send_the_correction(page, site)

@@ -9,6 +9,7 @@ from tests.dashboards import samples
 from tests.dashboards.conftest import console
 from tests.dashboards.console.page_support import missing, pages, text_of
 from tests.dashboards.sample_customers import customer_list
+from tests.dashboards.sample_services import outage, row
 
 
 async def list_pages(listed, *paths):
@@ -67,3 +68,12 @@ async def test_while_figures_are_computed_the_earlier_ones_stay_but_cannot_be_se
     assert " disabled " not in computed
     assert not missing(again, "Acme", "computing new figures")
     assert again.count(" disabled ") == again.count('data-dialog="send"')
+
+
+async def test_the_ticket_for_drafts_leads_to_them_and_leaves_the_home_page_healthy():
+    ticket = outage(samples.NOW, scope={"drafts": "2026-10"}, severity="ticket", services=[], affected=[])
+    home, page = await pages(
+        samples.state("well") | {"open": [ticket], "services": [row("shop", 20)]}, "/", f"/incidents/{ticket['id']}"
+    )
+    assert not missing(home, "All healthy", "Only unsent reports have a ticket")
+    assert "customers?period=2026-10" in page
