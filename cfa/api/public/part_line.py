@@ -56,7 +56,7 @@ class PartLineBuilder:
         page_after_seconds, _ = page_after(situation.config.inventory.services[self._service], had_short_outage=False)
         self._page_after_seconds = max(TRAFFIC_WAIT_SECONDS, page_after_seconds)
         self._timeline = book.timeline(part)
-        self._outages = [row for row in self._timeline.rows(*book.period) if row.kind == "outage"]
+        self._outages = [row for row in self._timeline.outage_rows(*book.period) if row.kind == "outage"]
 
     def build(self, target: float | None) -> Line:
         """Return the line. It is judged by the ``target``, or else by its service's objective."""
