@@ -1,0 +1,173 @@
+"""Close the month for 1,000 customers: compute all drafts, mail them without PDF, and time pages meanwhile.
+
+``fivenines up`` starts an hour after the end of a month in which each tenant was counted in every interval, and goes on
+scraping them. ``BENCH_CUSTOMERS`` changes their number.
+"""
+
+import asyncio
+import contextlib
+import json
+import os
+import random
+import sys
+import tempfile
+import time
+from collections.abc import Coroutine
+from pathlib import Path
+from typing import Any
+
+import aiohttp
+
+from benchmarks.figures import Result
+from benchmarks.tenant_pages import COUNTER, Replica, serving
+from cfa.reports.model.period import Period
+from collector.queries.ledger import LedgerReader
+from fivenines.config import load
+from fivenines_core.wire.interval import INTERVAL_SECONDS
+from tests.cfa.customers.closed_month import DAY, SLAS, settings_for
+from tests.cfa.customers.stored_month import Fault, write_state
+from tests.cfa.mail_server import Mailbox, mail_server
+from tests.cfa.people.company import TOKEN
+from tests.cfa.shell_world import eventually
+from tests.processes import cpu_seconds, memory_bytes, running
+from tests.site import site
+
+TENANTS = [f"tenant-{number}" for number in range(int(os.environ.get("BENCH_CUSTOMERS", "1000")))]
+MONTH = Period.parse("2026-10")
+STARTS_AT = MONTH.end + 3600
+PHASES = ("idle", "drafts", "sending")
+"""Each has a service of that name, which fails as it begins."""
+WARM_UP_SECONDS = 30
+PATIENCE_SECONDS = 3600
+
+
+def faults() -> list[Fault]:
+    """Return a daily outage of one tenant in a hundred, and a weekly one of everybody."""
+    choose = random.Random(0)
+    found = [Fault(at + 3600, check_seconds=120) for at in range(MONTH.start, MONTH.end, 7 * DAY)]
+    for at in range(MONTH.start + DAY // 2, MONTH.end, DAY):
+        hit = choose.sample(TENANTS, max(1, len(TENANTS) // 100))
+        found.append(Fault(at, {tenant: choose.randrange(60, 3600) for tenant in hit}))
+    return found
+
+
+def write_customers(path: Path) -> None:
+    """Write the CSV file."""
+    slas = list(SLAS)
+    rows = ["name,sla,services,to"]
+    for number, tenant in enumerate(TENANTS):
+        rows.append(f"{tenant},{slas[number % len(slas)]},api/{tenant},it@{tenant}.example")
+    path.write_text("\n".join(rows), encoding="utf-8")
+
+
+class Installation:
+    """The settings, the watched services, their webhooks, and the running program."""
+
+    def __init__(self, folder: Path, mail_address: str, stack: contextlib.ExitStack) -> None:
+        self._folder = folder
+        self._stack = stack
+        self._hooks = {phase: stack.enter_context(site()) for phase in PHASES}
+        self._sites = {phase: stack.enter_context(site()) for phase in PHASES}
+        self._pid = 0
+        settings = settings_for(folder, mail_address)
+        api = settings["services"]["api"]
+        api["checks"] = stack.enter_context(site()).url()
+        replica = stack.enter_context(serving(Replica(len(TENANTS), seed=0)))
+        api["counters"] |= {"scrape": replica, "total": COUNTER, "parts_max": len(TENANTS)}
+        settings["services"] = {"api": api}
+        for phase, served in self._sites.items():
+            settings["services"][phase] = {
+                "checks": [{"url": served.url(), "every": 1}],
+                "page_after": 5,
+                "notify": {"webhook": self._hooks[phase].url()},
+            }
+        settings["notify"] = {"webhook": stack.enter_context(site()).url()}
+        settings["customer_mail"] = {"server": mail_address, "security": "plain", "from": "sla@example.org"}
+        settings["customers"] = str(folder / "customers.csv")
+        write_customers(folder / "customers.csv")
+        self._config_file = folder / "fivenines.yaml"
+        self._config_file.write_text(json.dumps(settings), encoding="utf-8")
+        self.engine_url = settings["console"]["cfa"]
+
+    async def start(self) -> None:
+        """Write the month, roll it up as the collector would have done hour by hour, and start the program."""
+        config = load(self._config_file)
+        write_state(config, TENANTS, faults(), range(MONTH.start, STARTS_AT, INTERVAL_SECONDS))
+        with contextlib.closing(LedgerReader(config.collector.data_dir)) as reader:
+            await reader.roll_up_parts()
+        (self._folder / "weasyprint.py").write_text("raise ImportError\n")  # as if the PDF extra were not installed
+        command = [sys.executable, "-m", "tests.promises.shifted_cli", "up", "--config", str(self._config_file)]
+        environment = {"PROMISED_TIME": str(STARTS_AT), "PYTHONPATH": str(self._folder)}
+        self._pid = self._stack.enter_context(running(command, self._folder / "log", **environment))
+        await eventually(lambda: self._sites["idle"].asked >= WARM_UP_SECONDS, 10 * WARM_UP_SECONDS)
+
+    async def seconds_to_page(self, service: str) -> float:
+        """Let a service fail until the team is told, and then wait for the incident's end, so that the next is a new one."""
+        served = self._sites[service]
+        posts = self._hooks[service].posts
+        assert not posts, "the team was told of something else"
+        served.status = 500
+        await eventually(lambda: posts, PATIENCE_SECONDS)
+        served.status = 200
+        await eventually(lambda: len(posts) > 1, PATIENCE_SECONDS)
+        paged_at, _ = posts[0]
+        assert served.failed_at is not None
+        return paged_at - served.failed_at
+
+    async def measure(self, phase: str, work: Coroutine[Any, Any, None]) -> dict[str, float]:
+        """Return the cost of some work for the program and its children together, and the time to a page meanwhile."""
+        began = time.monotonic()
+        cpu_before = cpu_seconds((self._pid,))
+        page = asyncio.create_task(self.seconds_to_page(phase))
+        task = asyncio.create_task(work)
+        peak_bytes = 0
+        while not task.done():
+            peak_bytes = max(peak_bytes, memory_bytes((self._pid,)))
+            await asyncio.sleep(0.1)
+        await task
+        figures = {
+            f"{phase}_s": time.monotonic() - began,
+            f"{phase}_cpu_s": cpu_seconds((self._pid,)) - cpu_before,
+            f"{phase}_peak_mb": peak_bytes / 1e6,
+            f"{phase}_page_s": await page,
+        }
+        print(figures, file=sys.stderr)
+        return figures
+
+
+async def list_drafts(client: aiohttp.ClientSession) -> None:
+    """Have all drafts computed."""
+    async with client.get(f"/v1/customers?period={MONTH.name}") as response:
+        rows = (await response.json())["customers"]
+    assert len(rows) == len(TENANTS)
+    assert all(row["state"] == "draft" and row["lines"][0]["downtime_seconds"] for row in rows)
+
+
+async def send_all(client: aiohttp.ClientSession, mailbox: Mailbox) -> None:
+    """Send the drafts, and wait for the last mail."""
+    async with client.post("/v1/customers/send", json={"by": "ada", "period": MONTH.name}):
+        await eventually(lambda: len(mailbox.mails) >= len(TENANTS), PATIENCE_SECONDS)
+    assert len({address for (address,) in mailbox.reached}) == len(TENANTS)
+
+
+async def close_month(folder: Path) -> dict[str, float]:
+    """Return the figures of all phases."""
+    mailbox = Mailbox()
+    async with contextlib.AsyncExitStack() as stack:
+        host, port = await stack.enter_async_context(mail_server(mailbox, folder))
+        installation = Installation(folder, f"{host}:{port}", stack.enter_context(contextlib.ExitStack()))
+        await installation.start()
+        timeout = aiohttp.ClientTimeout(PATIENCE_SECONDS)
+        client = aiohttp.ClientSession(installation.engine_url, headers=TOKEN, timeout=timeout, raise_for_status=True)
+        await stack.enter_async_context(client)
+        figures = await installation.measure("idle", asyncio.sleep(10))
+        figures |= await installation.measure("drafts", list_drafts(client))
+        return figures | await installation.measure("sending", send_all(client, mailbox))
+
+
+def run() -> Result:
+    """Measure in a temporary folder."""
+    with tempfile.TemporaryDirectory(prefix="fivenines-customers-") as folder:
+        figures = asyncio.run(close_month(Path(folder)))
+    goal = "nothing: the goal is all drafts in two minutes and 1 GB, and no later page"
+    return Result(name="customers", figures=figures, ratio=None, against=goal)
