@@ -1,4 +1,4 @@
-"""Lay out the list of customers as a table with one row for each of their lines, and as CSV or XLSX (pure)."""
+"""Lay out the list of customers as a table with one row for each of their lines, and as CSV or XLSX (shell)."""
 
 import datetime as dt
 from collections.abc import Sequence

@@ -9,7 +9,7 @@ import typer
 from dashboards.console.wording import plural
 from fivenines.clients.alarm_engine import AlarmEngineClient
 from fivenines.commands.customers.options import PERIOD_FORMS, format_of, save
-from fivenines.commands.display.customer_table import customer_lines, link_lines
+from fivenines.commands.customers.table import customer_lines, link_lines
 from fivenines.commands.shared.config_options import ConfigOption
 from fivenines.commands.shared.connecting import COMPUTING_TIMEOUT_SECONDS, find_instance, reading_client
 from fivenines.commands.shared.errors import exit_on_error

@@ -12,7 +12,7 @@ from cfa.customers.releasing import corrected_version, unreached
 from dashboards.console.wording import plural
 from fivenines.clients.alarm_engine import AlarmEngineClient, EngineUnreachable, RequestRejected
 from fivenines.commands.customers.options import FinishedMonthOption, period_or_last_month
-from fivenines.commands.display.customer_table import customer_lines, refusal_lines
+from fivenines.commands.customers.table import customer_lines, refusal_lines
 from fivenines.commands.shared.config_options import ConfigOption
 from fivenines.commands.shared.confirming import YesOption, confirm_or_exit
 from fivenines.commands.shared.connecting import COMPUTING_TIMEOUT_SECONDS, find_instance, operator_client

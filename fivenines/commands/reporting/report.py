@@ -24,7 +24,7 @@ from fivenines.commands.shared.options import REGION, ConfigOption, RegionOption
 from fivenines.commands.shared.progress import spinner
 from fivenines.commands.shared.writing import writing_to
 from fivenines.config import Config
-from fivenines.config.status_pages import name_problem
+from fivenines.config.status_pages import name_problem, part_doubt
 from fivenines_core.model.listening import listener_url
 from fivenines_core.model.part_name import counted_form
 
@@ -169,6 +169,8 @@ def _report_on_demand(cfa: CfaConfig, services: list[str], *, public: bool) -> R
     for name in names:
         if problem := name_problem(name, cfa.inventory):
             raise ValueError(problem)
+        if doubt := part_doubt(name, cfa.inventory):
+            warn("--service", doubt)
     return cfa.default_report.model_copy(update={"only": names, "public": public})
 
 

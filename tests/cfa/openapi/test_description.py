@@ -27,7 +27,7 @@ async def engine_of(story: Story, folder):
     async def collectors(*_):
         return EmptyFeed()
 
-    async def no_points(_):
+    async def no_rows(_):
         return web.json_response([])
 
     ports = Ports(
@@ -38,7 +38,8 @@ async def engine_of(story: Story, folder):
         clock=lambda: story.evaluator.at,
     )
     ledger = web.Application()
-    ledger.router.add_get("/v1/points", no_points)
+    ledger.router.add_get("/v1/points", no_rows)
+    ledger.router.add_get("/v1/exclusions", no_rows)
     with EngineDatabase(folder / "state.db") as database:
         async with TestServer(ledger) as server:
             own = {
@@ -76,6 +77,7 @@ async def test_real_responses_conform_and_have_no_other_fields(tmp_path) -> None
         for schema in description["components"]["schemas"].values():
             schema["additionalProperties"] = False
         del description["paths"]["/v1/services/{name}/part"]  # it needs a ledger, which test_part_routes.py has
+        del description["paths"]["/v1/incidents/{id}/exclusions/preview"]  # it needs a ledger too
         for path, operations in description["paths"].items():
             content = operations["get"]["responses"]["200"]["content"] if "get" in operations else {}
             schema = content.get(JSON, {}).get("schema", {})

@@ -13,6 +13,5 @@ async def run(site: ClosedMonth, line: str, *, answer: str = "", status: int = 0
     """Return the result of a command that must end with this status."""
     words = [*shlex.split(line), "--config", str(site.config_file)]
     result = await asyncio.to_thread(CliRunner().invoke, app, words, input=answer, catch_exceptions=False)
-    print(f"$ fivenines {line}\n{result.output}")
     assert result.exit_code == status, result.output
     return result

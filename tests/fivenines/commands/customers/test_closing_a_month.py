@@ -38,6 +38,7 @@ async def test_the_guides_customers_get_a_report_once_and_then_a_correction(tmp_
         await run(site, f"customers report acme {month} --out {tmp_path}/latest.html")
         assert "Excluded" not in (tmp_path / "first.html").read_text()
         assert "Excluded" in (tmp_path / "latest.html").read_text()
+        assert "nobody" in (await run(site, f"customers report nobody {month}", status=2)).stderr
 
 
 async def test_the_list_fits_a_terminal_and_its_exports_hold_no_formula(tmp_path):

@@ -67,4 +67,5 @@ async def test_the_commands_take_and_show_tenants(tmp_path):
         hint = await outage.command(
             "maintenance", "add", "--scope", "service=api", "--scope", f"table={tenants}", *past
         )
-        assert [line.split()[4] for line in hint.stderr.splitlines()[1:]] == ["api/acme", "api/birch"]
+        assert [line.split()[4] for line in hint.stderr.splitlines()[3:]] == ["api/acme", "api/birch"]
+        assert "incidents exclude ID --for api/acme --for api/birch " in hint.stderr

@@ -1,4 +1,4 @@
-"""Lay out the list of customers as lines of a terminal (pure)."""
+"""Lay out the list of customers as lines of a terminal (shell)."""
 
 from collections.abc import Iterator, Sequence
 from urllib.parse import urlencode
