@@ -27,6 +27,7 @@ from cfa.reports.model.period import SEALED_SECONDS, Period
 from collector import process as collector
 from collector.config import CollectorConfig
 from collector.ledger.ledger import Ledger
+from collector.queries.ledger import LedgerReader
 from dashboards.console import app as console
 from fivenines.config import load
 from tests.cfa.customers.stored_month import Fault, write_state
@@ -132,6 +133,7 @@ class ClosedMonth:
         """Start only the collector, without the targets to scrape."""
         # Sealing the empty intervals between our few counts, and rolling them up, would cost each test twenty seconds.
         self._running.enter_context(patch.object(Ledger, "fill_gaps", return_value=0))
+        self._running.enter_context(patch.object(LedgerReader, "roll_up_parts"))
         running = started(collector.run, CollectorConfig(**self.settings["collector"]), collector.Ports(clock=self.now))
         self.collector_url = await self._running.enter_async_context(running)
 
