@@ -14,7 +14,7 @@ from cfa.reports.rendering.accounts import build_accounts
 from cfa.reports.rendering.heartbeats import job_lines
 from cfa.reports.rendering.listings import build_listings
 from cfa.reports.rendering.overview import MAX_CHARS, build_overview
-from cfa.reports.rendering.public.page import public_html, public_text
+from cfa.reports.rendering.public_page import public_html, public_text
 from cfa.reports.rendering.source_chart import STROKES, source_chart
 from cfa.reports.rendering.trend_charts import hours_chart, weeks_chart
 from fivenines_core.model.formatting import WHAT_IT_SEES

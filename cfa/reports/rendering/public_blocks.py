@@ -6,8 +6,8 @@ from typing import Literal, NamedTuple
 from cfa.reports.model.report import Report, ServiceUptime, TotalLine
 from cfa.reports.rendering import wording
 from cfa.reports.rendering.part_lines import basis_of_part
-from cfa.reports.rendering.public.durations import Durations
-from cfa.reports.rendering.public.events import Event, counted_events, uncounted_events
+from cfa.reports.rendering.public_durations import Durations
+from cfa.reports.rendering.public_events import Event, counted_events, uncounted_events
 
 Tone = Literal["met", "missed", "open"]
 _TONES: dict[str | None, Tone] = {"met": "met", "ok": "met", "missed": "missed", "breach": "missed"}

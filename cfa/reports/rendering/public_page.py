@@ -6,11 +6,11 @@ from pathlib import Path
 import jinja2
 
 from cfa.reports.model.report import Report
-from cfa.reports.rendering.public.document import build_document
+from cfa.reports.rendering.public_document import build_document
 from fivenines_core.io.logo import read_logo
 
 _TEMPLATES = jinja2.Environment(
-    loader=jinja2.FileSystemLoader(Path(__file__).parents[1] / "templates" / "public"),
+    loader=jinja2.FileSystemLoader(Path(__file__).parent / "templates" / "public"),
     autoescape=jinja2.select_autoescape(["html.j2"]),
     trim_blocks=True,
     lstrip_blocks=True,

@@ -6,7 +6,7 @@ from cfa.reports.model.period import Period
 from cfa.reports.model.report import Downtime, Report, ServiceUptime
 from cfa.reports.rendering import wording
 from cfa.reports.rendering.accounts import is_partial, is_scattered
-from cfa.reports.rendering.public.durations import Durations
+from cfa.reports.rendering.public_durations import Durations
 
 
 class Event(NamedTuple):

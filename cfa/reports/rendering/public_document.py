@@ -6,8 +6,8 @@ from typing import NamedTuple
 from cfa.reports.model.report import Report
 from cfa.reports.rendering import layout, wording
 from cfa.reports.rendering.heartbeats import job_lines
-from cfa.reports.rendering.public.blocks import Block, is_running, requests_block, uptime_block
-from cfa.reports.rendering.public.durations import Durations
+from cfa.reports.rendering.public_blocks import Block, is_running, requests_block, uptime_block
+from cfa.reports.rendering.public_durations import Durations
 
 Labelled = tuple[str, str]
 
