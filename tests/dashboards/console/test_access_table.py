@@ -122,6 +122,8 @@ def body_of(path, name, secret):
         "/v1/acknowledge": {"link": secret, "confirm": True},
         "/v1/ping": {"token": secret, "ping": {"kind": "success"}},
         "/v1/fire-drills": {"by": name},
+        "/api/incidents/{id}/exclude": {"by": name, "reason": "Their own fault"},
+        "/api/customers/send": {"by": name, "period": "2026-01"},
     }.get(path, {"by": name, "text": "Hello"})
 
 
@@ -149,6 +151,7 @@ async def gets_through(company, server, row, name, secret):
 async def test_who_may_use_each_route(tmp_path, monkeypatch, server, console):
     monkeypatch.setattr("cfa.people.routes.MAX_FAILURES_PER_MINUTE", 100)
     monkeypatch.setattr("cfa.reports.routes.run_in_child", AsyncMock(return_value=b""))  # a second for each visitor
+    monkeypatch.setattr("cfa.excluding.routes.run_in_child", AsyncMock(return_value=b"[]"))
     rows = rows_of({"console": CONSOLE, "engine": ENGINE, "standby": STANDBY}[server])
     async with company_in(tmp_path, **CONSOLES[console]) as company:
         secrets = await secrets_of(company)

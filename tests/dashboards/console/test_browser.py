@@ -29,11 +29,11 @@ async def test_updates_keep_focus_and_typed_text() -> None:
         await expect(page.locator(".row h2")).to_have_text(["maps"])
 
         await page.get_by_role("button", name="Silence…").click()
-        await page.get_by_label("Reason").fill("half a")
+        await page.get_by_label("Reason", exact=True).fill("half a")
         answers |= {"open": [], "services": answers["services"][3:]}
         await expect(page).to_have_title("All healthy · fivenines")
         await page.keyboard.type(" thought")
-        assert await page.get_by_label("Reason").input_value() == "half a thought"
+        assert await page.get_by_label("Reason", exact=True).input_value() == "half a thought"
 
 
 @pytest.mark.slow

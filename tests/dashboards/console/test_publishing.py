@@ -64,7 +64,7 @@ async def publish_to_one_tenant(page):
 
 
 async def retract_the_older_of_two_updates(page, outage):
-    await outage.command("incidents", "publish", outage.incident, "Nearly there.", "--for", "api/birch")
+    await outage.command("incidents", "publish", outage.incident, "Nearly there.", "--to", "api/birch")
     await expect(page.locator(".timeline button")).to_have_count(2)
     await page.locator("#retract").get_by_role("button", name="Retract").click()
     await expect(page.locator(".timeline li:has(button) q")).to_have_text(["Nearly there."])
