@@ -11,6 +11,8 @@ LIFECYCLE, COMMIT = "cfa/incidents/lifecycle.py", "cfa/delivery/commit.py"
 STATE = {"state", "opened_at", "paged_at", "closed_at", "closed_reason", "earlier"}
 """What only the lifecycle gives an incident; triage shows people their own view of it."""
 VIEW = "cfa/incidents/triaged.py"
+DESK = "cfa/customers/desk.py"
+"""Its ``state`` is that of a customer's report."""
 
 
 @cache
@@ -36,7 +38,7 @@ def test_only_the_lifecycle_module_creates_incidents():
 @pytest.mark.slow
 def test_only_the_lifecycle_module_changes_an_incidents_state():
     changed = {path for path, node in calls("replace") if STATE & {keyword.arg for keyword in node.keywords}}
-    assert changed == {LIFECYCLE, VIEW}
+    assert changed - {DESK} == {LIFECYCLE, VIEW}
 
 
 @pytest.mark.slow

@@ -233,7 +233,11 @@ def test_the_closed_outage_and_the_healthy_tenants_keep_their_figures(run: Run) 
     figures = (*FIGURES, "failed_requests", "scattered_seconds")
     for name in run.before["tenants"].keys() - FAILING_TENANTS:
         before, after = run.before["tenants"][name], run.after["tenants"][name]
-        assert pick(after, *figures) == pick(before, *figures), name
+        expected = pick(before, *figures)
+        if name == "files/cedar":  # its exclusion is no longer called planned work (docs/reference/upgrade.md)
+            assert after["excluded_downtime_seconds"] == before["planned_downtime_seconds"]
+            expected |= {"planned_seconds": 0, "planned_downtime_seconds": 0, "failed_requests": 0}
+        assert pick(after, *figures) == expected, name
         recorded_outages = [pick(outage, *OUTAGE_FIELDS) for outage in before["outages"]]
         assert [pick(outage, *OUTAGE_FIELDS) for outage in after["outages"]] == recorded_outages, name
 

@@ -2,11 +2,15 @@
 
 from collections.abc import Collection, Iterable
 from dataclasses import dataclass, replace
+from functools import lru_cache
 
 from cfa.reports.model.period import Period
 from cfa.uptime.terms import TermsHistory
 from fivenines_core.model.contracts import Customer
 from fivenines_core.model.status_page import is_part
+
+# The engine asks for the same few periods for each of a thousand customers, and a page may be waiting meanwhile.
+_period_containing = lru_cache(maxsize=256)(Period.containing)
 
 
 @dataclass(frozen=True, slots=True)
@@ -45,10 +49,10 @@ def period_at(customer: Customer, history: TermsHistory, at: float, zone: str) -
 
 def _calendar_period(customer: Customer, history: TermsHistory, at: float, zone: str) -> Period:
     unit = history.customer_at(customer, at).sla.every
-    period = Period.containing(at, unit, zone)
+    period = _period_containing(at, unit, zone)
     # If the contract has changed its unit within that period, the new unit applies.
     new_unit = history.customer_at(customer, period.end).sla.every
-    return period if new_unit == unit else Period.containing(at, new_unit, zone)
+    return period if new_unit == unit else _period_containing(at, new_unit, zone)
 
 
 def periods_for(
