@@ -8,7 +8,7 @@ from msgspec.structs import replace
 from cfa.config import CfaConfig
 from cfa.customers.documents import Draft
 from cfa.customers.drafts import Computed, Drafts
-from cfa.customers.releasing import next_document, next_version, state_of, unreached
+from cfa.customers.releasing import next_document, next_version, state_of
 from cfa.customers.sent import ReportKey, SentReport, SentReports
 from cfa.reports.model.period import Period
 from fivenines_core.wire.api_customers import CustomerRow, ReportState, SendResult
@@ -62,8 +62,8 @@ class Desk:
                     report = SentReport(row.name, row.period, next_version(row, by, self._clock()))
                     released.append((report, next_document(draft)))
                     queued.append(row.name)
-                elif state in ("sending", "sent", "refused") and unreached(row):
-                    await self._sent.send_again(ReportKey(row.name, row.period, len(row.sent)), unreached(row))
+                elif state in ("sending", "sent", "refused") and row.unreached:
+                    await self._sent.send_again(ReportKey(row.name, row.period, len(row.sent)), row.unreached)
                     queued.append(row.name)
                 else:
                     skipped[row.name] = state if row.to else "no_address"

@@ -4,7 +4,7 @@ To *release* a report is to store it as it is, with the addresses that are owed 
 """
 
 import hashlib
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable
 
 import msgspec
 
@@ -24,7 +24,7 @@ def state_of(row: CustomerRow, computed_at: float) -> ReportState:
         return "changed"
     if latest.waiting:
         return "sending"
-    return "refused" if latest.refused and unreached(row) else "sent"
+    return "refused" if latest.refused and row.unreached else "sent"
 
 
 def _stated(lines: Iterable[CustomerLine]) -> list[tuple[int, str, float | None]]:
@@ -38,22 +38,11 @@ def digest_of(rows: Iterable[CustomerRow]) -> str:
     return hashlib.sha256(msgspec.json.encode(finished, order="sorted")).hexdigest()[:16]
 
 
-def unreached(row: CustomerRow) -> tuple[str, ...]:
-    """Return the customer's present addresses that neither have the latest version, nor wait for it."""
-    latest = row.sent[-1]
-    return tuple(address for address in row.to if address not in (*latest.delivered, *latest.waiting))
-
-
-def corrected_version(sent: Sequence[SentVersion]) -> SentVersion | None:
-    """Return the version that a further one would correct. One that reached nobody needs no correction."""
-    return next((version for version in reversed(sent) if version.delivered or version.waiting), None)
-
-
 def next_version(row: CustomerRow, by: str | None, now: float) -> SentVersion:
     """Return the record of a new report with the row's figures."""
     return SentVersion(
         version=len(row.sent) + 1,
-        is_correction=corrected_version(row.sent) is not None,
+        is_correction=row.to_correct is not None,
         released_at=now,
         by=by,
         lines=row.lines,
@@ -63,8 +52,8 @@ def next_version(row: CustomerRow, by: str | None, now: float) -> SentVersion:
 
 def next_document(draft: Draft) -> bytes:
     """Return the report as it would be sent now."""
-    corrected = corrected_version(draft.row.sent)
-    if corrected is None or draft.row.state != "changed":
+    corrected = draft.row.to_correct
+    if corrected is None:
         return draft.document
     return as_correction(draft.document, len(draft.row.sent) + 1, corrected.released_at)
 

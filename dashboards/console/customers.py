@@ -56,33 +56,18 @@ def figures_text(line: CustomerLine) -> str:
     return text if line.credit_percent is None else f"{text}, credit {customer_wording.credit(line)}"
 
 
-def recipients(row: CustomerRow) -> list[str]:
-    """Return the addresses that would get a mail now. An unchanged report goes only to those that lack it."""
-    if row.state in ("draft", "changed"):
-        return list(row.to)
-    if not row.sent:
-        return []
-    latest = row.sent[-1]
-    return [address for address in row.to if address not in (*latest.delivered, *latest.waiting)]
-
-
 def sendable(rows: Sequence[CustomerRow]) -> list[CustomerRow]:
     """Return the rows that "Send all" sends."""
-    return [row for row in rows if row.state in SENDABLE and recipients(row)]
-
-
-def needs_correction(row: CustomerRow) -> bool:
-    """Return whether the next mail is a correction. A report that has reached nobody needs none."""
-    return row.state == "changed" and any(version.delivered or version.waiting for version in row.sent)
+    return [row for row in rows if row.state in SENDABLE and row.recipients]
 
 
 def sending_counts(rows: Sequence[CustomerRow]) -> list[str]:
     """Return the lines of the confirmation of "Send all"."""
     going = sendable(rows)
-    addresses = sum(len(recipients(row)) for row in going)
+    addresses = sum(len(row.recipients) for row in going)
     counts = {
         "With a credit": sum(map(customer_wording.is_owed_credit, going)),
-        "Corrections": sum(map(needs_correction, going)),
+        "Corrections": sum(row.to_correct is not None for row in going),
         "Refused before, and tried again": sum(row.state == "refused" for row in going),
         "Left out for lack of an address": sum(not row.to for row in rows),
     }

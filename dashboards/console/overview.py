@@ -71,11 +71,11 @@ def headline(
         title = f"No data for {wording.roughly(response.monitoring.data_age_seconds or 0.0)}"
         reason = response.monitoring.feed_error or "check the canaries and the collector"
         return Headline("unknown", title, f"The figures below are old: {reason}.")
-    if acute := [each for each in response.incidents if incident.is_acute(each)]:
+    if acute := [each for each in response.incidents if not each.is_about_standing_errors]:
         worst = min(acute, key=_urgency)
         card = incident.card(worst, response.at, zone)
         return Headline(card.mood, card.title, card.brief, worst)
-    no_incident = _lasting_tickets_text(response.incidents)
+    no_incident = "Only standing errors have a ticket." if response.incidents else "No incident is open."
     total = wording.plural(sum(response.counts.values()), "service")
     for name, display in STATES.items():
         if name != "ok" and response.counts.get(name):
@@ -97,12 +97,6 @@ def headline(
     if response.incidents:
         return Headline("healthy", "All healthy", f"{total}. {no_incident}")
     return Headline("healthy", "All healthy", f"{total}, no open incident.")
-
-
-def _lasting_tickets_text(tickets: Sequence[Incident]) -> str:
-    """Say what is open while nothing is acute."""
-    kinds = {"standing errors" if each.is_about_standing_errors else "unsent reports" for each in tickets}
-    return f"Only {wording.listing(sorted(kinds))} have a ticket." if kinds else "No incident is open."
 
 
 def _urgency(candidate: Incident) -> tuple[bool, ...]:

@@ -1,5 +1,6 @@
 """Turn the services' timelines into data frames (pure)."""
 
+from collections.abc import Mapping
 from itertools import pairwise
 
 import pandas as pd
@@ -83,7 +84,7 @@ def steps_of(start: float, end: float, every: str | None, zone: str) -> list[Spa
     return list(pairwise(edges))
 
 
-def uptime_frame(book: UptimeBook, objectives_by_step: dict[Span, ObjectiveOf], zone: str) -> pd.DataFrame:
+def uptime_frame(book: UptimeBook, objectives_by_step: Mapping[Span, ObjectiveOf], zone: str) -> pd.DataFrame:
     """Return a row for each service and step. A service that is not configured needs some watched time."""
     rows = []
     for service in book.services():

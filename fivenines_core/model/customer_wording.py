@@ -35,6 +35,22 @@ def state(row: CustomerRow) -> str:
     return STATES[row.state]
 
 
+def lacks_data(row: CustomerRow, line: CustomerLine) -> bool:
+    """Return whether too little was watched. For most of a running period, that is to be expected."""
+    if row.state == "running":
+        return line.uptime is None
+    return line.uptime_verdict == "not_enough_watched"
+
+
+def verdict(row: CustomerRow, line: CustomerLine) -> str:
+    """Word a line's verdict: ``met``, ``missed``, ``no verdict yet``."""
+    if lacks_data(row, line):
+        return "not enough watched"
+    if line.uptime_verdict == "missed":
+        return "missed"
+    return "no verdict yet" if row.state == "running" else "met"
+
+
 def credit_percent(percent: float | None) -> str:
     """Format a credit as ``10 %`` or ``none``. A contract without credits gets a dash."""
     if percent is None:
@@ -63,10 +79,12 @@ def summary(rows: Sequence[CustomerRow]) -> str:
     """Sum up a list: ``150 customers: 3 missed their target, 2 are owed a credit``."""
     if not rows:
         return "No customer has a contract in this period."
-    missed = sum(_has_verdict(row, "missed") for row in rows)
+    missed = sum(map(_has_missed, rows))
     owed = sum(map(is_owed_credit, rows))
-    unjudged = sum(_has_verdict(row, "not_enough_watched") for row in rows)
+    unjudged = sum(any(lacks_data(row, line) for line in row.lines) for row in rows)
     findings = [f"{missed:,} missed their target" if missed else "none missed their target"]
+    if any(row.state == "running" for row in rows):
+        findings[0] += " so far"
     if owed:
         findings.append(f"{owed:,} {'is' if owed == 1 else 'are'} owed a credit")
     if unjudged:
@@ -79,5 +97,5 @@ def is_owed_credit(row: CustomerRow) -> bool:
     return any(line.credit_percent for line in row.lines)
 
 
-def _has_verdict(row: CustomerRow, verdict: str) -> bool:
-    return any(line.uptime_verdict == verdict for line in row.lines)
+def _has_missed(row: CustomerRow) -> bool:
+    return any(line.uptime_verdict == "missed" for line in row.lines)

@@ -74,6 +74,26 @@ class CustomerRow(msgspec.Struct, frozen=True, kw_only=True):
     page_path: str = ""
     page_url: str = ""
 
+    @property
+    def unreached(self) -> tuple[str, ...]:
+        """The present addresses that neither have the latest sent version, nor wait for it."""
+        if not self.sent:
+            return ()
+        latest = self.sent[-1]
+        return tuple(address for address in self.to if address not in (*latest.delivered, *latest.waiting))
+
+    @property
+    def recipients(self) -> tuple[str, ...]:
+        """The addresses that would get a mail now. An unchanged report goes only to those that lack it."""
+        return self.to if self.state in ("draft", "changed") else self.unreached
+
+    @property
+    def to_correct(self) -> SentVersion | None:
+        """The version that the next mail would correct. One that reached nobody needs no correction."""
+        if self.state != "changed":
+            return None
+        return next((version for version in reversed(self.sent) if version.delivered or version.waiting), None)
+
 
 class CustomerList(msgspec.Struct, frozen=True, kw_only=True):
     """The response of ``GET /v1/customers``, the worst customer first.

@@ -44,8 +44,8 @@ def _line(line: ServiceUptime) -> CustomerLine:
 
 
 def used_fraction(line: CustomerLine) -> float:
-    """Return how much of the allowed downtime is used. A target of 100 % is taken to allow a millisecond."""
-    return (line.downtime_seconds or 0.0) / max(line.downtime_allowed_seconds, 0.001)
+    """Return how much of the allowed downtime is used. Every target allows some."""
+    return (line.downtime_seconds or 0.0) / line.downtime_allowed_seconds
 
 
 def is_at_risk(row: CustomerRow) -> bool:

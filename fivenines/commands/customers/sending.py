@@ -8,7 +8,6 @@ from typing import Annotated
 import msgspec
 import typer
 
-from cfa.customers.releasing import corrected_version, unreached
 from dashboards.console.wording import plural
 from fivenines.clients.alarm_engine import AlarmEngineClient, EngineUnreachable, RequestRejected
 from fivenines.commands.customers.options import FinishedMonthOption, period_or_last_month
@@ -82,13 +81,7 @@ def _choose(listed: CustomerList, names: Sequence[str]) -> list[CustomerRow]:
 
 def _would_go(row: CustomerRow, *, is_named: bool) -> bool:
     """Return whether a report would be sent. An address that was added later gets it only if its customer is named."""
-    return (is_named or row.state in SENDABLE) and bool(_recipients(row))
-
-
-def _recipients(row: CustomerRow) -> tuple[str, ...]:
-    if row.state in ("draft", "changed"):
-        return row.to
-    return unreached(row) if row.sent else ()
+    return (is_named or row.state in SENDABLE) and bool(row.recipients)
 
 
 def _print_left_out(rows: Sequence[CustomerRow]) -> None:
@@ -102,8 +95,8 @@ def _print_left_out(rows: Sequence[CustomerRow]) -> None:
 
 def _print_plan(going: CustomerList) -> None:
     rows = going.customers
-    addresses = [address for row in rows for address in _recipients(row)]
-    corrections = [row.name for row in rows if row.state == "changed" and corrected_version(row.sent)]
+    addresses = [address for row in rows for address in row.recipients]
+    corrections = [row.name for row in rows if row.to_correct]
     typer.echo("\n".join(customer_lines(going)))
     typer.echo(f"\n{plural(len(rows), 'report')} for {going.period} would go to {_some_of(addresses)}.")
     if corrections:
@@ -127,7 +120,7 @@ def _follow(client: AlarmEngineClient, period: str, names: Collection[str], seco
 
 
 def _print_outcome(rows: Sequence[CustomerRow], period: str) -> None:
-    sent = [row for row in rows if not unreached(row) and not row.sent[-1].waiting]
+    sent = [row for row in rows if not row.unreached and not row.sent[-1].waiting]
     waiting = [row.name for row in rows if row.sent[-1].waiting]
     typer.echo(f"Sent {len(sent):,} of {len(rows):,}.")
     for line in refusal_lines(rows):

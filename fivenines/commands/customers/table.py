@@ -20,7 +20,7 @@ def customer_lines(listed: CustomerList) -> Iterator[str]:
     lines = [line for row in listed.customers for line in row.lines]
     if any(line.uptime_estimated for line in lines):
         yield "~ means estimated."
-    if any(line.uptime_verdict == "not_enough_watched" for line in lines):
+    if any(customer_wording.lacks_data(row, line) for row in listed.customers for line in row.lines):
         yield "? means that too little was watched to say that the target was met."
     if any(row.state == "changed" for row in listed.customers):
         yield f"changed: {customer_wording.EXPLANATIONS['changed']}"
@@ -32,18 +32,18 @@ def _cells(row: CustomerRow, period: str) -> Iterator[tuple[str, ...]]:
     target = f"{row.target * 100:.10g} %"
     state = customer_wording.state(row)
     if len(row.lines) == 1:
-        yield name, target, *_figures(row.lines[0]), state
+        yield name, target, *_figures(row, row.lines[0]), state
         return
     yield name, target, "", "", "", state
     for line in row.lines:
-        yield f"  {one_line(line.service)}", "", *_figures(line), ""
+        yield f"  {one_line(line.service)}", "", *_figures(row, line), ""
 
 
-def _figures(line: CustomerLine) -> tuple[str, str, str]:
+def _figures(row: CustomerRow, line: CustomerLine) -> tuple[str, str, str]:
     uptime = "no data" if line.uptime is None else format_percent(line.uptime)
     if line.uptime_estimated:
         uptime = f"~{uptime}"
-    if line.uptime_verdict == "not_enough_watched":
+    if customer_wording.lacks_data(row, line):
         uptime += "?"
     return uptime, customer_wording.time_left(line), customer_wording.credit(line)
 

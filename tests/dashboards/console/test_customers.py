@@ -9,7 +9,7 @@ from tests.dashboards import samples
 from tests.dashboards.conftest import console
 from tests.dashboards.console.page_support import missing, pages, text_of
 from tests.dashboards.sample_customers import customer_list
-from tests.dashboards.sample_services import outage, row
+from tests.dashboards.sample_services import outage
 
 
 async def list_pages(listed, *paths):
@@ -70,10 +70,18 @@ async def test_while_figures_are_computed_the_earlier_ones_stay_but_cannot_be_se
     assert again.count(" disabled ") == again.count('data-dialog="send"')
 
 
-async def test_the_ticket_for_drafts_leads_to_them_and_leaves_the_home_page_healthy():
+async def test_the_ticket_for_drafts_leads_to_them():
     ticket = outage(samples.NOW, scope={"drafts": "2026-10"}, severity="ticket", services=[], affected=[])
-    home, page = await pages(
-        samples.state("well") | {"open": [ticket], "services": [row("shop", 20)]}, "/", f"/incidents/{ticket['id']}"
-    )
-    assert not missing(home, "All healthy", "Only unsent reports have a ticket")
+    (page,) = await pages(samples.state("well") | {"open": [ticket]}, f"/incidents/{ticket['id']}")
     assert "customers?period=2026-10" in page
+
+
+async def test_in_the_middle_of_a_month_nobody_is_said_to_lack_data():
+    listed = customer_list()
+    for customer in listed["customers"]:
+        customer["state"] = "running"
+        for line in customer["lines"]:
+            line["uptime_verdict"] = "not_enough_watched"
+    (page,) = await list_pages(listed, "/customers")
+    assert not missing(page, "none missed their target so far", "no verdict yet")
+    assert "watched" not in text_of(page)
