@@ -259,7 +259,7 @@ class Features:
         def was_sent(customer: str, period: str) -> bool:
             return bool(self._customers.sent.versions(customer, period))
 
-        return ExclusionsApi(self.engine, self.database, self.uptime, self.operators, was_sent)
+        return ExclusionsApi(self.engine, self.uptime, self.operators, was_sent)
 
     # --- subscriptions by mail ---
 

@@ -7,7 +7,7 @@ import msgspec
 
 from cfa.reports.model.public_fields import from_document, to_document
 from cfa.reports.model.report import Report
-from fivenines_core.wire.api_customers import CustomerRow
+from fivenines_core.wire.api_customers import CustomerRow, SentVersion
 
 
 class Draft(msgspec.Struct, frozen=True):
@@ -27,8 +27,9 @@ def unpack(document: bytes) -> Report:
     return from_document(msgspec.json.decode(zlib.decompress(document)))
 
 
-def as_correction(document: bytes, version: int, replaces: float) -> bytes:
-    """Return a report with the mark that it replaces the one that was released at the time ``replaces``."""
+def as_correction(document: bytes, version: int, corrected: SentVersion) -> bytes:
+    """Return a report with the mark that it replaces an earlier one."""
     report = unpack(document)
     assert report.contract is not None
-    return pack(replace(report, contract=replace(report.contract, version=version, replaces=replaces)))
+    contract = replace(report.contract, version=version, replaces=corrected.released_at, replaced_lines=corrected.lines)
+    return pack(replace(report, contract=contract))

@@ -29,6 +29,7 @@ COLUMNS: dict[str, type] = {
     "excluded_downtime_seconds": float,
     "watched_seconds": float,
     "uptime_estimated": bool,
+    "lacks_requests": bool,
     "start_utc": dt.datetime,
     "end_utc": dt.datetime,
     "state": str,

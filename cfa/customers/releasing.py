@@ -55,11 +55,13 @@ def next_document(draft: Draft) -> bytes:
     corrected = draft.row.to_correct
     if corrected is None:
         return draft.document
-    return as_correction(draft.document, len(draft.row.sent) + 1, corrected.released_at)
+    return as_correction(draft.document, len(draft.row.sent) + 1, corrected)
 
 
 def needs_review(row: CustomerRow) -> bool:
     """Return whether a report stays a draft even under ``send: automatically``, because its credit is uncertain."""
+    if any(line.lacks_requests for line in row.lines):
+        return True
     return any(
         line.credit_rests_on_estimate or line.credit_is_minimum or line.uptime_verdict == "not_enough_watched"
         for line in row.lines

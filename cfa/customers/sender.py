@@ -24,7 +24,7 @@ from cfa.reports.publishing.receivers import build_mail
 
 REPORTS_PER_BATCH = 20
 POLL_SECONDS = 0.5
-REMOVED = "not sent, because the address was removed"
+REMOVED = "the address was removed from the customer"
 
 
 class _Deferral(NamedTuple):

@@ -15,11 +15,11 @@ from cfa.feeds.port import FeedUnavailable
 from cfa.incidents.actions import OperatorAction
 from cfa.incidents.exclusions import after_action
 from cfa.incidents.incident import Incident
+from cfa.incidents.public_updates import is_about_parts
 from cfa.reports.generating.customers import record_needed_from
 from cfa.reports.generating.job_process import ReportFailed, run_in_child
 from cfa.reports.model.period import Period
 from cfa.services.live import LiveUptime
-from cfa.state.database import ALL, EngineDatabase
 from cfa.uptime.record import RecordedOutage
 from cfa.uptime.scattered import MAX_UNREAD_SECONDS
 from fivenines_core.io.responses import RequestRejected, json_response
@@ -44,13 +44,11 @@ class ExclusionsApi:
     def __init__(
         self,
         engine: Engine,
-        database: EngineDatabase,
         uptime: LiveUptime,
         operators: OperatorApi,
         was_sent: Callable[[str, str], bool],
     ) -> None:
         self._engine = engine
-        self._database = database
         self._uptime = uptime
         self._operators = operators
         self._was_sent = was_sent
@@ -67,6 +65,14 @@ class ExclusionsApi:
         body: ExcludeBody = await parse_body(request, ExcludeBody)
         plan = await self._plan(request, "exclude", body.services)
         action = replace(plan.action, by=body.by, text=body.reason, public_reason=body.public_reason.strip())
+        # The reason may name the tenant that failed, and would appear on the page of the whole service.
+        is_about_some = is_about_parts(plan.incident) or any(outage.is_limited_to_parts for outage in plan.outages)
+        if action.public_reason and not action.services and is_about_some:
+            problem = f"{action.subject} may concern only some customers, so say whom the public reason is for"
+            service = plan.outages[0].service
+            raise RequestRejected(
+                422, "bad_value", f"{problem}: --for {service}/NAME, or --for {service} for everybody"
+            )
         await self._operators.submit(action)
         return await self.list_exclusions(request)
 
@@ -112,19 +118,16 @@ class ExclusionsApi:
         """Return what a request amounts to. Raises :class:`RequestRejected` if it could have no effect."""
         incident = await self._incident(request)
         began_at = incident.earlier[0].first_failure_at if incident.earlier else incident.first_failure_at
-        until = incident.closed_at or self._engine.now()
-        simultaneous = await self._database.run(self._database.incidents, began_at, until, ALL)
-        folded = tuple(other.id for other in simultaneous if other.folded_into == incident.id)
         record = await self._uptime.record(began_at - MAX_UNREAD_SECONDS)
         recorded = (outage for by_id in record.outages.values() for outage in by_id.values())
-        outages = [outage for outage in recorded if outage.incident in (incident.id, *folded)]
+        outages = [outage for outage in recorded if outage.incident == incident.id]
 
         names = tuple(dict.fromkeys(self._renames.name(counted_form(name)) for name in typed))
         if kind == "exclude":
             _check_excludable(incident, names, {self._renames.name(outage.service) for outage in outages})
         else:
             _check_undoable(incident, names, await self._in_force(incident))
-        action = OperatorAction(kind=kind, by="", subject=incident.id, services=names, folded=folded)
+        action = OperatorAction(kind=kind, by="", subject=incident.id, services=names)
         return _Plan(action, incident, outages)
 
     async def _incident(self, request: web.Request) -> Incident:
@@ -139,10 +142,6 @@ class ExclusionsApi:
 
 
 def _check_excludable(incident: Incident, names: Sequence[str], services: set[str]) -> None:
-    if incident.folded_into:
-        raise RequestRejected(
-            422, "bad_value", f"{incident.id} became part of {incident.folded_into}; exclude that one"
-        )
     if not services:
         remedy = "to take a time out of the counts, use: fivenines ledger exclude"
         raise RequestRejected(422, "bad_value", f"{incident.id} has no recorded downtime; {remedy}")

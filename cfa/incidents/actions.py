@@ -85,8 +85,7 @@ class OperatorAction:
     worse_since: tuple[ServiceName, ...] = ()
     """For such an acknowledgement: the services that have got worse since it was given."""
     public_reason: str = ""
-    folded: tuple[str, ...] = ()
-    """For an exclusion: the reason that customers read, and the incidents that were folded into its subject."""
+    """For an exclusion: the reason that customers read."""
     update: int | None = None
     """For a retraction: the number of the update, unless it is the newest one that is standing."""
 

@@ -20,7 +20,6 @@ def after_action(exclusions: Sequence[IncidentExclusion], action: OperatorAction
             by=action.by,
             reason=action.text,
             public_reason=action.public_reason,
-            folded=action.folded,
         )
         for service in services
     ]

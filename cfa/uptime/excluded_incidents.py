@@ -28,7 +28,7 @@ class ExcludedTime(NamedTuple):
 
 def with_excluded_incidents_named(outages: list[RecordedOutage], excuses: Sequence[Excuse]) -> list[RecordedOutage]:
     """Return the outages, with the incident's id on each further record of an excluded incident."""
-    excluded = {incident for excuse in excuses for incident in excuse.incidents}
+    excluded = {excuse.incident for excuse in excuses if excuse.incident}
     known = [outage for outage in outages if outage.incident in excluded]
     if not known:
         return outages
@@ -63,7 +63,7 @@ def excluded_times(outages: Sequence[RecordedOutage], evidence: UptimeEvidence) 
 
 
 def _times_of(excuse: Excuse, outages: Sequence[RecordedOutage], evidence: UptimeEvidence) -> Iterator[Span]:
-    if not excuse.incidents:
+    if not excuse.incident:
         yield excuse.start, excuse.end
         return
     # In everybody's outage, a quiet tenant may have had a single failed request, and so no record of its own.
@@ -75,7 +75,7 @@ def _times_of(excuse: Excuse, outages: Sequence[RecordedOutage], evidence: Uptim
 
 def at_usual_level(shares: IntervalShares, times: Sequence[ExcludedTime]) -> IntervalShares:
     """Return the failures, with no more beside an excluded incident than in the interval before or after it."""
-    spans = union(whole_intervals(*span) for each in times if each.excuse.incidents for span in each.spans)
+    spans = union(whole_intervals(*span) for each in times if each.excuse.incident for span in each.spans)
     if not spans:
         return shares
     failures = shares.failures.copy()

@@ -51,18 +51,18 @@ class Excuse(msgspec.Struct, frozen=True):
     needs: dict[str, list[str]] = {}
     note: ExclusionNote | None = None
     """Planned work has none."""
-    incidents: tuple[str, ...] = ()
-    """If there are any, only their outages are excused."""
+    incident: str | None = None
+    """If it is set, only that incident's outages are excused."""
 
     @property
     def is_for_everything(self) -> bool:
         """True if it covers every failure of its time."""
-        return not self.scope and not self.incidents
+        return not self.scope and self.incident is None
 
     def concerns(self, outage: RecordedOutage) -> bool:
         """Return whether an outage has the right time and incident, whatever its scope."""
         is_during = self.start < outage.ended_at and outage.started_at < self.end
-        return is_during and (not self.incidents or outage.incident in self.incidents)
+        return is_during and (self.incident is None or outage.incident == self.incident)
 
     def covers(self, scope: Mapping[str, str]) -> bool:
         """Return whether the ``scope`` of a failure lies inside the scope of this excuse."""
@@ -115,8 +115,7 @@ def excused_incident(exclusion: IncidentExclusion, renames: Renames) -> Excuse:
     note = ExclusionNote(
         by=exclusion.by, reason=exclusion.reason, public_reason=exclusion.public_reason, part=_part_named(name, renames)
     )
-    incidents = (exclusion.incident, *exclusion.folded)
-    return Excuse(0, ceil(exclusion.at), _scope_of({"table": name}, renames), note=note, incidents=incidents)
+    return Excuse(0, ceil(exclusion.at), _scope_of({"table": name}, renames), note=note, incident=exclusion.incident)
 
 
 def _part_named(name: str, renames: Renames) -> str | None:

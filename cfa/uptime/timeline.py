@@ -242,7 +242,7 @@ class Timeline:
                     ended_at=min(excuse.end, max(until for _, until in times)),
                     downtime_seconds=round(seconds, 3),
                     public_reason=excuse.note.public_reason,
-                    incident=excuse.incidents[0] if excuse.incidents else None,
+                    incident=excuse.incident,
                     by=excuse.note.by,
                     reason=excuse.note.reason,
                 )

@@ -52,6 +52,8 @@ def figures_text(line: CustomerLine) -> str:
     """Say what a report states: ``down 1 h, missed, credit 10 %``."""
     if line.downtime_seconds is None:
         return "no data"
+    if line.lacks_requests:
+        return customer_wording.NO_REQUESTS
     text = f"{wording.downtime(line.downtime_seconds)}, {wording.phrase(line.uptime_verdict)}"
     return text if line.credit_percent is None else f"{text}, credit {customer_wording.credit(line)}"
 
@@ -67,6 +69,7 @@ def sending_counts(rows: Sequence[CustomerRow]) -> list[str]:
     addresses = sum(len(row.recipients) for row in going)
     counts = {
         "With a credit": sum(map(customer_wording.is_owed_credit, going)),
+        "With a tenant that had no requests": sum(any(line.lacks_requests for line in row.lines) for row in going),
         "Corrections": sum(row.to_correct is not None for row in going),
         "Refused before, and tried again": sum(row.state == "refused" for row in going),
         "Left out for lack of an address": sum(not row.to for row in rows),

@@ -69,6 +69,7 @@ LINE_COLUMNS = {
     "credit_percent": "float64",
     "credit_is_minimum": "bool",
     "credit_rests_on_estimate": "bool",
+    "lacks_requests": "bool",
 }
 
 

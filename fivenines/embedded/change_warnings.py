@@ -10,16 +10,33 @@ from fivenines.config.misfits import misfit_mutes
 from fivenines.config.successors import Saved, rename_hints
 from fivenines.embedded.resolved import saved_settings
 
+MAX_NAMED = 5
 _ADDRESS_KEYS = ("host", "port", "read_token_file", "operator_token_file")
 
 
 def change_warnings(config: Config) -> list[str]:
-    """Return the hints about renames, and the running engine's silences and windows that would fit no service.
+    """Return the hints about renames and customers who leave, and the silences and windows that would fit no service.
 
     The engine is queried only if this state folder has been used: another may be listening on the same port.
     """
     previous = saved_settings(config.state_dir) if config.services else {}
-    return [*rename_hints(config, previous), *_misfit_mutes(config, previous)] if previous else []
+    if not previous:
+        return []
+    return [*rename_hints(config, previous), *removed_customers(config, previous), *_misfit_mutes(config, previous)]
+
+
+def removed_customers(config: Config, previous: Saved) -> Iterator[str]:
+    """Yield one warning if customers are gone, because last month's credit may still be owed to them."""
+    removed = [name for name in previous.get("customers", ()) if name not in config.customers]
+    if not removed:
+        return
+    names = ", ".join(removed[:MAX_NAMED])
+    if len(removed) > MAX_NAMED:
+        names += f" and {len(removed) - MAX_NAMED} more"
+    yield (
+        f"customers no longer has {names}, so their pages end, and finished months no longer list them; "
+        "keep a customer until the last report is sent"
+    )
 
 
 def _misfit_mutes(config: Config, previous: Saved) -> Iterator[str]:

@@ -1,11 +1,13 @@
 """Word the list of customers the same way in the console and the terminal (pure)."""
 
+from collections import Counter
 from collections.abc import Sequence
 
 from fivenines_core.model.formatting import duration
 from fivenines_core.wire.api_customers import CustomerLine, CustomerRow, ReportState
 
 NOTHING = "–"
+NO_REQUESTS = "no requests counted; check the name"
 STATES: dict[ReportState, str] = {
     "running": "not final",
     "draft": "draft",
@@ -24,6 +26,12 @@ EXPLANATIONS: dict[ReportState, str] = {
     "refused": "The mail server has refused an address.",
     "changed": "The figures differ from those sent. Sending again makes a correction.",
 }
+_PROGRESS: dict[ReportState, str] = {
+    "sent": "sent",
+    "sending": "waiting for the mail server",
+    "refused": "refused",
+    "changed": "changed after sending",
+}
 
 
 def state(row: CustomerRow) -> str:
@@ -37,6 +45,8 @@ def state(row: CustomerRow) -> str:
 
 def lacks_data(row: CustomerRow, line: CustomerLine) -> bool:
     """Return whether too little was watched. For most of a running period, that is to be expected."""
+    if line.lacks_requests:
+        return True
     if row.state == "running":
         return line.uptime is None
     return line.uptime_verdict == "not_enough_watched"
@@ -44,6 +54,8 @@ def lacks_data(row: CustomerRow, line: CustomerLine) -> bool:
 
 def verdict(row: CustomerRow, line: CustomerLine) -> str:
     """Word a line's verdict: ``met``, ``missed``, ``no verdict yet``."""
+    if line.lacks_requests:
+        return NO_REQUESTS
     if lacks_data(row, line):
         return "not enough watched"
     if line.uptime_verdict == "missed":
@@ -89,7 +101,14 @@ def summary(rows: Sequence[CustomerRow]) -> str:
         findings.append(f"{owed:,} {'is' if owed == 1 else 'are'} owed a credit")
     if unjudged:
         findings.append(f"{unjudged:,} not watched enough to judge")
-    return f"{len(rows):,} {'customer' if len(rows) == 1 else 'customers'}: {', '.join(findings)}."
+    return f"{len(rows):,} {'customer' if len(rows) == 1 else 'customers'}: {', '.join(findings)}.{_sending_progress(rows)}"
+
+
+def _sending_progress(rows: Sequence[CustomerRow]) -> str:
+    """Return a further sentence once sending has begun. The first rows may look sent while a quota holds the rest."""
+    states = Counter(row.state for row in rows)
+    counts = [f"{states[name]:,} {words}" for name, words in _PROGRESS.items() if states[name]]
+    return f" Reports: {', '.join(counts)}." if counts else ""
 
 
 def is_owed_credit(row: CustomerRow) -> bool:

@@ -36,6 +36,8 @@ class CustomerLine(msgspec.Struct, frozen=True, kw_only=True):
     credit_percent: float | None
     credit_is_minimum: bool
     credit_rests_on_estimate: bool
+    lacks_requests: bool = False
+    """True for a part of which no request was counted. Its name may be misspelt, and any figure is that of the checks."""
 
 
 class SentVersion(msgspec.Struct, frozen=True, kw_only=True):

@@ -40,6 +40,7 @@ def _line(line: ServiceUptime) -> CustomerLine:
         credit_percent=line.credit_percent,
         credit_is_minimum=line.credit_is_minimum,
         credit_rests_on_estimate=line.credit_rests_on_estimate,
+        lacks_requests=line.has_requests is False,
     )
 
 
@@ -57,5 +58,5 @@ def worst_first(row: CustomerRow) -> tuple[float, bool, bool, float, str]:
     """Return a key that sorts by credit, then puts missed targets and lines without data first, and then by time used."""
     credit = max(line.credit_percent or 0.0 for line in row.lines)
     has_missed = any(line.uptime_verdict == "missed" for line in row.lines)
-    has_data = all(line.uptime is not None for line in row.lines)
+    has_data = all(line.uptime is not None and not line.lacks_requests for line in row.lines)
     return -credit, not has_missed, has_data, -max(map(used_fraction, row.lines)), row.name

@@ -17,7 +17,7 @@ from cfa.uptime.part_book import PartUptime
 from cfa.uptime.timeline import DowntimeRow, ExclusionRow, Uptime
 from fivenines_core.model.contracts import CreditTier
 from fivenines_core.model.status_page import is_part
-from fivenines_core.wire.api_customers import CustomerRow
+from fivenines_core.wire.api_customers import CustomerLine, CustomerRow
 
 View = Literal["sla", "requests", "customer"]
 """The ways of calculating availability.
@@ -293,6 +293,7 @@ class ContractTerms:
     counted_from: int
     version: int = 1
     replaces: float | None = None
+    replaced_lines: tuple[CustomerLine, ...] = ()
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

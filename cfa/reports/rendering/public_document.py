@@ -8,6 +8,7 @@ from cfa.reports.rendering import layout, wording
 from cfa.reports.rendering.heartbeats import job_lines
 from cfa.reports.rendering.public_blocks import Block, is_running, requests_block, uptime_block
 from cfa.reports.rendering.public_durations import Durations
+from fivenines_core.wire.api_customers import CustomerLine
 
 Labelled = tuple[str, str]
 
@@ -74,7 +75,8 @@ def _notices(report: Report) -> Iterator[Labelled]:
     contract = report.contract
     if contract and contract.replaces is not None:
         replaced = _time(contract.replaces, report)
-        yield "Correction", f"This is version {contract.version}. It replaces the report of {replaced}."
+        sentence = f"This is version {contract.version}. It replaces the report of {replaced}."
+        yield "Correction", " ".join((sentence, *_replaced_figures(report, contract.replaced_lines)))
     if is_running(report):
         until = report.until if layout.counts_requests(report) else report.computed_at
         yield "Provisional", f"The period is not over. It is counted until {_time(until, report)}."
@@ -82,6 +84,19 @@ def _notices(report: Report) -> Iterator[Labelled]:
         yield "Provisional", "The last counts were not final, so the figures may still change."
     if report.missing:
         yield "Incomplete", " ".join(report.missing)
+
+
+def _replaced_figures(report: Report, replaced: Sequence[CustomerLine]) -> Iterator[str]:
+    """Yield a sentence for each line whose downtime or credit the earlier report stated differently."""
+    present = {line.service: line for line in report.uptime}
+    for old in replaced:
+        new = present.get(old.service)
+        if new is None or (old.downtime_seconds, old.credit_percent) == (new.downtime_seconds, new.credit_percent):
+            continue
+        stated = "no data" if old.downtime_seconds is None else f"{wording.exact(old.downtime_seconds)} of downtime"
+        if old.credit_percent is not None:
+            stated += f" and a credit of {wording.credit(old)}" if old.credit_percent else " and no credit"
+        yield f"For {report.title_of(old.service)}, that report had {stated}."
 
 
 def _tiers(report: Report, durations: Durations) -> Iterator[Labelled]:

@@ -22,6 +22,9 @@ def customer_lines(listed: CustomerList) -> Iterator[str]:
         yield "~ means estimated."
     if any(customer_wording.lacks_data(row, line) for row in listed.customers for line in row.lines):
         yield "? means that too little was watched to say that the target was met."
+    for line in lines:
+        if line.lacks_requests:
+            yield one_line(f"{line.service}: {customer_wording.NO_REQUESTS}.")
     if any(row.state == "changed" for row in listed.customers):
         yield f"changed: {customer_wording.EXPLANATIONS['changed']}"
     yield from refusal_lines(listed.customers)
@@ -63,7 +66,7 @@ def _table(rows: Sequence[tuple[str, ...]]) -> Iterator[str]:
 
 
 def refusal_lines(rows: Sequence[CustomerRow]) -> Iterator[str]:
-    """Yield each address that the mail server has refused, with its reason."""
+    """Yield each address that was not reached, with the reason."""
     for row in rows:
         if row.state in ("sending", "refused"):
             for address, reason in row.sent[-1].refused.items():

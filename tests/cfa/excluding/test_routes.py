@@ -25,3 +25,13 @@ async def test_only_the_named_tenant_changes_and_as_announced(tmp_path):
 
         await site.include(site.shared)
         assert await site.rows() == before
+
+
+async def test_a_public_reason_for_one_tenants_outage_must_say_whom_it_is_for(tmp_path):
+    async with closed_month(tmp_path) as site:
+        path = f"/v1/incidents/{site.shared.id}"
+        body = {"by": "ada", "reason": "their fault", "public_reason": "Acme broke its VPN"}
+        reply = await site.engine("POST", f"{path}/exclude", body=body)
+        assert reply.status == 422
+        assert "--for api/NAME" in reply.text
+        assert await site.call("GET", f"{path}/exclusions") == {"exclusions": []}

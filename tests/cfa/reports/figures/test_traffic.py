@@ -53,4 +53,6 @@ def test_the_sources_stand_side_by_side_except_for_customers():
 
 
 def test_the_objective_is_stated_also_without_a_verdict():
-    assert "no verdict on 99.99 %: watched for only 2 hours" in render(public_report(report_of([])))
+    page = render(public_report(report_of([])))
+    assert "No verdict yet" in page
+    assert "objective 99.99 %" in page
