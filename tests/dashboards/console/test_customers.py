@@ -29,7 +29,7 @@ async def test_a_changed_or_refused_report_says_why():
         "As sent api/acme : down 1 min, met, credit none",
         "Now api/acme : down 1 h, missed, credit 10 %",
         "550 No such user",
-        "Reports: 1 refused, 1 changed after sending.",
+        "1 refused, 1 changed after sending.",
     )
 
 
