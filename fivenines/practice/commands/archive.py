@@ -141,6 +141,7 @@ def _check_restore_time(settings: Config, restore_time: float | None) -> None:
     age = time.time() - restore_time
     if age < 0:
         fail("fivenines cluster restore: --at lies in the future; use --at latest")
+    # If the leader does not archive a log entry, a follower does so after TAKE_OVER * seal_seconds. Allow twice that.
     if age < 2 * TAKE_OVER * settings.cluster.archive.seal_seconds:
         _print_progress(f"warning: {age:.0f} s ago is very recent: writes that are not archived yet are missing")
 
@@ -181,8 +182,9 @@ def _early_end_message(partition: str, at: float, *, time_requested: bool) -> st
 
     Each partition has its own archive, so later entries of other partitions prove nothing about this one.
     """
-    end = f"the archive of partition {partition} ends {f'at {_format_time(at)}' if at else 'before its first write'}"
-    return f"{'warning: ' if time_requested else ''}{end}: if anything was written after that, it is missing"
+    prefix = "warning: " if time_requested else ""
+    end = f"at {_format_time(at)}" if at else "before its first write"
+    return f"{prefix}the archive of partition {partition} ends {end}: if anything was written after that, it is missing"
 
 
 async def _audit_groups(store: ObjectStore, prefix: str | None, *, thorough: bool) -> list[GroupAudit]:
@@ -233,7 +235,10 @@ def _as_json(audit: GroupAudit) -> dict[str, Any]:
         "last_lsn": audit.last,
         "first_at": audit.first_at,
         "last_at": audit.last_at,
-        "findings": [{"object": f.key, "reason": f.reason, "lsn": f.lsn, "message": f.message} for f in audit.findings],
+        "findings": [
+            {"object": finding.key, "reason": finding.reason, "lsn": finding.lsn, "message": finding.message}
+            for finding in audit.findings
+        ],
     }
 
 

@@ -31,7 +31,7 @@ from fivenines.embedded.preflight import StartupConflict
 from fivenines.practice.commands.demo import SERVICES_CONFIGURED_MESSAGE
 from fivenines.practice.demo.control import ControlError, NotRunning
 from fivenines.practice.demo.stack import StackFailed
-from fivenines.practice.drills.chart import render_chart as drawn
+from fivenines.practice.drills.chart import render_chart
 from fivenines.practice.drills.region_loss import NEEDS_REGIONS
 from fivenines.practice.drills.report import DrillRow, format_table, format_verdict
 from fivenines.practice.drills.run import use_or_start_stack
@@ -59,7 +59,7 @@ def list_(as_json: JsonOption = False) -> None:
     """
     scenarios = [load_builtin(name) for name in builtin_names()]
     if as_json:
-        return print_json([{"name": s.name, "about": s.about} for s in scenarios])
+        return print_json([{"name": scenario.name, "about": scenario.about} for scenario in scenarios])
     for scenario in scenarios:
         typer.echo(f"{scenario.name:<26} {scenario.about}")
     return None
@@ -127,7 +127,7 @@ def _write_chart(path: Path, scenario: Scenario, row: DrillRow) -> None:
     if row.verdict is None or row.verdict.figures is None:
         fail(f"fivenines drill: no chart, because the drill did not run: {row.reason}")
     try:
-        path.write_text(drawn(scenario, row.verdict.figures), encoding="utf-8")
+        path.write_text(render_chart(scenario, row.verdict.figures), encoding="utf-8")
     except OSError as error:
         fail(f"fivenines drill: cannot write {path}: {error.strerror}")
     typer.echo(f"Wrote {path}", err=True)
@@ -148,9 +148,10 @@ def _run_simulated(
     """
     from fivenines.practice.commands.drill_simulated import run_all  # noqa: PLC0415 (imports the whole stack)
 
-    replay_args = [
-        text for option, value in replay_options.items() if value is not None for text in (option, str(value))
-    ]
+    replay_args: list[str] = []
+    for option, value in replay_options.items():
+        if value is not None:
+            replay_args += [option, str(value)]
     return run_all(scenarios, config, seed=seed, repeat=repeat, trace=trace, replay_args=replay_args)
 
 
@@ -159,23 +160,24 @@ def _load_scenarios(name: str | None, file: Path | None, seconds: float | None) 
         raise ScenarioError("give a name of 'fivenines drill list', 'all', or --file FILE")
     if file is not None:
         scenarios = [load_file(file)]
+    elif name == "all":
+        scenarios = [load_builtin(scenario_name) for scenario_name in builtin_names()]
     else:
-        scenarios = (
-            [load_builtin(scenario_name) for scenario_name in builtin_names()]
-            if name == "all"
-            else [load_builtin(name or "")]
-        )
+        scenarios = [load_builtin(name or "")]
     if seconds is None:
         return scenarios
     # With "all", only scenarios that set a duration are changed; the others end by themselves.
-    return [s.model_copy(update={"lasts": seconds}) if s.lasts or name != "all" else s for s in scenarios]
+    return [
+        scenario.model_copy(update={"lasts": seconds}) if scenario.lasts or name != "all" else scenario
+        for scenario in scenarios
+    ]
 
 
 def _filter_scenarios(scenarios: list[Scenario], only: list[str], skip: list[str]) -> list[Scenario]:
     unknown = sorted({*only, *skip} - {scenario.name for scenario in scenarios})
     if unknown:
         raise ScenarioError(f"--only and --skip name scenarios that are to be run; there is no {', '.join(unknown)}")
-    selected = [s for s in scenarios if s.name not in skip and (not only or s.name in only)]
+    selected = [scenario for scenario in scenarios if scenario.name not in skip and (not only or scenario.name in only)]
     if not selected:
         raise ScenarioError("--only and --skip leave nothing to run")
     return selected

@@ -1,4 +1,7 @@
-"""The group ``fivenines drill``. The command table adds its commands, so that ``drill page`` imports no demo (shell)."""
+"""Define the command group ``fivenines drill``, without its subcommands (shell).
+
+They are added from the command line's table of commands, so that ``fivenines drill page`` does not import the demo.
+"""
 
 import typer
 

@@ -38,10 +38,9 @@ def endpoints(
     Example: eval "$(fivenines endpoints --env)"; aws dynamodb list-tables
     """
     first, *rest = load_region_configs(config).values()
-    first_region, other_regions = (
-        list_endpoints(first),
-        [list_endpoints(region_config) for region_config in rest if not is_witness(region_config)],
-    )
+    first_region = list_endpoints(first)
+    # A witness region only votes in replication, so it is not listed.
+    other_regions = [list_endpoints(region_config) for region_config in rest if not is_witness(region_config)]
     if env and first_region["secret_access_key"] is None:
         fail("No credentials yet. Run `fivenines up` first.")
     if env:

@@ -75,8 +75,9 @@ def add(
     try:
         values = _parse_pairs(settings or [], "=")
         for end in ("from", "to"):
-            if values.get(end, "").count("-") < 2 and end in values:
-                values[end] = _parse_pairs(values[end].split(","), ":")  # from=zone:az1,role:router
+            # Each end of a network path is a name such as az1-router-1, or a selector such as zone:az1,role:router.
+            if end in values and values[end].count("-") < 2:
+                values[end] = _parse_pairs(values[end].split(","), ":")
         fault = Fault.model_validate({"kind": kind, **values})
     except ValidationError as error:
         fail(f"fivenines fault add: {describe_error(error)}")
@@ -131,7 +132,9 @@ def _parse_value(name: str, value: str) -> str | float:
     if name == "probability" and value.endswith("%"):
         return float(value[:-1].replace(",", ".")) / 100
     if name in ("seconds", "ms") and value[-1:].isalpha():
-        return parse_duration(value.lstrip("+-")) * (-1 if value.startswith("-") else 1) * (1000 if name == "ms" else 1)
+        sign = -1 if value.startswith("-") else 1
+        seconds = parse_duration(value.lstrip("+-")) * sign
+        return seconds * 1000 if name == "ms" else seconds
     return value
 
 

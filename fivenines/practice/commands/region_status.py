@@ -28,9 +28,8 @@ def render_regions(configs: Mapping[str, Config], width: int) -> tuple[Renderabl
         needs_attention |= has_problem
     if len(errors) == sum(not is_witness(config) for config in configs.values()):
         raise EngineUnreachable(str(errors[0]))
-    return Group(
-        *views, Text("Details: fivenines status --region NAME, with SERVICE or --detail", "dim")
-    ), needs_attention
+    hint = Text("Details: fivenines status --region NAME, with SERVICE or --detail", "dim")
+    return Group(*views, hint), needs_attention
 
 
 def _render_region(config: Config, width: int) -> tuple[RenderableType, bool]:
@@ -46,4 +45,6 @@ def _render_witness_region(config: Config) -> tuple[RenderableType, bool]:
         states = [None] * len(config.cluster.zones)
     down = states.count(None)
     text = f"{len(states) - down} of {len(states)} zones answer · {config.cluster.region}, the witness"
-    return Text(f"! {text}", "yellow") if down else Text(f"● {text}", "green"), bool(down)
+    if down:
+        return Text(f"! {text}", "yellow"), True
+    return Text(f"● {text}", "green"), False

@@ -29,7 +29,7 @@ BATCH_BYTES = 4 * 1024 * 1024
 IN_FLIGHT = 8
 ATTEMPTS = 20
 PAUSE_SECONDS, PAUSE_SECONDS_MAX = 0.05, 2.0
-ACTIVE_SECONDS = 60.0
+ACTIVE_TIMEOUT_SECONDS = 60.0
 FILL_UNITS = 4000
 """The write capacity of a table and its indexes during the restore."""
 SMALL_TABLE_SECONDS = 60
@@ -43,7 +43,7 @@ class RestoreFailed(Exception):
 
 @contextlib.contextmanager
 def _if_it_fails(outcome: str) -> Iterator[None]:
-    """Add to a failure's message what it leaves behind."""
+    """If the block fails, append ``outcome``, the state in which the new table is left, to the error message."""
     try:
         yield
     except RestoreFailed as error:
@@ -108,7 +108,9 @@ class StoreWriter:
         """Reset the write limits of the table ``name``, which was created with raised limits, to those of ``table``."""
         request = _throughput(table) if raised_table.write_units != table.write_units else {}
         if raised := [index for index in table.indexes if index not in raised_table.indexes]:
-            request[index_definitions.UPDATES] = [{"Update": {"IndexName": i.name, **_throughput(i)}} for i in raised]
+            request[index_definitions.UPDATES] = [
+                {"Update": {"IndexName": index.name, **_throughput(index)}} for index in raised
+            ]
         if request:
             await self.call("UpdateTable", {"TableName": name, **request})
             await self._wait_until_active(name)
@@ -124,13 +126,13 @@ class StoreWriter:
         await self._wait_until_active(name)
 
     async def _wait_until_active(self, name: str) -> None:
-        give_up_at = time.monotonic() + ACTIVE_SECONDS
+        give_up_at = time.monotonic() + ACTIVE_TIMEOUT_SECONDS
         while True:
             described = (await self.call("DescribeTable", {"TableName": name}))["Table"]
             if described["TableStatus"] == "ACTIVE":
                 return
             if time.monotonic() > give_up_at:
-                raise RestoreFailed(f"{name} is still {described['TableStatus']} after {ACTIVE_SECONDS:.0f} s")
+                raise RestoreFailed(f"{name} is still {described['TableStatus']} after {ACTIVE_TIMEOUT_SECONDS:.0f} s")
             await asyncio.sleep(0.2)
 
     async def write(self, name: str, items: Sequence[Item], progress: Callable[[int], None]) -> int:
@@ -188,7 +190,7 @@ async def write_table(
         # An item written before an index existed can have an invalid key for that index. The index would reject the
         # item, so such indexes are created after all items are written.
         deferred_indexes = [index for index in table.indexes if any(index_key_problem(index, item) for item in items)]
-        initial_table = replace(table, indexes=tuple(i for i in table.indexes if i not in deferred_indexes))
+        initial_table = replace(table, indexes=tuple(index for index in table.indexes if index not in deferred_indexes))
         raised_table = _with_raised_limits(initial_table, items)
         await writer.create(raised_table, name)
         with _if_it_fails(f"{name} was created, but lacks items. Delete it, or restore under another name."):
@@ -205,7 +207,8 @@ async def write_table(
 
 def _throughput(resource: Table | Index) -> dict[str, Any]:
     if isinstance(resource, Index) and resource.on_demand_limits:
-        return {"OnDemandThroughput": {"MaxWriteRequestUnits": resource.on_demand_limits[1]}}
+        _, write_limit = resource.on_demand_limits
+        return {"OnDemandThroughput": {"MaxWriteRequestUnits": write_limit}}
     return {
         "ProvisionedThroughput": {"ReadCapacityUnits": resource.read_units, "WriteCapacityUnits": resource.write_units}
     }
@@ -221,8 +224,9 @@ def _with_raised_limits(table: Table, items: Sequence[Item]) -> Table:
 
     def raised_index(index: Index) -> Index:
         limits = index.on_demand_limits
-        return replace(
-            index, write_units=raised(index.write_units), on_demand_limits=limits and (limits[0], raised(limits[1]))
-        )
+        if limits:
+            read_limit, write_limit = limits
+            limits = (read_limit, raised(write_limit))
+        return replace(index, write_units=raised(index.write_units), on_demand_limits=limits)
 
     return replace(table, write_units=raised(table.write_units), indexes=tuple(map(raised_index, table.indexes)))

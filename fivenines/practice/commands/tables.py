@@ -61,8 +61,9 @@ def _normalize_order(text: str) -> str:
     with suppress(ValueError):
         seconds = parse_duration(text)
         for unit in "dhm":
-            if not seconds % (size := parse_duration(f"1{unit}")):
-                return f"{seconds / size:.0f}{unit}"
+            unit_seconds = parse_duration(f"1{unit}")
+            if seconds % unit_seconds == 0:
+                return f"{seconds / unit_seconds:.0f}{unit}"
     return text
 
 

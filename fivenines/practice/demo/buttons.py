@@ -1,4 +1,8 @@
-"""The drills that the buttons in the demo's console start, and the command that it suggests (shell)."""
+"""Define the buttons in the demo's web console, each of which starts a drill: a short, deliberate outage (shell).
+
+A drill breaks either the bundled store or the sample web shop, whose customers are called tenants. A failure can be
+seen by checks (synthetic probes), or in the counts of real requests that the servers and the clients report.
+"""
 
 from collections.abc import Awaitable, Callable
 from functools import partial
@@ -9,15 +13,22 @@ from fivenines.practice.demo.control import ControlClient
 from fivenines.practice.demo.shop_faults import BROKEN_TENANT, DROPPED_ONE_IN, ShopFault
 
 GRAFANA_COMMAND = "fivenines dashboards build --out .fivenines/grafana"
-"""The files include tokens, so they go to a folder that git ignores."""
+"""The command that the console suggests. Its files include tokens, so they go to a folder that git ignores."""
 PROBED_FAULT_SECONDS = 45.0
-"""Long enough to read the page and acknowledge it."""
+"""The duration of a fault that probes detect: long enough to read the page and acknowledge it."""
 COUNTED_FAULT_SECONDS = 70.0
-"""Failing requests page only after about 40 s, and a tenant misses a week's 99.99 % only after a minute."""
+"""The duration of a fault that shows only in request counts.
+
+Failing requests page only after about 40 s, and it takes a minute to bring a tenant's weekly uptime below 99.99 %.
+"""
 
 
 class Drill(NamedTuple):
-    """A button, what the panel says before, during and after its fault, and the call that causes it for ``seconds``."""
+    """One button of the console's drill panel.
+
+    ``seen_by`` is the caption below the button. ``during`` is shown while the fault is active, and the panel completes
+    it with a countdown such as "in 30 s". ``after`` is shown afterwards. ``cause(seconds)`` injects the fault.
+    """
 
     label: str
     seen_by: str

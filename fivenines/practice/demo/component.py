@@ -37,7 +37,8 @@ async def _updated_by_supervisor(canary: Awaitable[None], live: LiveConfig, stat
     def load_prepared() -> Config:
         saved_variables(state_dir)
         config = load(state_dir / RESOLVED)
-        if problem := next(check_problems(config), None):  # preparing blocks, so it must not be left to the canary
+        # Validating the checks also prepares them. That blocks, so it is done here, off the canary's event loop.
+        if problem := next(check_problems(config), None):
             raise ValueError(problem)
         return config
 
@@ -71,8 +72,12 @@ def serve(kind: str, config: Config, zone: str | None, parent_pipe: int | None =
 
     def make_coroutine() -> Awaitable[None]:
         live = LiveConfig(config.canary)
-        own = {"traffic": _traffic, "console": _console}.get(kind)
-        coroutine = own(config) if own else component_coroutine(kind, config, zone, live=live)
+        if kind == "traffic":
+            coroutine = _traffic(config)
+        elif kind == "console":
+            coroutine = _console(config)
+        else:
+            coroutine = component_coroutine(kind, config, zone, live=live)
         tune_gc()
         if kind == "canary":
             return _updated_by_supervisor(coroutine, live, config.state_dir, f"canary-{zone}")

@@ -1,4 +1,7 @@
-"""The demo's additions to the console: buttons that start a drill, and the messages that it causes (shell)."""
+"""Add a panel to the demo's web console, with buttons that start a drill and the notifications that follow (shell).
+
+A drill is a short, deliberate outage. An incident is *flapping* if its failure came back soon after it was resolved.
+"""
 
 import asyncio
 import math
@@ -87,7 +90,10 @@ class DrillPanel(Extension):
 
     def _is_busy(self, incidents: list[Incident]) -> bool:
         """Return whether an outage is under way. A flapping incident stays open for too long to wait for."""
-        return self._seconds_left() > 0 or not all(_is_flapping(each) and each.works_since for each in incidents)
+        if self._seconds_left() > 0:
+            return True
+        # ``works_since`` is set if the service works again, although its incident is still open.
+        return not all(_is_flapping(incident) and incident.works_since for incident in incidents)
 
     async def _open_pages(self) -> list[Incident]:
         found = await self._engine.read_optional("/v1/incidents?state=open&severity=page", Incidents)
@@ -100,7 +106,8 @@ class DrillPanel(Extension):
             detail = "only an operator's browser on the demo's machine starts drills; or use: fivenines drill run"
             raise RequestRejected(403, "not_from_here", detail)
         try:
-            await asyncio.shield(self._start(drill))  # a closed tab must not leave a fault that the panel lacks
+            # Finish even if the browser disconnects, so that the panel knows of every fault that it has injected.
+            await asyncio.shield(self._start(drill))
         except (ControlError, NotRunning) as error:
             raise RequestRejected(503, "drill_failed", f"the drill did not start: {error}") from error
         return json_response({})
@@ -113,11 +120,13 @@ class DrillPanel(Extension):
                 raise RequestRejected(409, "busy", "another fault is in force; see: fivenines fault list")
             started_at = time.time()
             await drill.cause(drill.seconds)
-            self._latest, self._started_at, self._ends_at = drill, started_at, time.monotonic() + drill.seconds
+            self._latest = drill
+            self._started_at = started_at
+            self._ends_at = time.monotonic() + drill.seconds
 
 
 async def run(config: Config) -> None:
-    """Serve the demo's console. It is the ordinary one if anything of the user's own is monitored."""
+    """Serve the demo's console. Leave out the drill panel if any of the user's own services is monitored."""
     registry = CollectorRegistry()
     registry.register(PROCESS)
     extension = Extension if has_real_service(config) else partial(DrillPanel, config)
@@ -131,7 +140,7 @@ def _is_flapping(incident: Incident) -> bool:
 def _is_local_browser(request: web.Request) -> bool:
     """Return whether a request comes straight from this machine and, if it writes, from the console's own page.
 
-    ``Host`` counts because another site can point its own name at this machine (DNS rebinding).
+    The ``Host`` header is checked too, because another site can point its own name at this machine (DNS rebinding).
     """
     host = request.host.rstrip("0123456789").removesuffix(":") if ":" in request.host else request.host
     is_direct = is_loopback(request.remote) and not any(name in request.headers for name in PROXY_HEADERS)

@@ -153,10 +153,12 @@ def _mitigate_handler(mitigations: Mitigations) -> Handler:
 def describe_error(error: Exception) -> str:
     """Format an error, such as a failed validation of a fault, as a short message."""
     if isinstance(error, ValidationError):
-        problems = (
-            (".".join(str(part) for part in p["loc"]), p["msg"].removeprefix("Value error, ")) for p in error.errors()
-        )
-        return "; ".join(f"{location}: {message}" if location else message for location, message in problems)
+        messages = []
+        for problem in error.errors():
+            location = ".".join(str(part) for part in problem["loc"])
+            message = problem["msg"].removeprefix("Value error, ")
+            messages.append(f"{location}: {message}" if location else message)
+        return "; ".join(messages)
     return str(error)
 
 

@@ -102,10 +102,11 @@ class FaultControl:
         return time.time()
 
     async def break_shop(self, fault: ShopFault, lasts: float) -> None:
-        """Cause a fault of the shop, and end it after ``lasts`` seconds; raise :class:`FaultRefused`."""
+        """Cause a fault in the sample shop, and end it after ``lasts`` seconds; raise :class:`FaultRefused`."""
         if earlier := self._timers.get(fault):
             earlier.cancel()
-        self._timers[fault] = asyncio.create_task(self._repair_shop(fault, lasts))  # also if the response is lost
+        # Schedule the repair first, so that the fault ends even if the shop's response is lost.
+        self._timers[fault] = asyncio.create_task(self._repair_shop(fault, lasts))
         await self._call_shop("PUT", fault)
 
     async def _repair_shop(self, fault: ShopFault, after_seconds: float) -> None:

@@ -39,6 +39,7 @@ def plan_fault(fault: Fault, config: Config, topology: Topology) -> FaultPlan:
     _check_targets(fault, config, topology)
     fault_plan = _select_processes(fault, config, topology)
     if is_witness(config):
+        # A witness region only votes in replication and has no monitoring, so keep only the store's processes.
         fault_plan = FaultPlan(
             *(tuple(name for name in names if name.startswith("zone-")) for names in astuple(fault_plan))
         )
@@ -61,10 +62,12 @@ def _select_processes(fault: Fault, config: Config, topology: Topology) -> Fault
     if fault.kind in _NETWORK:
         return FaultPlan(send_to=(*zones, *canaries))
     if fault.canary:
-        return FaultPlan(send_to=(f"canary-{fault.canary.rsplit('-', 2)[0]}",))
+        canary_zone = fault.canary.rsplit("-", 2)[0]  # "az1" of "az1-canary-1"
+        return FaultPlan(send_to=(f"canary-{canary_zone}",))
     if fault.zone:
         return _zone_plan(fault, fault.zone)
-    if not places_of(fault.kind) or (fault.endpoint and fault.kind in _SENT_TO_ALL_ZONES):
+    takes_no_target = not places_of(fault.kind)
+    if takes_no_target or (fault.endpoint and fault.kind in _SENT_TO_ALL_ZONES):
         return FaultPlan(send_to=zones)
     return FaultPlan(send_to=(f"zone-{topology.zone_of(fault.node or fault.router or '')}",))
 
@@ -86,8 +89,13 @@ def _zone_plan(fault: Fault, zone: str) -> FaultPlan:
 
 def _check_targets(fault: Fault, config: Config, topology: Topology) -> None:
     """Raise :class:`FaultRefused` if the fault names a region, zone, server, canary or endpoint that does not exist."""
-    hosts = {f"{z}-canary-{n}" for z in config.canary.zones for n in range(1, config.canary.hosts_per_zone + 1)}
-    routers, nodes = {r.name for r in topology.routers}, {n.name for n in topology.nodes}
+    hosts = {
+        f"{zone}-canary-{number}"
+        for zone in config.canary.zones
+        for number in range(1, config.canary.hosts_per_zone + 1)
+    }
+    routers = {router.name for router in topology.routers}
+    nodes = {node.name for node in topology.nodes}
     known = {
         "region": {config.cluster.region},
         "zone": {zone.name for zone in topology.zones},

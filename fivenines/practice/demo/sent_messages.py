@@ -8,6 +8,7 @@ from typing import NamedTuple
 
 TAIL_BYTES = 32 * 1024
 ENTRY = re.compile(r"^([A-Z]+ .*) · (\d{4}-\d\d-\d\d \d\d:\d\d:\d\dZ) · (\S+)\n((?:.+\n)+)\n", re.MULTILINE)
+"""Matches one message: a heading ``FIRST LINE · TIME · KEY``, the lines of the body, and an empty line."""
 
 
 class SentMessage(NamedTuple):
@@ -23,7 +24,8 @@ def sent_since(path: Path, since: float) -> list[SentMessage]:
     """Return the complete messages at the end of the log from the second ``since`` on, newest first."""
     try:
         with path.open("rb") as file:
-            file.seek(max(0, file.seek(0, os.SEEK_END) - TAIL_BYTES))
+            size = file.seek(0, os.SEEK_END)
+            file.seek(max(0, size - TAIL_BYTES))
             entries = ENTRY.findall(file.read().decode(errors="replace"))
     except OSError:  # the first message creates the file
         return []

@@ -1,7 +1,7 @@
 """Serve the demo's web shop, which keeps its sessions in the bundled store, and run its recurring job (shell).
 
-The checks log in at the server itself. The tenants ask for their products through a balancer, which to save a process
-is only a handler in front of the server's.
+The monitoring's checks log in directly at the shop's server. The shop's customers, the *tenants*, request their products
+through a load balancer. To save a process, the balancer is only a handler that calls the server's handler.
 """
 
 import asyncio
@@ -28,7 +28,7 @@ CUSTOMER = {"user": "canary", "password": "demo"}
 MAX_SESSIONS = 500
 """A new session overwrites the oldest, so the table does not grow."""
 RETRY_PAUSES_SECONDS = (0.0, 0.5, 1.5)
-"""These outlast the election of a new leader in the store."""
+"""The pause before each attempt. Together they last longer than the election of a new leader in the store."""
 JOB_SECONDS, JOB_RETRY_SECONDS = 25.0, 5.0
 LOGIN_FORM = """<!doctype html><html lang="en"><title>Demo shop</title><h1>Demo shop</h1>
 <form method="post"><label>User <input name="user" value="canary"></label>
@@ -108,7 +108,8 @@ class Shop:
 
     async def _account(self, request: web.Request) -> web.Response:
         cookie = request.cookies.get("shop_session", "")
-        reply = await self._store("GetItem", Key=_key(f"login-{cookie.partition('.')[0][:8]}"), ConsistentRead=True)
+        slot = cookie.partition(".")[0][:8]
+        reply = await self._store("GetItem", Key=_key(f"login-{slot}"), ConsistentRead=True)
         if reply is None:
             return _unavailable()
         if reply.get("Item", {}).get("cookie") != {"S": cookie}:
@@ -124,7 +125,7 @@ class Shop:
         return None
 
     async def run_job(self, session: aiohttp.ClientSession, ping_url: str) -> None:
-        """Save the number of logins regularly, and ping after each success."""
+        """Save the number of logins regularly, and report each success to the monitoring at ``ping_url``."""
         while True:
             is_done = False
             if await self._store("PutItem", Item={**_key("logins"), "total": {"N": str(self._logins)}}) is not None:

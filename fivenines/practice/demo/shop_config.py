@@ -10,19 +10,26 @@ from fivenines.config.shorthand import expand_shorthand
 from fivenines_core.model.listening import listener_url
 from fivenines_core.model.ping_token import ping_token_digest
 
-SERVICE, TABLE = "demo-shop", "sessions"
-"""The name is unlikely to be that of a user's service, which would inherit its history."""
-WRITTEN_URL, JOB_TOKEN = "http://127.0.0.1:8094", "demo-shop-job-not-a-secret"
-"""As in ``shop.yaml``."""
+SERVICE = "demo-shop"
+"""An unusual name, because a user's service of the same name would inherit the shop's history."""
+TABLE = "sessions"
+PLACEHOLDER_URL = "http://127.0.0.1:8094"
+"""The shop's URL in ``shop.yaml``, which is replaced with the configured address."""
+JOB_TOKEN = "demo-shop-job-not-a-secret"  # noqa: S105
+"""The token with which the shop's recurring job reports its runs. It must match ``shop.yaml``."""
 
 
 def can_run_shop(config: Config) -> bool:
-    """Return whether the user's settings leave the shop its name, its table and the bundled store, in the first region."""
+    """Return whether the user's settings allow the shop to run.
+
+    It runs only in the first region, with sample traffic on. Its table must exist, its service name must be free, and
+    the store's addresses and credentials must be the default ones.
+    """
     cluster, traffic = config.cluster, config.traffic
     has_table = TABLE in traffic.tables and any(table.name == TABLE for table in cluster.tables)
-    is_rewired = config.canary.endpoints or traffic.routers or cluster.credentials
+    has_custom_connection = config.canary.endpoints or traffic.routers or cluster.credentials
     is_wanted = traffic.requests_per_second > 0 and cluster.region == cluster.region_names[0]
-    return is_wanted and has_table and not is_rewired and SERVICE not in config.cfa.inventory.services
+    return is_wanted and has_table and not has_custom_connection and SERVICE not in config.cfa.inventory.services
 
 
 def has_shop(resolved: Config) -> bool:
@@ -38,11 +45,14 @@ def shop_yaml(resolved: Config) -> str:
 
 def _read(config: Config) -> str:
     text = Path(__file__).with_name("shop.yaml").read_text(encoding="utf-8")
-    return text.replace(WRITTEN_URL, listener_url(config.traffic.admin_host, config.traffic.admin_port))
+    return text.replace(PLACEHOLDER_URL, listener_url(config.traffic.admin_host, config.traffic.admin_port))
 
 
 def with_shop(config: Config) -> Config:
-    """Add the shop's check, counters, job and alert settings. ``services`` stays empty, because that is what marks the demo."""
+    """Add the shop's check, counters and job to the settings of the canaries, collector and alarm engine (``cfa``).
+
+    Its alert settings are added too. The top-level ``services`` stays empty, because that is how a demo is recognised.
+    """
     shop = Config.model_validate_json(json.dumps(expand_shorthand(yaml.safe_load(_read(config)))))
     canary, cfa = config.canary, config.cfa
     checks = (check.model_copy(update={"locations": canary.zones}) for check in shop.canary.checks)

@@ -1,4 +1,4 @@
-"""Play the customers of the demo's shop: an app that calls it through its balancer, and counts what it gets (shell)."""
+"""Simulate the customers (tenants) of the demo's shop: call it through its load balancer, and count the results (shell)."""
 
 import asyncio
 
@@ -12,7 +12,7 @@ TENANTS = {"acme": 7, "birch": 5, "cedar": 3, "dune": 3, "elm": 2}
 
 
 class Customers:
-    """The app of all tenants."""
+    """A client application that sends every tenant's requests, and serves its counts as Prometheus metrics."""
 
     def __init__(self, session: aiohttp.ClientSession, shop_url: str) -> None:
         self._session = session

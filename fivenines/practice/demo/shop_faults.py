@@ -7,7 +7,11 @@ DROPPED_ONE_IN = 3
 
 
 class ShopFault(StrEnum):
-    """A fault of the shop. Each shows in other sources, so that none is taken for the return of another."""
+    """A fault of the shop.
+
+    The monitoring has three sources: its own checks, the server's request counts and the clients' request counts. Each
+    fault shows in a different set of them, so that it is not mistaken for a recurrence of another fault.
+    """
 
     TENANT = "tenant"
     """The server fails every request of ``BROKEN_TENANT``. Servers and clients see it."""

@@ -97,7 +97,7 @@ class Stack:
         progress(f"starting {len(waiting)} parts: {', '.join(sorted(waiting))}")
         while waiting:
             self._raise_if_failed()
-            for name in sorted(n for n in waiting if children[n].ready_at):
+            for name in sorted(name for name in waiting if children[name].ready_at):
                 progress(f"{name} is ready")
                 waiting.discard(name)
             await asyncio.sleep(0.05)
@@ -143,6 +143,7 @@ def with_default_hooks(config: Config) -> Config:
         ("withdraw-router", "router"),
         ("roll-back", "version"),
     )
+    # A rollback is never undone automatically: only an operator deploys that version again.
     hooks = tuple(Hook(name=name, on=on, url=url, socket=socket, undo=on != "version") for name, on in kinds)
     cfa = config.cfa.model_copy(update={"mitigation": mitigation.model_copy(update={"hooks": hooks})})
     return config.model_copy(update={"cfa": cfa})

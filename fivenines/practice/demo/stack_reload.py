@@ -77,14 +77,9 @@ class _SupervisedComponents(ComponentRunner):
     async def start(self, component: ComponentSpec, _config: Config) -> None:
         await _start(self._stack, component)
         for stack in self._monitored_stacks[1:]:
-            await _start(
-                stack,
-                next(
-                    candidate
-                    for candidate in stack_components(stack.config, stack.topology)
-                    if candidate.name == component.name
-                ),
-            )
+            regional_components = stack_components(stack.config, stack.topology)
+            counterpart = next(candidate for candidate in regional_components if candidate.name == component.name)
+            await _start(stack, counterpart)
 
     async def update(self, canary: ComponentSpec, _config: Config) -> None:
         for stack in self._monitored_stacks:
@@ -117,10 +112,11 @@ async def _start(stack: Stack, component: ComponentSpec) -> None:
     """
     supervisor = stack.supervisor
     child = supervisor.children[component.name]
-    child.spec, restarts = component, child.restarts
+    child.spec = component
+    restarts_before = child.restarts
     await supervisor.release(component.name, HOLDER)
     async with asyncio.timeout(READY_TIMEOUT_SECONDS):
         while not child.holders and await http_status(component.ready_url) is None:
-            if child.restarts > restarts:
+            if child.restarts > restarts_before:
                 raise ChildProcessError(supervisor.failure_summary(component.name).strip())
             await asyncio.sleep(READY_POLL_SECONDS)

@@ -67,6 +67,7 @@ class Supervisor:
         self.on_ready: Callable[[str], None] = lambda _name: None
         self._config_file = config_file
         self._logs_dir = logs_dir
+        # Each child watches the read end, and stops when the write end closes because the supervisor has exited.
         self._pipe_read, self._pipe_write = os.pipe()
         self._tasks: set[asyncio.Task[None]] = set()
         self._stopping = False

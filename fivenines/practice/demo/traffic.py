@@ -78,9 +78,12 @@ class SampleApplication:
             outcome, _reason = outcome_of(request.status, request.code, request.exception)
             if not outcome.is_bad:
                 break
-        self.calls[
-            "ok" if outcome is Outcome.SUCCESS else "throttled" if outcome is Outcome.THROTTLED else "failed"
-        ] += 1
+        if outcome is Outcome.SUCCESS:
+            self.calls["ok"] += 1
+        elif outcome is Outcome.THROTTLED:
+            self.calls["throttled"] += 1
+        else:
+            self.calls["failed"] += 1
         if sink is not None:
             request.at = at
             sink.call(set_latency(request, began))
@@ -155,6 +158,7 @@ async def send_steady_traffic(config: TrafficConfig, applications: list[SampleAp
 
 async def generate_load(application: SampleApplication, fault: dict[str, Any]) -> None:
     """Run the ``load`` fault: write to one key at the fault's rate, without retries."""
+    # A write costs one write unit per KB, rounded up, so an item of this size costs the fault's ``units``.
     size = 400 + 1024 * ((fault.get("units") or 1) - 1)
     item = {"pk": {"S": fault["key"]}, "sk": {"S": "current"}, "note": {"S": "y" * size}}
     parameters = {"TableName": fault["table"], "Item": item}
@@ -239,7 +243,7 @@ async def run(config: TrafficConfig, console_url: str | None = None) -> None:
         admin = _TrafficAdminApi(
             AccessPolicy(Token("traffic.admin_token_file", config.admin_token_file)), applications, loader
         )
-        # Its logins come from canaries, so they must not count as customer traffic.
+        # The shop's logins come from canaries, so they must not count as customer traffic.
         shop = Shop(SampleApplication(TABLE, config, session, None, seed=0).call)
         customers = Customers(session, listener_url(config.admin_host, config.admin_port))
         shop_routes = [*shop.routes(), *customers.routes()] if console_url else []
@@ -249,7 +253,8 @@ async def run(config: TrafficConfig, console_url: str | None = None) -> None:
                 asyncio.TaskGroup() as group,
             ):
                 if console_url:
-                    await shop.visited.wait()  # it starts before the store is ready, and the canaries after that
+                    # The shop starts before the store is ready. A canary's first login shows that the store is up.
+                    await shop.visited.wait()
                     group.create_task(shop.run_job(session, f"{console_url}/ping/{JOB_TOKEN}"))
                     group.create_task(customers.run())
                 await send_steady_traffic(config, applications)

@@ -1,4 +1,8 @@
-"""Point the monitoring components at the bundled store, and list the components of the whole stack (shell)."""
+"""Point the monitoring components at the bundled store, and list the components of the whole stack (shell).
+
+The *stack* is the store with its monitoring: the canaries, which probe it, the collector, the alarm engine (``cfa``) and
+the console. To *resolve* a configuration is to fill in the addresses, paths and other settings that the user left out.
+"""
 
 from pathlib import Path
 from typing import Any
@@ -51,7 +55,7 @@ def resolve(config: Config, topology: Topology, state_dir: Path, *, shop: bool =
     collector = fill_defaults(config.collector, {"scrape": _scrape_targets(topology)})
     collector = collector.model_copy(update={"customers": _customers_config(config, topology)})
     # Wait for first results only from the bundled store. A user's endpoint may be down, and the alarm engine must start
-    # anyway to report that.
+    # anyway to report that. A cell is one kind of probe that the canaries send repeatedly.
     required_cells = 0 if config.canary.endpoints else len(canary.zones) * quick_cells(canary)
     cfa_values = {
         "region": cluster.region,
@@ -74,7 +78,7 @@ def resolve(config: Config, topology: Topology, state_dir: Path, *, shop: bool =
 
 
 def _sample_objectives(config: Config) -> dict[str, float]:
-    """Give one sample table five nines, to show beside the others' four, unless the user has chosen a default."""
+    """Give one sample table an objective of 99.999 %, beside the others' 99.99 %, unless the user has set a default."""
     has_table = any(table.name == STRICT_TABLE for table in config.cluster.tables)
     has_own_default = config.cfa.objectives.default != Objectives().default
     return {STRICT_TABLE: STRICT_OBJECTIVE} if has_table and not has_own_default else {}
@@ -100,7 +104,8 @@ def _canary_config(config: Config, topology: Topology, state_dir: Path) -> Canar
     """Return the ``canary`` section, using the bundled name server only for the bundled store's domain."""
     canary = fill_defaults(config.canary, _canary_values(config, topology, state_dir))
     domain_resolvers = {config.cluster.domain: str(topology.dns), **canary.domain_resolvers}
-    endpoints = config.canary.endpoints or tuple(  # joined locations cannot reach the bundled store
+    # Probe only from the demo's own zones: canaries that join from other machines cannot reach the bundled store.
+    endpoints = config.canary.endpoints or tuple(
         endpoint.model_copy(update={"locations": canary.zones}) for endpoint in canary.endpoints
     )
     return canary.model_copy(update={"domain_resolvers": domain_resolvers, "endpoints": endpoints})
@@ -137,8 +142,11 @@ def _customers_config(config: Config, topology: Topology) -> CustomersConfig:
 
 
 def _scrape_targets(topology: Topology) -> tuple[ScrapeTarget, ...]:
-    routers = (ScrapeTarget(name=r.name, zone=r.zone, role="router", url=r.metrics_url) for r in topology.routers)
-    nodes = (ScrapeTarget(name=n.name, zone=n.zone, role="node", url=n.metrics_url) for n in topology.nodes)
+    routers = (
+        ScrapeTarget(name=router.name, zone=router.zone, role="router", url=router.metrics_url)
+        for router in topology.routers
+    )
+    nodes = (ScrapeTarget(name=node.name, zone=node.zone, role="node", url=node.metrics_url) for node in topology.nodes)
     return (*routers, *nodes)
 
 

@@ -20,8 +20,8 @@ from fivenines.embedded.wiring import secrets_dir
 from fivenines.practice.demo.control import ControlError
 from fivenines_core.io.http_client import http_session
 
-SCRUB_SECONDS = 120.0
-METRICS_SECONDS = 0.9
+SCRUB_TIMEOUT_SECONDS = 120.0
+METRICS_TIMEOUT_SECONDS = 0.9
 
 
 def admin_headers(config: Config) -> dict[str, str]:
@@ -75,7 +75,7 @@ class ZoneAdminClient:
         """Return the metrics with these names from every router, storage node and zone that responds."""
         pages: dict[str, list[Metric]] = {}
         prefixes = ("# TYPE", *names)
-        async with http_session(timeout=aiohttp.ClientTimeout(total=METRICS_SECONDS)) as http:
+        async with http_session(timeout=aiohttp.ClientTimeout(total=METRICS_TIMEOUT_SECONDS)) as http:
 
             async def fetch_metrics(server: str, url: str) -> None:
                 with contextlib.suppress(aiohttp.ClientError, TimeoutError, OSError):
@@ -103,7 +103,7 @@ class ZoneAdminClient:
         ]
 
     async def _post_to_each_zone(self, path: str) -> list[dict[str, Any]]:
-        timeout, results = aiohttp.ClientTimeout(total=SCRUB_SECONDS), []
+        timeout, results = aiohttp.ClientTimeout(total=SCRUB_TIMEOUT_SECONDS), []
         async with http_session(headers=self._headers, timeout=timeout) as http:
             for url in self._urls:
                 try:

@@ -12,7 +12,14 @@ from cluster.faults.fault import Fault
 from fivenines.practice.drills.figures import MeasuredFigure
 from fivenines.practice.drills.scenario import Scenario
 
-_WIDTH, _PLOT_LEFT, _PLOT_RIGHT, _PLOT_HEIGHT, _ROW_HEIGHT, _CHARACTER_WIDTH = 760, 56, 736, 96, 20, 7.4
+# Sizes and positions, in pixels.
+_WIDTH = 760
+_PLOT_LEFT = 56
+_PLOT_RIGHT = 736
+_PLOT_HEIGHT = 96
+_ROW_HEIGHT = 20
+_CHARACTER_WIDTH = 7.4
+
 _COLOURS = ("#0072b2", "#d55e00", "#009e73", "#cc79a7", "#e69f00", "#56b4e9", "#555555")
 _FAULT_COLOUR, _BOLD = "#eda93b", 'font-weight="bold"'
 _GAP_SECONDS = 3.5
@@ -41,6 +48,7 @@ class _ChartLayout:
     def __init__(self, scenario: Scenario, seconds: float) -> None:
         self._seconds = seconds
         self._spans: dict[str, list[tuple[float, float]]] = {}
+        """The left and right edges of each fault's bars, by the fault's label."""
         for scheduled in scenario.faults:
             end = seconds if scheduled.lasts is None else scheduled.at + scheduled.lasts
             self._spans.setdefault(_format_fault(scheduled.fault), []).append((self._x(scheduled.at), self._x(end)))
@@ -53,9 +61,10 @@ class _ChartLayout:
         """Yield one labelled row for each distinct fault, with bars for the times when it is scheduled."""
         for label, spans in self._spans.items():
             yield from (_svg_box(left, right, self.y, _ROW_HEIGHT - 3, 0.45) for left, right in spans)
-            yield _svg_text(
-                max(_PLOT_LEFT, min(spans[0][0] + 4, _WIDTH - len(label) * _CHARACTER_WIDTH)), self.y + 13, label
-            )
+            first_left, _ = spans[0]
+            rightmost_start = _WIDTH - len(label) * _CHARACTER_WIDTH  # so that the label is not cut off
+            label_x = max(_PLOT_LEFT, min(first_left + 4, rightmost_start))
+            yield _svg_text(label_x, self.y + 13, label)
             self.y += _ROW_HEIGHT
 
     def draw_panel(self, figure: MeasuredFigure) -> Iterator[str]:
@@ -80,10 +89,12 @@ class _ChartLayout:
             if tick <= self._seconds:
                 yield _svg_text(self._x(tick), bottom + 16, f"{tick:g} s", 'text-anchor="middle"')
         for points, colour in zip(figure.lines.values(), cycle(_COLOURS)):
-            path = "".join(
-                f"{'M' if at - before > _GAP_SECONDS else 'L'}{self._x(at):.1f} {y(value):.1f}"
-                for (before, _), (at, value) in zip([(-math.inf, 0.0), *points], points, strict=False)
-            )
+            path = ""
+            previous_at = -math.inf
+            for at, value in points:
+                command = "M" if at - previous_at > _GAP_SECONDS else "L"  # M moves without drawing; L draws a line
+                path += f"{command}{self._x(at):.1f} {y(value):.1f}"
+                previous_at = at
             yield f'<path d="{path}" fill="none" stroke="{colour}" stroke-width="2" stroke-linejoin="round"/>'
 
     def _draw_legend(self, figure: MeasuredFigure) -> Iterator[str]:

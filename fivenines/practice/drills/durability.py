@@ -82,7 +82,8 @@ class Durability:
             messages += _summarize(
                 len(self.keys_not_read_back), "key(s) could not be read back", self.keys_not_read_back
             )
-            messages += [] if self.scrub in ("clean", "not built yet") else [f"scrub: {self.scrub}"]
+            if self.scrub not in ("clean", "not built yet"):
+                messages.append(f"scrub: {self.scrub}")
         if whole:
             groups = (f"{group} ({why})" for group, why in self.groups_not_whole.items())
             messages += _summarize(len(self.groups_not_whole), "group(s) not whole", groups)
@@ -91,7 +92,11 @@ class Durability:
 
 def _summarize(count: int, label: str, examples: Iterable[str]) -> list[str]:
     """Return one message with the count and up to three examples, or no message if the count is zero."""
-    return [f"{count} {label}: {', '.join(list(examples)[:3])}{' …' if count > 3 else ''}"] if count else []
+    if not count:
+        return []
+    shown = ", ".join(list(examples)[:3])
+    ellipsis = " …" if count > 3 else ""
+    return [f"{count} {label}: {shown}{ellipsis}"]
 
 
 def _describe_lost_write(lost: LostWrite) -> str:
@@ -103,7 +108,7 @@ def group_by_key(history: Iterable[Operation]) -> dict[str, list[Operation]]:
     keys: dict[str, list[Operation]] = {}
     for operation in history:
         keys.setdefault(operation.pk, []).append(operation)
-    return {key: sorted(keys[key], key=lambda o: o.called_at) for key in sorted(keys)}
+    return {key: sorted(keys[key], key=lambda operation: operation.called_at) for key in sorted(keys)}
 
 
 def find_lost_writes(operations: Iterable[Operation], epoch: float) -> list[LostWrite]:
@@ -114,31 +119,39 @@ def find_lost_writes(operations: Iterable[Operation], epoch: float) -> list[Lost
     left to the linearizability check. ``epoch`` is the offset from the history's clock to UTC.
     """
     history = list(operations)
-    reads = [o for o in history if o.kind is OperationKind.READ and o.outcome is OperationOutcome.OK]
+    reads = [read for read in history if read.kind is OperationKind.READ and read.outcome is OperationOutcome.OK]
     if not reads:
         return []
-    last = max(reads, key=lambda o: o.called_at)
-    read_value = last.seen[SORT_KEY]
+    last_read = max(reads, key=lambda read: read.called_at)
+    read_value = last_read.seen[SORT_KEY]
+    writes = [operation for operation in history if operation.kind in WRITES]
     acknowledged = [
-        o for o in history if o.kind in WRITES and o.outcome is OperationOutcome.OK and o.returned_at < last.called_at
+        write for write in writes if write.outcome is OperationOutcome.OK and write.returned_at < last_read.called_at
     ]
-    sources = [o for o in history if o.kind in WRITES and o.value == read_value and o.outcome in _POSSIBLY_APPLIED]
-    is_initial_state = (
-        read_value is None and not sources
-    )  # no delete explains the missing item: it predates the first write
-    latest = max((o.returned_at if o.outcome is OperationOutcome.OK else float("inf") for o in sources), default=0.0)
+    # The candidates for write A. One with an unknown outcome may have been applied at any later time.
+    sources = [write for write in writes if write.value == read_value and write.outcome in _POSSIBLY_APPLIED]
+    sources_ended_at = max(
+        (write.returned_at if write.outcome is OperationOutcome.OK else float("inf") for write in sources), default=0.0
+    )
+    # If no delete explains a missing item, the read saw the state from before the first write.
+    is_initial_state = read_value is None and not sources
     lost = [
-        o for o in acknowledged if o.value != read_value and (is_initial_state or (sources and o.called_at > latest))
+        write
+        for write in acknowledged
+        if write.value != read_value and (is_initial_state or (sources and write.called_at > sources_ended_at))
     ]
+    if not lost:
+        return []
+    lost.sort(key=lambda write: write.returned_at)
+    latest = lost[-1]
     return [
         LostWrite(
-            key=o.pk,
-            value=o.value,
-            acknowledged_at=epoch + o.returned_at,
+            key=latest.pk,
+            value=latest.value,
+            acknowledged_at=epoch + latest.returned_at,
             read=read_value,
-            read_at=epoch + last.called_at,
+            read_at=epoch + last_read.called_at,
         )
-        for o in sorted(lost, key=lambda o: o.returned_at)[-1:]
     ]
 
 
@@ -148,7 +161,9 @@ _POSSIBLY_APPLIED = frozenset({OperationOutcome.OK, OperationOutcome.UNKNOWN, Op
 def find_unwritten_values(operations: Iterable[Operation]) -> list[str]:
     """Describe each response for one key whose value was never written, not yet written, or rejected."""
     history = list(operations)
-    writes_by_value = {o.value: o for o in history if o.kind in WRITES and o.value is not None}
+    writes_by_value = {
+        operation.value: operation for operation in history if operation.kind in WRITES and operation.value is not None
+    }
     problems = []
     for operation in history:
         for value in operation.seen.values():

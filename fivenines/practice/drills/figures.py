@@ -120,13 +120,17 @@ class _SelectorReader:
         """Return each line's current value or, for a rate, its increase since the previous scrape."""
         values_by_line: dict[str, list[float]] = defaultdict(list)
         for server, families in scrape.items():
-            before, self._last[server] = self._last.get(server), {}
+            before = self._last.get(server)
+            self._last[server] = {}
             for labels, value in self._samples(server, families):
                 series = tuple(labels.items())
                 self._last[server][series] = value
+                # A server's first scrape shows no increase. A series that appears later has started from zero.
                 last = value if before is None else before.get(series, 0.0)
+                # A counter that has fallen was reset, so its whole value is the increase.
                 use_increase = self._figure.rate and value >= last
-                values_by_line[labels.get(self._figure.by, "")].append(value - last if use_increase else value)
+                line = labels.get(self._figure.by, "")
+                values_by_line[line].append(value - last if use_increase else value)
         return {
             line: max(values) if self._figure.combine == "max" else sum(values)
             for line, values in values_by_line.items()
@@ -163,6 +167,7 @@ class FigureRecorder:
         if self.figure.value:
             self._samples.append((at, amounts, dict.fromkeys(amounts, 1.0)))
         elif self._at is not None:
+            # Divide by the increase of the ``per`` counter, or else by the seconds since the previous sample.
             self._samples.append((at, amounts, divisors[0] if divisors else {"": at - self._at}))
         self._at = at
 
@@ -180,7 +185,9 @@ class FigureRecorder:
             if expected.name == name
             for line in (lines if expected.line is None else [expected.line])
         ]
-        points_by_line = {line: [(round(p.at, 2), round(p.value, 6)) for p in self._points(line)] for line in lines}
+        points_by_line = {
+            line: [(round(point.at, 2), round(point.value, 6)) for point in self._points(line)] for line in lines
+        }
         return MeasuredFigure(name, points_by_line, checks)
 
     def _points(self, line: str) -> list[WeightedSample]:
@@ -194,9 +201,9 @@ class FigureRecorder:
 def _check_bounds(expected: ExpectedFigure, line: str, points: list[WeightedSample]) -> FigureCheck:
     start, end, low, high = expected.start, expected.end, expected.at_least, expected.at_most
     inside = [point for point in points if start < round(point.at) and (end is None or round(point.at) <= end)]
-    label = (
-        f"{expected.name}{f' ({line})' if line else ''}, {start:g} s to {'the end' if end is None else f'{end:g} s'}"
-    )
+    name = f"{expected.name} ({line})" if line else expected.name
+    until = "the end" if end is None else f"{end:g} s"
+    label = f"{name}, {start:g} s to {until}"
     if not inside:
         return FigureCheck(f"{label}: no sample", None, False)
     values = [point.value for point in inside]

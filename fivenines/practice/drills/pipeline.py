@@ -12,6 +12,7 @@ from fivenines.practice.drills.environment import AlarmEngineApi
 from fivenines.practice.drills.watch import Progress
 
 BAKE_SECONDS = 15.0
+"""How long the gate must observe a new version before it may promote it."""
 POLL_SECONDS = 1.0
 
 

@@ -80,12 +80,15 @@ class PortableRandom:
         """Return the next number in [0, 1)."""
         self._count += 1
         digest = hashlib.blake2b(f"power-off/{self._seed}/{self._count}".encode(), digest_size=8).digest()
-        return (int.from_bytes(digest, "big") >> 11) / 2**53
+        return (int.from_bytes(digest, "big") >> 11) / 2**53  # the top 53 bits, which a float holds exactly
 
     def duration_in(self, span: tuple[float, float], *, favour_short: bool = False) -> float:
         """Return a duration within ``span``, rounded to milliseconds; optionally make short ones more likely."""
         fraction = self.next()
-        return round(span[0] + (span[1] - span[0]) * (fraction * fraction if favour_short else fraction), 3)
+        if favour_short:
+            fraction *= fraction
+        shortest, longest = span
+        return round(shortest + (longest - shortest) * fraction, 3)
 
     def below(self, count: int) -> int:
         """Return an integer from 0 to ``count - 1``."""

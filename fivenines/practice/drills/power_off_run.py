@@ -67,7 +67,10 @@ def _plan_for_scenario(scenario: Scenario, topology: Topology, seed: int) -> tup
 def _router_urls(environment: DrillEnvironment) -> dict[str, tuple[str, ...]]:
     """Return the routers' plain HTTP base URLs for the first endpoint, by zone."""
     first = environment.first_endpoint
-    return {z.name: tuple(f"http://{router.http[first]}" for router in z.routers) for z in environment.topology.zones}
+    return {
+        zone.name: tuple(f"http://{router.http[first]}" for router in zone.routers)
+        for zone in environment.topology.zones
+    }
 
 
 def _collect_observations(watcher: AlarmWatcher, power: "_PowerSwitch") -> DrillObservations:
@@ -188,7 +191,7 @@ class _PowerOffDrill:
 
     def _check_history(self, began: float, ended: float) -> Durability:
         history, workload = self.workload.history.operations, self.workload
-        outcomes = [o.outcome for o in history if o.kind in WRITES]
+        outcomes = [operation.outcome for operation in history if operation.kind in WRITES]
         keys = durability.group_by_key(history)
         return Durability(
             power_offs=self.power.count,
@@ -217,7 +220,7 @@ class _PowerOffDrill:
             await asyncio.sleep(self.poll_seconds)
 
     def _format_progress(self, seconds: float) -> str:
-        outcomes = [o.outcome for o in self.workload.history.operations if o.kind in WRITES]
+        outcomes = [operation.outcome for operation in self.workload.history.operations if operation.kind in WRITES]
         powered_off = ", ".join(sorted(self.power.now_off)) or "all have power"
         return (
             f"{int(seconds) // 60:02}:{int(seconds) % 60:02}  {outcomes.count(OperationOutcome.OK)} writes acknowledged, "
@@ -241,7 +244,6 @@ class _PowerOffDrill:
                 return missing, None
             if missing != reported:
                 reported = missing
-                self.progress(
-                    f"{len(missing)} not whole yet: {'; '.join(f'{g}: {w}' for g, w in list(missing.items())[:3])}"
-                )
+                examples = "; ".join(f"{group}: {problem}" for group, problem in list(missing.items())[:3])
+                self.progress(f"{len(missing)} not whole yet: {examples}")
             await asyncio.sleep(RECOVERY_POLL_SECONDS)

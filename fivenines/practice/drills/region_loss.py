@@ -69,15 +69,17 @@ def summarize_scrub(comparisons: Sequence[Mapping[str, Any]], regions: Sequence[
     A scrub compares the items of each table partition with their copies in another region, the ``destination``.
     ``comparisons`` holds one result for each such comparison.
     """
-    problems = [
-        f"{scrub['table']} {scrub['partition']} in {scrub['destination']}: {scrub['problem'] or str(scrub['mismatches']) + ' differ'}"
-        for scrub in comparisons
-        if not scrub["clean"]
-    ]
+    problems = []
+    for comparison in comparisons:
+        if not comparison["clean"]:
+            problem = comparison["problem"] or f"{comparison['mismatches']} differ"
+            problems.append(
+                f"{comparison['table']} {comparison['partition']} in {comparison['destination']}: {problem}"
+            )
+    # An item is in flight if its versions differ because it is still being replicated. Such items prove nothing.
     compared = {
         comparison["destination"] for comparison in comparisons if comparison["compared"] > comparison["in_flight"]
     }
-    return (
-        "; ".join(problems or [f"nothing was compared with {name}" for name in regions if name not in compared])
-        or "clean"
-    )
+    if not problems:
+        problems = [f"nothing was compared with {name}" for name in regions if name not in compared]
+    return "; ".join(problems) or "clean"

@@ -26,13 +26,12 @@ WRITES_BEFORE_OUTAGE = 10
 
 async def run(scenario: Scenario, environment: DrillEnvironment, *, seed: int, progress: Progress) -> Verdict:
     """Run a scenario whose only fault takes down a whole region. The fault is always removed afterwards."""
-    (scheduled,), expected = scenario.faults, scenario.expect.region_loss
+    (scheduled,) = scenario.faults
+    expected = scenario.expect.region_loss
     assert expected is not None
-    target, regions, writes = (
-        _find_target_region(scheduled.fault.region, environment),
-        (environment, *environment.others),
-        _GlobalTableWrites(),
-    )
+    target = _find_target_region(scheduled.fault.region, environment)
+    regions = (environment, *environment.others)
+    writes = _GlobalTableWrites()
     for region in regions:
         await wait_until_steady(region.zones, region.alarm_engine, progress)
     watcher = AlarmWatcher(environment.alarm_engine, time.time())
@@ -42,9 +41,9 @@ async def run(scenario: Scenario, environment: DrillEnvironment, *, seed: int, p
     added = await target.control.add(scheduled.fault.model_copy(update={"region": target.region}))
     try:
         progress(f"{target.region} is dark")
-        before = await _count_good_probes(environment)
+        probes_before, global_probes_before = await _count_good_probes(environment)
         noticed = await _write_during_outage(environment, target, writes, added["in_force_at"], scheduled.lasts or 0.0)
-        after = await _count_good_probes(environment)
+        probes_after, global_probes_after = await _count_good_probes(environment)
     finally:
         await target.control.remove(added["id"])
     progress(f"{target.region} returns; waiting for {len(writes.items)} items in every region")
@@ -54,8 +53,8 @@ async def run(scenario: Scenario, environment: DrillEnvironment, *, seed: int, p
     await watcher.poll()
     loss = RegionLoss(
         region=target.region,
-        probes=after[0] - before[0],
-        global_probes=after[1] - before[1],
+        probes=probes_after - probes_before,
+        global_probes=global_probes_after - global_probes_before,
         noticed_seconds=noticed,
         writes=writes.acknowledged,
         writes_failed=writes.failed,
@@ -106,9 +105,8 @@ class _GlobalTableWrites:
 
     async def are_visible_in(self, environment: DrillEnvironment) -> bool:
         for number, item in self.items.items():
-            if (await _request(environment, "GetItem", {"Key": _key(number), "ConsistentRead": True})).body.get(
-                "Item"
-            ) != item:
+            response = await _request(environment, "GetItem", {"Key": _key(number), "ConsistentRead": True})
+            if response.body.get("Item") != item:
                 return False
         return True
 
@@ -152,9 +150,10 @@ async def _wait_for_convergence(
     """Return the seconds until every region has all its replicas and every write, or None on timeout."""
     began = time.monotonic()
     for region in regions:
-        while find_incomplete_groups(
-            await region.zones.states(), region.zones.count
-        ) or not await writes.are_visible_in(region):
+        while True:
+            incomplete_groups = find_incomplete_groups(await region.zones.states(), region.zones.count)
+            if not incomplete_groups and await writes.are_visible_in(region):
+                break
             if time.monotonic() - began > timeout_seconds:
                 return None
             await asyncio.sleep(POLL_SECONDS)

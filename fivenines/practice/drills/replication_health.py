@@ -25,9 +25,10 @@ def find_incomplete_groups(states: Iterable[Mapping[str, Any] | None], zones: in
     for state in responses:
         down = [node for node, node_state in state["nodes"].items() if not node_state["up"]]
         problems |= {f"groups on {node}": "the storage node is down" for node in down}
-    return problems | {
-        group: problem for group, views in _views_by_group(responses).items() if (problem := _find_group_problem(views))
-    }
+    for group, views in _views_by_group(responses).items():
+        if problem := _find_group_problem(views):
+            problems[group] = problem
+    return problems
 
 
 def _views_by_group(states: Iterable[Mapping[str, Any]]) -> dict[str, dict[str, Mapping[str, Any]]]:
@@ -42,6 +43,7 @@ def _views_by_group(states: Iterable[Mapping[str, Any]]) -> dict[str, dict[str, 
 
 def _find_group_problem(views: Mapping[str, Mapping[str, Any]]) -> str | None:
     """Return the problem of one group, given each node's view of it, or None if the group is healthy."""
+    # Count only voting replicas that store the items. A log replica keeps just the log.
     storage = {
         node: view for node, view in views.items() if view.get("kept", "items") == "items" and view.get("votes", True)
     }

@@ -30,13 +30,17 @@ def format_verdict(verdict: Verdict) -> list[str]:
     status = "pass" if verdict.passed else "FAIL"
     first = f"{status}  {verdict.scenario:<26} {verdict.pages} pages  {scope:<24} {timings}  {verdict.reason}"
     checks = [f"      {check.text}" for figure in verdict.figures or () for check in figure.checks]
-    checks += _format_region_loss(verdict.region_loss) if verdict.region_loss else []
-    return [first, *checks, *(_format_durability(verdict.durability) if verdict.durability else [])]
+    if verdict.region_loss:
+        checks += _format_region_loss(verdict.region_loss)
+    if verdict.durability:
+        checks += _format_durability(verdict.durability)
+    return [first, *checks]
 
 
 def _format_region_loss(loss: RegionLoss) -> list[str]:
     noticed, converged = (
-        "never" if s is None else f"after {s:.1f} s" for s in (loss.noticed_seconds, loss.converged_seconds)
+        "never" if seconds is None else f"after {seconds:.1f} s"
+        for seconds in (loss.noticed_seconds, loss.converged_seconds)
     )
     rows = (
         (
@@ -53,7 +57,9 @@ def _format_region_loss(loss: RegionLoss) -> list[str]:
 
 def _format_durability(findings: Durability) -> list[str]:
     recovery = "not whole" if findings.whole_after_seconds is None else f"{findings.whole_after_seconds:.1f} s"
-    gap = max(findings.longest_gap_seconds.items(), key=lambda entry: entry[1], default=("–", 0.0))
+    gap_partition, gap_seconds = max(
+        findings.longest_gap_seconds.items(), key=lambda entry: entry[1], default=("–", 0.0)
+    )
     writes = (
         f"{findings.writes_acknowledged} acknowledged, {findings.writes_indeterminate} indeterminate, "
         f"{findings.writes_refused} refused"
@@ -67,7 +73,7 @@ def _format_durability(findings: Durability) -> list[str]:
         ("not linearizable", f"{len(findings.unlinearizable)}"),
         ("replicas differ", f"{len(findings.replicas_differ)}"),
         ("scrub", findings.scrub),
-        ("longest gap", f"{gap[1]:.1f} s without a write (partition {gap[0]})"),
+        ("longest gap", f"{gap_seconds:.1f} s without a write (partition {gap_partition})"),
         ("whole again", f"{recovery} after the last power-off"),
     )
     return [f"      {label:<18} {value}" for label, value in rows]
@@ -80,9 +86,10 @@ def format_table(rows: Sequence[DrillRow], real_seconds: float | None = None) ->
         *(_format_cells(row) for row in rows),
     ]
     widths = [max(len(line[column]) for line in cells) for column in range(len(cells[0]) - 1)]
-    drawn = [
-        "  ".join([*(c.ljust(w) for c, w in zip(line, widths, strict=False)), line[-1]]).rstrip() for line in cells
-    ]
+    drawn = []
+    for line in cells:
+        padded = [cell.ljust(width) for cell, width in zip(line, widths, strict=False)]  # all but the last column
+        drawn.append("  ".join([*padded, line[-1]]).rstrip())
     verdicts = [row.verdict for row in rows]
     passed = sum(1 for verdict in verdicts if verdict is not None and verdict.passed)
     skipped = verdicts.count(None)
@@ -104,4 +111,5 @@ def _format_cells(row: DrillRow) -> tuple[str, ...]:
     verdict = row.verdict
     times = (verdict.detected_seconds, verdict.paged_seconds, verdict.cleared_seconds, row.took)
     status = "pass" if verdict.passed else "FAIL"
-    return (status, row.scenario, str(verdict.pages), *("–" if t is None else f"{t:.1f} s" for t in times), row.reason)
+    timings = ["–" if seconds is None else f"{seconds:.1f} s" for seconds in times]
+    return (status, row.scenario, str(verdict.pages), *timings, row.reason)

@@ -1,5 +1,7 @@
 """Run a scenario with scheduled faults, on a real or simulated stack, and evaluate the alarms that follow (shell).
 
+The *stack* is the bundled store with its monitoring. A *drill* is one run of a scenario.
+
 The drill sees only what an on-call engineer sees: the incidents and pages in the alarm engine's API. The time at which
 a fault took effect is reported by the component that applied it.
 """
@@ -200,9 +202,8 @@ async def _watch_until_settled(
         now = time.time()
         if now - faults_start(faults, now) > _give_up_seconds(scenario):
             return
-        if is_settled(scenario, watcher, faults.in_force_at, faults.over_at, now) and time.monotonic() - started >= (
-            scenario.lasts or 0.0
-        ):
+        has_settled = is_settled(scenario, watcher, faults.in_force_at, faults.over_at, now)
+        if has_settled and time.monotonic() - started >= (scenario.lasts or 0.0):
             return
         if faults.in_force_at and _has_open_ended_fault(scenario) and _all_expected_raised(scenario, watcher):
             faults.finish()
@@ -221,16 +222,21 @@ def _has_open_ended_fault(scenario: Scenario) -> bool:
 def _all_expected_raised(scenario: Scenario, watcher: AlarmWatcher) -> bool:
     """Return whether the scenario expects incidents, and all have opened and, if they should, paged."""
     matches = match_incidents(scenario.expect.expected, watcher.incidents)
-    raised = (i is not None and (e.severity != "page" or i["paged_at"] is not None) for e, i in matches)
-    return bool(matches) and all(raised)
+    for expected, incident in matches:
+        if incident is None:
+            return False
+        if expected.severity == "page" and incident["paged_at"] is None:
+            return False
+    return bool(matches)
 
 
 def _give_up_seconds(scenario: Scenario) -> float:
     """Return the longest time for which the drill keeps watching after its first fault took effect."""
-    within = max((expected.within for expected in scenario.expect.expected), default=0.0)
-    clears = scenario.expect.clears_within or DEFAULT_CLEAR_SECONDS
-    blind = scenario.expect.blind_within or 0.0
-    return max(scenario.faults_over_seconds + max(within, clears, blind), scenario.lasts or 0.0) + SETTLE_SECONDS
+    raised_within = max((expected.within for expected in scenario.expect.expected), default=0.0)
+    clears_within = scenario.expect.clears_within or DEFAULT_CLEAR_SECONDS
+    reports_no_data_within = scenario.expect.blind_within or 0.0
+    last_deadline = scenario.faults_over_seconds + max(raised_within, clears_within, reports_no_data_within)
+    return max(last_deadline, scenario.lasts or 0.0) + SETTLE_SECONDS
 
 
 def is_settled(

@@ -32,6 +32,7 @@ class FigureSampler:
             scrape = {**await self._zones.metrics(names), "canaries": [probes]}
             for recorder in self._recorders:
                 recorder.add_sample(at, scrape)
+            # Sleep until the next whole second of the drill, skipping any that a slow scrape has missed.
             second = max(second, int(time.monotonic() - started)) + 1
             await asyncio.sleep(started + second - time.monotonic())
 

@@ -191,9 +191,8 @@ class Scenario(Frozen):
             raise ValueError("'durable' and 'whole' need random power-offs and traffic")
         if self.figures and self.power_offs is not None:
             raise ValueError("'figures' need faults at fixed times, not random power-offs")
-        if missing := self.expect.gate.keys() - {
-            scheduled.fault.version for scheduled in self.faults if scheduled.lasts
-        }:
+        deployed_versions = {scheduled.fault.version for scheduled in self.faults if scheduled.lasts}
+        if missing := self.expect.gate.keys() - deployed_versions:
             raise ValueError(f"expect.gate: add a fault {{kind: version, version: {min(missing)}, for: 45s, …}}")
         for expected in self.expect.figures:
             if expected.name not in {figure.name for figure in self.figures}:
@@ -202,8 +201,8 @@ class Scenario(Frozen):
 
     @model_validator(mode="after")
     def _check_region_loss(self) -> Self:
-        is_alone = len(self.faults) == 1 and self.faults[0].fault.is_regional and self.faults[0].lasts
-        if self.expect.region_loss and (not is_alone or self.figures):
+        has_one_regional_fault = len(self.faults) == 1 and self.faults[0].fault.is_regional and self.faults[0].lasts
+        if self.expect.region_loss and (not has_one_regional_fault or self.figures):
             raise ValueError(
                 "'region_loss' needs one fault such as {for: 30s, kind: power_off, region: second}, and no figures"
             )
@@ -297,14 +296,15 @@ def _split_faults(faults: object, tree: Node) -> dict[str, object]:
         return {"faults": () if faults is None else faults}
     random_indexes = [index for index, fault in enumerate(faults) if isinstance(fault, dict) and "random" in fault]
     scheduled: dict[str, object] = {
-        "faults": [_nest_fault(f) for index, f in enumerate(faults) if index not in random_indexes]
+        "faults": [_nest_fault(fault) for index, fault in enumerate(faults) if index not in random_indexes]
     }
     if not random_indexes:
         return scheduled
     first = faults[random_indexes[0]]
     if len(random_indexes) > 1 or first.get("kind") != "power_off" or set(first) != {"kind", "random"}:
+        entry = tree.mapping()["faults"].items()[random_indexes[-1]]
         raise ScenarioError(
-            f"{tree.file}:{tree.mapping()['faults'].items()[random_indexes[-1]].line}: faults: "
+            f"{tree.file}:{entry.line}: faults: "
             "at most one is random, and it is written {kind: power_off, random: {…}}"
         )
     return scheduled | {"power_offs": first["random"]}

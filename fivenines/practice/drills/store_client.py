@@ -87,4 +87,12 @@ def create_session() -> aiohttp.ClientSession:
 
 
 def _no_response(sent: bool, error: Exception) -> StoreResponse:
-    return StoreResponse(0, sent, {}, str(error) or type(error).__name__, None, None, time.monotonic())
+    return StoreResponse(
+        status=0,
+        sent=sent,
+        body={},
+        reason=str(error) or type(error).__name__,
+        partition=None,
+        replica=None,
+        at=time.monotonic(),
+    )

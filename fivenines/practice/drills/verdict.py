@@ -16,7 +16,7 @@ from fivenines.practice.drills.scenario import ExpectedIncident, Scenario, Scope
 ApiObject = dict[str, Any]
 """An incident, page or mitigation action as the alarm engine's API returns it."""
 
-_RANK = {"page": 0, "ticket": 1, "watch": 2}
+_SEVERITY_RANK = {"page": 0, "ticket": 1, "watch": 2}
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -106,7 +106,12 @@ def evaluate_drill(
     """Check the observations against the scenario; the verdict's ``reason`` lists every unmet expectation."""
     expect = scenario.expect
     matches = match_incidents(expect.expected, observed.incidents)
-    incident = matches[0][1] if matches else _most_severe(observed.incidents)
+    if matches:
+        first_expected, primary = matches[0]
+        expected_scope = first_expected.scope
+    else:
+        primary = _most_severe(observed.incidents)
+        expected_scope = None
     problems = [
         *_count_problems(scenario, observed),
         *_unwanted_incident_problems(scenario, observed),
@@ -124,17 +129,21 @@ def evaluate_drill(
         problems += durability.problems(durable=expect.durable, whole=expect.whole)
     for expected, actual in matches:
         problems += incident_problems(scenario, expected, actual, observed)
-    paged = expect.incident == "none" and any(i["severity"] == "page" for i in observed.incidents)
+    if matches:
+        scope_correct = all(actual is not None and actual["scope"] in expected.scopes for expected, actual in matches)
+    else:
+        has_paged = any(incident["severity"] == "page" for incident in observed.incidents)
+        scope_correct = not (expect.incident == "none" and has_paged)
     return Verdict(
         scenario=scenario.name,
         seed=seed,
         passed=not problems,
-        detected_seconds=seconds_until(observed, incident, "opened_at"),
-        paged_seconds=seconds_until(observed, incident, "paged_at"),
-        cleared_seconds=seconds_until(observed, incident, "closed_at"),
-        scope=incident["scope"] if incident else None,
-        expected_scope=matches[0][0].scope if matches else None,
-        scope_correct=all(t is not None and t["scope"] in e.scopes for e, t in matches) if matches else not paged,
+        detected_seconds=seconds_until(observed, primary, "opened_at"),
+        paged_seconds=seconds_until(observed, primary, "paged_at"),
+        cleared_seconds=seconds_until(observed, primary, "closed_at"),
+        scope=primary["scope"] if primary else None,
+        expected_scope=expected_scope,
+        scope_correct=scope_correct,
         pages=page_count(observed.pages),
         recused=sorted(observed.recused),
         reason="; ".join(problems) or "as expected",
@@ -173,19 +182,24 @@ def match_incidents(
     expected: Sequence[ExpectedIncident], incidents: Sequence[ApiObject]
 ) -> list[tuple[ExpectedIncident, ApiObject | None]]:
     """Pair each expected incident with an actual one: by scope if possible, else the most severe, then the earliest."""
-    unmatched = sorted(incidents, key=lambda i: (_RANK.get(i["severity"], 3), i["opened_at"]))
+    unmatched = sorted(incidents, key=_by_severity_then_time)
     matches: dict[int, ApiObject | None] = {}
-    for exact in (True, False):
+    for by_scope in (True, False):
         for index, wanted in enumerate(expected):
             if matches.get(index) is None:
-                incident = next((i for i in unmatched if not exact or i["scope"] in wanted.scopes), None)
-                matches[index] = incident
-                unmatched = [i for i in unmatched if i is not incident]
+                candidates = (incident for incident in unmatched if not by_scope or incident["scope"] in wanted.scopes)
+                chosen = next(candidates, None)
+                matches[index] = chosen
+                unmatched = [incident for incident in unmatched if incident is not chosen]
     return [(wanted, matches[index]) for index, wanted in enumerate(expected)]
 
 
 def _most_severe(incidents: Sequence[ApiObject]) -> ApiObject | None:
-    return min(incidents, key=lambda i: (_RANK.get(i["severity"], 3), i["opened_at"]), default=None)
+    return min(incidents, key=_by_severity_then_time, default=None)
+
+
+def _by_severity_then_time(incident: ApiObject) -> tuple[int, float]:
+    return _SEVERITY_RANK.get(incident["severity"], len(_SEVERITY_RANK)), incident["opened_at"]
 
 
 def primary_incident(scenario: Scenario, incidents: Sequence[ApiObject]) -> ApiObject | None:
@@ -231,11 +245,11 @@ def _count_problems(scenario: Scenario, observed: DrillObservations) -> list[str
     expect, pages = scenario.expect, page_count(observed.pages)
     limit = expect.pages_at_most
     if limit is None:
-        limit = pages if expect.incident == "any" else sum(e.severity == "page" for e in expect.expected)
+        limit = pages if expect.incident == "any" else sum(expected.severity == "page" for expected in expect.expected)
     problems = [f"{pages} pages, at most {limit} expected"] if pages > limit else []
-    tickets = [i for i in observed.incidents if i["severity"] == "ticket"]
+    tickets = [incident for incident in observed.incidents if incident["severity"] == "ticket"]
     if expect.tickets_at_most is not None and len(tickets) > expect.tickets_at_most:
-        named = ", ".join(describe_scope(i["scope"]) for i in tickets)
+        named = ", ".join(describe_scope(incident["scope"]) for incident in tickets)
         problems.append(f"{len(tickets)} tickets ({named}), at most {expect.tickets_at_most} expected")
     return problems
 
@@ -245,13 +259,13 @@ def _unwanted_incident_problems(scenario: Scenario, observed: DrillObservations)
     expect = scenario.expect
     problems = []
     if expect.incident == "none" and not expect.incidents:
-        paged = [i for i in observed.incidents if i["severity"] == "page"]
-        problems += [f"paged for {describe_scope(i['scope'])}: {i['summary']}" for i in paged]
+        paged = [incident for incident in observed.incidents if incident["severity"] == "page"]
+        problems += [f"paged for {describe_scope(incident['scope'])}: {incident['summary']}" for incident in paged]
     for unwanted in expect.must_not_fire:
         problems += [
-            f"fired: {i['severity']} for {describe_scope(i['scope'])}"
-            for i in observed.incidents
-            if _matches_filter(i, unwanted)
+            f"fired: {incident['severity']} for {describe_scope(incident['scope'])}"
+            for incident in observed.incidents
+            if _matches_filter(incident, unwanted)
         ]
     return problems
 

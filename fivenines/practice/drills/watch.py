@@ -1,4 +1,7 @@
-"""Poll the alarm engine during a drill: wait for a healthy stack, then collect incidents and pages (shell)."""
+"""Poll the alarm engine during a drill: wait for a healthy stack, then collect incidents and pages (shell).
+
+A *drill* is a rehearsed outage. The *stack* is the bundled store with its monitoring.
+"""
 
 import asyncio
 import contextlib
@@ -19,6 +22,7 @@ STEADY_TIMEOUT_SECONDS = 180.0
 POLL_SECONDS = 0.5
 PROGRESS_INTERVAL_SECONDS = 10.0
 """Minimum time between reports of the same kind of problem; an open incident's numbers change at every poll."""
+_UNKNOWN_COUNT = -1
 
 
 class DrillFailed(Exception):
@@ -42,16 +46,15 @@ class AlarmWatcher:
         self.blind_at: float | None = None
         """The time at which the alarm engine first reported that it receives no canary results."""
         self.is_blind = False
-        self._first_and_last_failures: tuple[int, int] | None = None
+        self._failures_at_first_poll: int | None = None
+        self._failures_at_latest_poll = 0
 
     @property
     def failed_probes(self) -> int | None:
         """The number of probes that failed between the first and the latest poll, or None before the first poll."""
-        return (
-            None
-            if self._first_and_last_failures is None
-            else self._first_and_last_failures[1] - self._first_and_last_failures[0]
-        )
+        if self._failures_at_first_poll is None:
+            return None
+        return self._failures_at_latest_poll - self._failures_at_first_poll
 
     async def poll(self) -> None:
         """Refresh the collected state. If the alarm engine is unreachable, keep the old state until the next poll."""
@@ -62,20 +65,25 @@ class AlarmWatcher:
             self.is_blind = status["state"] == "INSUFFICIENT_DATA"
             if self.is_blind and self.blind_at is None:
                 self.blind_at = time.time()
-            bad = count_failed_probes(status)
-            self._first_and_last_failures = (
-                self._first_and_last_failures[0] if self._first_and_last_failures else bad,
-                bad,
-            )
+            self._failures_at_latest_poll = count_failed_probes(status)
+            if self._failures_at_first_poll is None:
+                self._failures_at_first_poll = self._failures_at_latest_poll
 
     def _fetch(self) -> tuple[dict[str, Any], list[dict[str, Any]], list[dict[str, Any]], list[dict[str, Any]]]:
         alarm_engine = self._alarm_engine
-        incidents = [i for i in alarm_engine.incidents_json("all", self._since) if i["opened_at"] >= self._since]
+        incidents = [
+            incident
+            for incident in alarm_engine.incidents_json("all", self._since)
+            if incident["opened_at"] >= self._since
+        ]
         return alarm_engine.status_json(), incidents, alarm_engine.pages_json(self._since), alarm_engine.mitigations()
 
 
 def holds_up_drills(incident: dict[str, Any]) -> bool:
-    """Return whether drills wait for an incident to close. The shop's stays open for minutes after a second outage."""
+    """Return whether drills wait for an incident to close.
+
+    They do not wait for an incident of the demo's sample shop, which stays open for minutes after a second outage.
+    """
     scope = incident.get("scope", {})
     is_about_a_tenant = scope.get("table", "").startswith(f"{SERVICE}/")
     return scope != {"service": SERVICE} and not is_about_a_tenant
@@ -97,12 +105,16 @@ async def wait_until_steady(zones: ZoneAdminApi, alarm_engine: AlarmEngineApi, p
     * Every server is up, and no canary host is untrusted.
     * Every partition of the store has all its replicas and one leader.
     """
-    deadline, steady_since, failed = time.monotonic() + STEADY_TIMEOUT_SECONDS, None, -1
+    deadline = time.monotonic() + STEADY_TIMEOUT_SECONDS
+    steady_since: float | None = None
+    failed_before = _UNKNOWN_COUNT
     reported, reported_at = "", 0.0
     while True:
-        problem, bad = await asyncio.to_thread(_find_problem, alarm_engine)
-        if problem is None and bad != failed:
-            problem, failed = (None if failed < 0 else "probes fail"), bad
+        problem, failed_probes = await asyncio.to_thread(_find_problem, alarm_engine)
+        if problem is None and failed_probes != failed_before:
+            if failed_before != _UNKNOWN_COUNT:
+                problem = "probes fail"
+            failed_before = failed_probes
         if problem is None and (missing := find_incomplete_groups(await zones.states(), zones.count)):
             problem = "; ".join(f"{group}: {why}" for group, why in list(missing.items())[:2])
         now = time.monotonic()
@@ -123,19 +135,19 @@ def _find_problem(alarm_engine: AlarmEngineApi) -> tuple[str | None, int]:
     try:
         status, opened = alarm_engine.status_json(), alarm_engine.incidents_json("open")
     except EngineUnreachable as error:
-        return str(error), -1
-    bad = count_failed_probes(status)
+        return str(error), _UNKNOWN_COUNT
+    failed_probes = count_failed_probes(status)
     if not status["ready"]:
-        return f"{status['cells_answered']} of {status['cells_expected']} cells have answered", bad
+        return f"{status['cells_answered']} of {status['cells_expected']} cells have answered", failed_probes
     if status["state"] == "INSUFFICIENT_DATA":
-        return "no canary reports", bad
+        return "no canary reports", failed_probes
     silent = [target["target"] for target in status["targets"] if not target["up"]]
     recused = [entry["host"] for entry in status["recused"]]
     for label, names in (
-        ("open", [i["title"] for i in opened if holds_up_drills(i)]),
+        ("open", [incident["title"] for incident in opened if holds_up_drills(incident)]),
         ("silent", silent),
         ("recused", recused),
     ):
         if names:
-            return f"{label}: {', '.join(names)}", bad
-    return None, bad
+            return f"{label}: {', '.join(names)}", failed_probes
+    return None, failed_probes

@@ -58,6 +58,7 @@ class RecordingWorkload:
     ) -> None:
         self._client, self._traffic, self._run = client, traffic, run
         self._routers = routers
+        # Take the routers in turn, so that consecutive requests go to different zones.
         self._urls = itertools.cycle(url for urls in zip(*routers.values(), strict=True) for url in urls)
         self._random = random.Random(seed)
         self._last_known_values: dict[str, str | None] = {}
@@ -84,7 +85,8 @@ class RecordingWorkload:
         draw = self._random.random()
         kind = next(kind for limit, kind in MIX if draw < limit)
         hot = self._random.random() < HOT_FRACTION
-        key = self.keys[self._random.randrange(min(HOT_KEYS, len(self.keys)) if hot else len(self.keys))]
+        key_count = min(HOT_KEYS, len(self.keys)) if hot else len(self.keys)
+        key = self.keys[self._random.randrange(key_count)]
         await self._send(kind, key, next(self._urls))
 
     async def _send(self, kind: OperationKind, key: str, url: str) -> tuple[Operation, StoreResponse]:
@@ -145,9 +147,9 @@ class RecordingWorkload:
                 return await self._read_back_one(key)
 
         results = await asyncio.gather(*(read_key(key) for key in self.keys))
-        return [k for k, (ok, _) in zip(self.keys, results, strict=True) if not ok], [
-            difference for _, difference in results if difference
-        ]
+        unreadable_keys = [key for key, (is_readable, _) in zip(self.keys, results, strict=True) if not is_readable]
+        differences = [difference for _, difference in results if difference]
+        return unreadable_keys, differences
 
     async def _read_back_one(self, key: str) -> tuple[bool, str | None]:
         """Reread one key until all replicas match the leader or time runs out; return (readable, difference)."""
@@ -155,21 +157,21 @@ class RecordingWorkload:
         while True:
             strong, _ = await self._send(OperationKind.READ, key, next(self._urls))
             copies = [await self._send(OperationKind.EVENTUAL_READ, key, urls[0]) for urls in self._routers.values()]
-            answered = strong.outcome is OperationOutcome.OK and all(
-                o.outcome is OperationOutcome.OK for o, _ in copies
-            )
-            differing_values = {a.replica: o.seen.get(SORT_KEY) for o, a in copies if o.seen != strong.seen}
+            is_readable = strong.outcome is OperationOutcome.OK
+            answered = is_readable and all(read.outcome is OperationOutcome.OK for read, _ in copies)
+            differing_values = {
+                response.replica: read.seen.get(SORT_KEY) for read, response in copies if read.seen != strong.seen
+            }
             if answered and not differing_values:
                 return True, None
             if time.monotonic() > deadline:
+                if not is_readable:
+                    return False, None
                 shown = ", ".join(
                     f"{replica} shows {value or 'nothing'}" for replica, value in differing_values.items()
                 )
                 difference = f"{key}: the leader shows {strong.seen.get(SORT_KEY) or 'nothing'}, {shown}"
-                return (
-                    strong.outcome is OperationOutcome.OK,
-                    difference if strong.outcome is OperationOutcome.OK else None,
-                )
+                return True, difference
             await asyncio.sleep(0.5)
 
     async def delete_items(self) -> None:
