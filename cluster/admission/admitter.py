@@ -1,4 +1,8 @@
-"""Admits a router's requests, and renews its allowances in the background (shell)."""
+"""Admit or throttle a request router's requests, and renew its allowances in the background (shell).
+
+An *allowance* is the router's share of a table's token bucket, granted by a global admission control server. A *meter*
+holds the allowances that one kind of request spends.
+"""
 
 from collections.abc import Sequence
 
@@ -17,7 +21,7 @@ ASK_SECONDS = 0.3
 
 
 class Admitter:
-    """Of one router. ``servers``: all admission control servers of the region."""
+    """One router's admission control. ``servers`` names all admission control servers of the region."""
 
     def __init__(self, router: str, *, config: ClusterConfig, hub: Hub, servers: Sequence[str]) -> None:
         self._router, self._config, self._hub, self._servers = router, config, hub, servers
@@ -26,19 +30,19 @@ class Admitter:
         self._swept_at = hub.time()
 
     def meter(self, table: Table, access: Access, index: str = "") -> Meter:
-        """The meter for this version of the table's definition."""
+        """Return the meter for this version of the table's definition."""
         key = (table.id, table.version, access, index)
         if (meter := self._meters.get(key)) is None:
             self._sweep()
             meter = self._meters[key] = Meter(table, access, index, self._allowances_of(table, access, index))
         return meter
 
-    def _allowances_of(self, table: Table, access: Access, read: str) -> dict[str, Allowance]:
-        """A write needs tokens of every global index too."""
+    def _allowances_of(self, table: Table, access: Access, read_index: str) -> dict[str, Allowance]:
+        """Return the allowances that a request spends, by index. A write also spends those of every global index."""
         config, found = self._config, {}
         for index in (None, *(each for each in table.indexes if not each.local)):
             limit = limit_of(table, index, access, config)
-            if limit is not None and (access == "Write" or limit.index == read):
+            if limit is not None and (access == "Write" or limit.index == read_index):
                 new = Allowance(limit, len(config.zones) * config.routers_per_zone, self._hub.time())
                 found[limit.index] = self._allowances.setdefault(limit, new)
         return found
@@ -62,7 +66,7 @@ class Admitter:
         return None
 
     def _ask(self, allowance: Allowance, report: WantTokens) -> None:
-        """Rendezvous hashing gives all routers the same order of servers for a table."""
+        """Request a new grant. Rendezvous hashing makes all routers try a table's servers in the same order."""
 
         def answered(answer: Body | None) -> None:
             allowance.renew(answer if isinstance(answer, Grant) else None, self._hub.time())

@@ -1,7 +1,11 @@
-"""One limit at a router: the tokens that it may spend without asking (pure).
+"""A request router's local token bucket for one throughput limit of a table (pure).
 
-No request waits for admission control. Without a valid grant, a router keeps its last share of a table that was at its limit,
-and gives any other table the whole rate. So the loss of admission control throttles no table that was within its limit.
+A token is a capacity unit. About once a second, the router reports its use to global admission control, and gets a
+*grant*: its ``share`` of the tokens in the table's bucket (``level``) and of their refill per second (``rate``).
+
+No request waits for admission control. Without a valid grant, a router keeps its last share of a table that was at its
+limit, and gives any other table the whole rate. So the loss of admission control throttles no table that was within its
+limit.
 """
 
 import math
@@ -20,21 +24,22 @@ HOLD_SECONDS = 60.0
 
 
 class Allowance:
-    """``routers``: how many the region has."""
+    """The tokens that one router may spend on its own. ``routers`` is the number of routers in the region."""
 
     def __init__(self, limit: Limit, routers: int, at: float) -> None:
         self.limit, self._routers = limit, routers
         self._grant = Grant(1.0, limit.initial, limit.initial * limit.burst_seconds)
         self._tokens, self._share = self._grant.level, 1.0
-        self.used_at = self._at = self._granted_at = at
-        self._expires_at, self._asked_at = math.inf, -math.inf
+        self.used_at = self._refilled_at = self._granted_at = at
+        self._expires_at = math.inf  # infinite while there is no valid grant
+        self._asked_at = -math.inf
         self._asking = False
         self._used = self._refused = self._reported = 0.0
         """Units used and refused since the last report, and units reported since the last grant."""
 
     @property
     def cause(self) -> Cause:
-        """The cause of throttling. An on-demand table that can still grow lacks partitions."""
+        """The cause of a throttle. An on-demand table below its maximum rate reports a partition's limit."""
         return self.limit.cause if self._grant.rate >= self.limit.most else Cause.KEY_RANGE
 
     @property
@@ -59,40 +64,51 @@ class Allowance:
         self._used += units
 
     def report(self, at: float) -> WantTokens | None:
-        """The question for admission control, if one is due. Pass its answer to :meth:`renew`."""
+        """Return a request for a new grant, if one is due. Pass the reply to :meth:`renew`."""
         grant, waited = self._grant, at - self._asked_at
         if waited < RENEW_SECONDS:
-            low = self._tokens < self._share * grant.level / 2 and self._used > 0 and at < self._expires_at < math.inf
-            if not low or waited < (RENEW_SECONDS / 4 if self._exhausted else EARLY_SECONDS):
+            is_low = self._tokens < self._share * grant.level / 2 and self._used > 0
+            if not is_low:
+                return None
+            has_valid_grant = at < self._expires_at < math.inf
+            if not has_valid_grant or waited < (RENEW_SECONDS / 4 if self._exhausted else EARLY_SECONDS):
                 return None
         if self._asking:
             return None
-        used, demand = self._used, max(1.0, self._used + self._refused) / min(waited, GRANT_SECONDS)
+        used = self._used
+        demand = max(1.0, used + self._refused) / min(waited, GRANT_SECONDS)
+        # Estimate the table's bucket, for a server that has lost its state.
         level = grant.level + (at - self._granted_at) * grant.rate - self._reported / self._share
         self._reported += used
-        self._used, self._refused, self._asked_at, self._asking = 0.0, 0.0, at, True
+        self._used = self._refused = 0.0
+        self._asked_at = at
+        self._asking = True
         return WantTokens(self.limit, at, used, demand, grant.rate, max(level, min(grant.level, 0.0)))
 
     def renew(self, grant: Grant | None, at: float) -> None:
-        """Replace the tokens by the grant's. None: no server answered."""
+        """Reset the tokens from a new grant. ``grant`` is None if no server gave one."""
         self._asking = False
         if grant is not None:
             self._grant, self._reported = grant, 0.0
             self._share = min(grant.share, SHARE_GROWTH * self._share) if self._exhausted else grant.share
             self._tokens = self._share * grant.level - self._used
-            self._at, self._granted_at, self._expires_at = at, at, at + GRANT_SECONDS
+            self._refilled_at = self._granted_at = at
+            self._expires_at = at + GRANT_SECONDS
         elif self._expires_at < math.inf:
             self._expire(at)
 
     def _expire(self, at: float) -> None:
-        """Keep only as much of the burst as all routers could spend together."""
+        """Continue without a grant. Keep only as much of the burst as all routers could spend together."""
         self._refill(at)
         self._expires_at = math.inf
         if not self._exhausted:
             left = self._grant.level - self._reported - self._used
-            self._share, self._tokens = 1.0, min(left, max(left / self._routers, self._grant.rate))
+            self._share = 1.0
+            self._tokens = min(left, max(left / self._routers, self._grant.rate))
 
     def _refill(self, at: float) -> None:
         rate = self._grant.rate
-        self._tokens = min(rate * self.limit.burst_seconds, self._tokens + (at - self._at) * rate * self._share)
-        self._at = at
+        self._tokens = min(
+            rate * self.limit.burst_seconds, self._tokens + (at - self._refilled_at) * rate * self._share
+        )
+        self._refilled_at = at

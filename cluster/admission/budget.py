@@ -1,9 +1,11 @@
-"""One limit at an admission control server: the table's bucket, and each router's share of it (pure).
+"""A table's token bucket at a global admission control server, and each request router's share of it (pure).
 
-Routers report what they used afterwards. If together they used too much, the bucket is in debt, and the next grants repay it.
+The bucket holds ``level`` capacity units, and refills at ``rate`` units a second. Routers report their use afterwards.
+If together they used too much, the level is negative, and the next grants repay the debt.
 """
 
 from collections import deque
+from typing import NamedTuple
 
 from cluster.contract.admission import Limit
 from cluster.contract.messages import Grant, WantTokens
@@ -16,30 +18,42 @@ PEAK_SECONDS = 10.0
 """A peak is the mean over this long."""
 
 
+class _Received(NamedTuple):
+    at: float
+    report: WantTokens
+
+
+class _RateIncrease(NamedTuple):
+    due_at: float
+    rate: float
+
+
 class Budget:
-    """``peak_after``: seconds until a peak raises an on-demand table's rate."""
+    """The bucket for one limit. A peak in traffic raises an on-demand table's rate ``peak_after`` seconds later."""
 
     def __init__(self, limit: Limit, peak_after: float, at: float) -> None:
         self._limit, self._peak_after = limit, peak_after
-        self._rate, self._level, self._at = limit.initial, limit.initial * limit.burst_seconds, at
-        self._reports: dict[str, tuple[float, WantTokens]] = {}
+        self._rate = limit.initial
+        self._level = limit.initial * limit.burst_seconds
+        self._refilled_at = at
+        self._reports: dict[str, _Received] = {}  # the latest from each router
         self._used, self._used_since = 0.0, at
-        self._raises: deque[tuple[float, float]] = deque()
-        """Coming rates, each with its time."""
+        self._increases: deque[_RateIncrease] = deque()
 
     def grant(self, router: str, report: WantTokens, at: float) -> Grant:
         """Charge the report, once even if the network repeats it, and renew the router's share."""
         self._grow(at)
         self._rate = max(self._rate, report.rate)
-        self._level += (at - self._at) * self._rate
-        self._level, self._at = min(self._level, self._rate * self._limit.burst_seconds), at
-        self._reports = {name: last for name, last in self._reports.items() if at - last[0] < GRANT_SECONDS}
+        self._level += (at - self._refilled_at) * self._rate
+        self._level = min(self._level, self._rate * self._limit.burst_seconds)
+        self._refilled_at = at
+        self._reports = {name: last for name, last in self._reports.items() if at - last.at < GRANT_SECONDS}
         if not self._reports:  # this server is new, or the routers may have gone on without it
             self._level = min(self._level, report.level)
-        if router not in self._reports or report.sent_at > self._reports[router][1].sent_at:
-            self._reports[router] = at, report
+        if router not in self._reports or report.sent_at > self._reports[router].report.sent_at:
+            self._reports[router] = _Received(at, report)
             self.charge(report.used)
-        demands = {name: last.demand for name, (_, last) in self._reports.items()}
+        demands = {name: last.report.demand for name, last in self._reports.items()}
         share = EVEN_PART / len(demands) + (1 - EVEN_PART) * demands[router] / sum(demands.values())
         return Grant(share, self._rate, self._level)
 
@@ -51,15 +65,20 @@ class Budget:
     def is_as_new(self, at: float) -> bool:
         """Return True if the budget equals a new one, so that it can be forgotten."""
         self._grow(at)
-        full = self._level + (at - self._at - GRANT_SECONDS) * self._rate >= self._rate * self._limit.burst_seconds
-        return full and self._rate == self._limit.initial and not self._raises
+        full = (
+            self._level + (at - self._refilled_at - GRANT_SECONDS) * self._rate
+            >= self._rate * self._limit.burst_seconds
+        )
+        return full and self._rate == self._limit.initial and not self._increases
 
     def _grow(self, at: float) -> None:
-        """Twice the previous peak. What a burst adds to the rate is no peak."""
+        """Schedule an increase of the rate to twice the latest peak, and apply the increases that are due."""
         if at - self._used_since >= PEAK_SECONDS:
-            doubled = min(2 * min(self._used / PEAK_SECONDS, self._rate), self._limit.most)
-            if doubled > (self._raises[-1][1] if self._raises else self._rate):
-                self._raises.append((self._at + self._peak_after, doubled))
+            peak = min(self._used / PEAK_SECONDS, self._rate)  # a burst above the rate does not count
+            doubled = min(2 * peak, self._limit.most)
+            planned_rate = self._increases[-1].rate if self._increases else self._rate
+            if doubled > planned_rate:
+                self._increases.append(_RateIncrease(self._refilled_at + self._peak_after, doubled))
             self._used, self._used_since = 0.0, at
-        while self._raises and self._raises[0][0] <= at:
-            self._rate = max(self._rate, self._raises.popleft()[1])
+        while self._increases and self._increases[0].due_at <= at:
+            self._rate = max(self._rate, self._increases.popleft().rate)

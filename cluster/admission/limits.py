@@ -1,6 +1,6 @@
-"""The limit that a table's definition sets (pure).
+"""Derive a table's throughput limit, in capacity units a second, from its definition (pure).
 
-Sources: the developer guide's pages on burst capacity, on-demand capacity mode and quotas.
+Sources: the DynamoDB developer guide's pages on burst capacity, on-demand capacity mode and quotas.
 """
 
 from cluster.config import ClusterConfig
@@ -9,21 +9,30 @@ from cluster.contract.store import Index, Table
 from cluster.replica.node_capacity import is_reserved
 
 NEW_ON_DEMAND_UNITS = (12_000.0, 4_000.0)
+"""The read and write units with which an on-demand table starts."""
 ACCOUNT_UNITS = 40_000.0
 ON_DEMAND_BURST_SECONDS = 5.0
 
 
 def limit_of(table: Table, index: Index | None, access: Access, config: ClusterConfig) -> Limit | None:
-    """The limit of a table or its global ``index``; None when only its partitions limit it."""
+    """Return the limit of a table or its global ``index``; None when only its partitions limit it."""
     if not config.admission.table_limits:
         return None
-    which, name = int(access == "Write"), index.name if index else ""
-    owner, options = index or table, index or table.options
-    if table.billing_mode == "PROVISIONED" and (units := float((owner.read_units, owner.write_units)[which])):
+    name = index.name if index else ""
+    owner = index or table
+    options = index or table.options
+    if table.billing_mode == "PROVISIONED" and (units := _units_for(access, (owner.read_units, owner.write_units))):
         return Limit(table.id, name, access, Cause.PROVISIONED, units, units, config.admission.burst_seconds)
-    initial = max(NEW_ON_DEMAND_UNITS[which], float((options.warm_units or (0, 0))[which]))
-    if (most := float((options.on_demand_limits or (0, 0))[which])) > 0:
+    initial = max(_units_for(access, NEW_ON_DEMAND_UNITS), _units_for(access, options.warm_units))
+    most = _units_for(access, options.on_demand_limits)
+    if most > 0:
         return Limit(table.id, name, access, Cause.MAX_ON_DEMAND, min(initial, most), most, ON_DEMAND_BURST_SECONDS)
     if is_reserved(table, [configured.name for configured in config.tables]):
         return None
     return Limit(table.id, name, access, Cause.ACCOUNT, initial, max(initial, ACCOUNT_UNITS), ON_DEMAND_BURST_SECONDS)
+
+
+def _units_for(access: Access, units: tuple[float, float] | None) -> float:
+    """Return the read or the write units of a setting, or 0 if it is not set."""
+    read_units, write_units = units or (0, 0)
+    return float(write_units if access == "Write" else read_units)

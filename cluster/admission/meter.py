@@ -1,4 +1,4 @@
-"""The allowances that one kind of request spends, and what it costs each of them (pure)."""
+"""Compute a request's cost in capacity units, and charge it to the router's token buckets, its *allowances* (pure)."""
 
 from collections.abc import Sequence
 
@@ -15,15 +15,21 @@ _encode = msgspec.msgpack.Encoder().encode
 
 
 class Meter:
-    """The reads of a table or its global ``index``, or a table's writes. ``allowances`` are by index; "" is the table."""
+    """Charges one kind of request: the reads of a table or of its global ``index``, or a table's writes.
+
+    ``allowances`` are keyed by index name, with "" for the table itself.
+    """
 
     def __init__(self, table: Table, access: Access, index: str, allowances: dict[str, Allowance]) -> None:
         self.table, self.access, self.index, self.allowances = table, access, index, allowances
         self.exact = any(each.limit.cause is not Cause.ACCOUNT for each in allowances.values())
-        """A limit that the customer set is charged as ConsumedCapacity says. For others the encoded size is near enough, and faster."""
+        """True if the customer set a limit, which must be charged exactly as ConsumedCapacity says.
+
+        For other limits the encoded size is close enough, and faster.
+        """
 
     def take(self, units: float, index: Index | None = None) -> None:
-        """A local index spends its table's units."""
+        """Charge units to this meter's own allowance, or to that of ``index``. A local index spends its table's units."""
         if allowance := self.allowances.get(self.index if index is None or index.local else index.name):
             allowance.take(units)
 
@@ -33,9 +39,11 @@ class Meter:
             self.take(times * read_units(self._size(items), strong=strong))
 
     def wrote(self, old: Item | None, new: Item | None, *, times: int = 1) -> None:
-        """Charge a write so many ``times``, and its index entries once."""
+        """Charge a write, multiplied by ``times``, and its index entries once."""
         if self.allowances:
-            self.take(times * write_units(max(self._size([old]) if old else 0, self._size([new]) if new else 0)))
+            old_size = self._size([old]) if old else 0
+            new_size = self._size([new]) if new else 0
+            self.take(times * write_units(max(old_size, new_size)))
         if self.exact:
             for index in self.table.indexes:
                 self.take(index_write_units(self.table, index, old, new), index)

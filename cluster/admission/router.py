@@ -1,4 +1,7 @@
-"""A router that holds tables to their limits: it admits a request, routes it, and charges what it cost (shell)."""
+"""A request router that enforces tables' throughput limits: it admits a request, routes it, and charges it (shell).
+
+A :class:`Meter` charges capacity units to the token buckets of a table and its indexes.
+"""
 
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
@@ -34,7 +37,7 @@ from cluster.routing.router import RouterBack
 _Read = ReadAnswer | StoreError | None
 _Put = Via | StoreError | None
 DEPOSIT = 0.5
-"""Held while a request is under way, since its cost is known only afterwards. No request costs less."""
+"""The units held while a request is in flight, since its cost is known only afterwards. No request costs less."""
 TRANSACTION = 2
 """A transaction reads or writes each item twice."""
 
@@ -48,7 +51,7 @@ class AdmittingRouter(RouterBack):
 
     @contextmanager
     def _admitted(self, *meters: Meter) -> Iterator[None]:
-        """Admit all or none, and give a partition's throttle its reason."""
+        """Admit a request on all meters or on none, and hold its deposit. Raise a partition's throttle as Throttled."""
         for meter in meters:
             if (refusal := self._admitter.refusal(meter)) is not None:
                 raise refusal
@@ -70,11 +73,11 @@ class AdmittingRouter(RouterBack):
                 meter.take(-DEPOSIT)
 
     def begin_read(self, table: Table, key: ItemKey, *, strong: bool, then: Callable[[_Read], None]) -> None:
-        """One item, without a task."""
+        """Start to read one item without an asyncio task, and call ``then`` with the result."""
         meter = self._admitter.meter(table, "Read")
         if not meter.allowances:
             RouterBack.begin_read(self, table, key, strong=strong, then=then)
-        elif self._begins(meter, then):
+        elif self._try_admit(meter, then):
 
             def charged(answer: _Read) -> None:
                 meter.take(-DEPOSIT)
@@ -85,13 +88,15 @@ class AdmittingRouter(RouterBack):
             RouterBack.begin_read(self, table, key, strong=strong, then=charged)
 
     def begin_put(self, table: Table, key: ItemKey, item: Item, *, then: Callable[[_Put], None]) -> None:
-        """One put, without a task. It does not see the item that it replaces, which the cost of index entries depends on."""
+        """Start a put without an asyncio task, and call ``then`` with the result."""
         meter = self._admitter.meter(table, "Write")
         if not meter.allowances:
             RouterBack.begin_put(self, table, key, item, then=then)
         elif meter.exact and table.indexes:
+            # The cost of index entries depends on the replaced item, which this path does not see. None tells the
+            # caller to use ``write`` instead.
             then(None)
-        elif self._begins(meter, then):
+        elif self._try_admit(meter, then):
 
             def charged(answer: _Put) -> None:
                 meter.take(-DEPOSIT)
@@ -101,7 +106,7 @@ class AdmittingRouter(RouterBack):
 
             RouterBack.begin_put(self, table, key, item, then=charged)
 
-    def _begins(self, meter: Meter, refuse: Callable[[StoreError], None]) -> bool:
+    def _try_admit(self, meter: Meter, refuse: Callable[[StoreError], None]) -> bool:
         if (refusal := self._admitter.refusal(meter)) is not None:
             self._tables.hit(meter.table.name)
             refuse(refusal)
@@ -110,7 +115,7 @@ class AdmittingRouter(RouterBack):
         return True
 
     async def read(self, table: Table, key: ItemKey, *, strong: bool) -> ReadAnswer:
-        """One item."""
+        """Read one item."""
         with self._admitted(meter := self._admitter.meter(table, "Read")):
             answer = await super().read(table, key, strong=strong)
         meter.read([answer.item or {}], strong=strong)
@@ -119,28 +124,28 @@ class AdmittingRouter(RouterBack):
     async def range(
         self, table: Table, partition_key: bytes, bounds: Bounds, *, strong: bool, **page: Any
     ) -> RangeAnswer:
-        """Items of one partition key."""
+        """Read items of one partition key."""
         with self._admitted(meter := self._admitter.meter(table, "Read")):
             answer = await super().range(table, partition_key, bounds, strong=strong, **page)
         meter.read(answer.items, strong=strong)
         return answer
 
     async def scan(self, table: Table, *, strong: bool, **page: Any) -> RangeAnswer:
-        """Items in ring order."""
+        """Read items in ring order."""
         with self._admitted(meter := self._admitter.meter(table, "Read")):
             answer = await super().scan(table, strong=strong, **page)
         meter.read(answer.items, strong=strong)
         return answer
 
     async def read_index(self, table: Table, index: Index, wanted: IndexRange) -> RangeAnswer:
-        """Items in the order of a secondary index."""
+        """Read items in the order of a secondary index."""
         with self._admitted(meter := self._admitter.meter(table, "Read", "" if index.local else index.name)):
             answer = await super().read_index(table, index, wanted)
         meter.read(answer.items, strong=wanted.strong)
         return answer
 
     async def write(self, table: Table, key: ItemKey, request: WriteRequest) -> WriteAnswer:
-        """One write. A false condition costs units too."""
+        """Write one item. A write whose condition fails costs units too."""
         with self._admitted(meter := self._admitter.meter(table, "Write")):
             try:
                 answer = await super().write(table, key, _measurable(request, meter))
@@ -151,9 +156,16 @@ class AdmittingRouter(RouterBack):
         return answer
 
     async def transact_write(self, actions: Sequence[Action], token: str, fingerprint: bytes) -> TransactionAnswer:
-        """A table's throttle is no cancellation, because an earlier request with the token may have committed."""
+        """Write several items atomically.
+
+        A table's throttle is not reported as a cancellation, because an earlier request with the same token may have
+        committed.
+        """
         meters = [self._admitter.meter(action.table, "Write") for action in actions]
-        actions = [replace(a, request=_measurable(a.request, meter)) for a, meter in zip(actions, meters, strict=True)]
+        actions = [
+            replace(action, request=_measurable(action.request, meter))
+            for action, meter in zip(actions, meters, strict=True)
+        ]
         with self._admitted(*meters):
             answer = await super().transact_write(actions, token, fingerprint)
         for meter, size, result in zip(meters, answer.sizes, answer.results or (), strict=False):
@@ -164,7 +176,7 @@ class AdmittingRouter(RouterBack):
         return answer
 
     async def transact_read(self, items: Sequence[tuple[Table, ItemKey]]) -> list[ReadAnswer]:
-        """The items as they all were at one moment."""
+        """Read the items as they all were at one moment."""
         meters = [self._admitter.meter(table, "Read") for table, _ in items]
         with self._admitted(*meters):
             answers = await super().transact_read(items)
@@ -174,4 +186,5 @@ class AdmittingRouter(RouterBack):
 
 
 def _measurable(request: WriteRequest, meter: Meter) -> WriteRequest:
+    """Make the write return the old and the new item, if they are needed to charge it exactly."""
     return replace(request, shows=True) if meter.exact else request

@@ -13,7 +13,7 @@ SWEEP_SECONDS = 60.0
 
 
 class AdmissionServer:
-    """Grants tokens to routers. ``peak_after``: as for :class:`Budget`."""
+    """Grants request routers their shares of each table's token bucket. :class:`Budget` explains ``peak_after``."""
 
     def __init__(self, name: str, *, hub: Hub, faults: FaultSet, peak_after: float) -> None:
         self._hub, self._faults, self._peak_after = hub, faults, peak_after
@@ -23,10 +23,10 @@ class AdmissionServer:
         hub.attach(name, self)
 
     def on_message(self, sender: str, body: Body) -> None:
-        """It takes only questions."""
+        """Ignore one-way messages: routers send only requests."""
 
     async def on_request(self, sender: str, body: Body, deadline: float) -> Body:  # noqa: ARG002 (answers at once)
-        """A grant for a router's report."""
+        """Charge the use that a router reports, and return its new grant."""
         if not isinstance(body, WantTokens):
             return Refused(ErrorKind.INTERNAL, "not a request for admission control")
         if self._faults.newest(FaultKind.ADMISSION_DOWN):

@@ -1,1 +1,5 @@
-"""The archive: committed WAL entries of every replication group in an object store, and how a table is rebuilt from it."""
+"""Archive each replication group's committed log entries in an object store, and rebuild tables from them.
+
+Entries are numbered by log sequence number (LSN), and archived in *segments*. A group's consecutive segments are its
+*chain*. Read ``decision.py`` first, then ``agent.py``. For point-in-time restore, begin with ``restore.py``.
+"""

@@ -1,4 +1,9 @@
-"""The archive agent of one storage node: carries out, for every replica there, what ``decision`` says (shell)."""
+"""A storage node's archive agent, which copies the committed log of each replica to the object store (shell).
+
+Once a second, it carries out the steps that :mod:`cluster.archive.decision` chooses: *locate* the replica's position in
+the archive, *seal* (upload) a segment of log entries, or *verify* an archived segment against the local log. A
+:class:`Chain` holds each replica's progress, as a log sequence number (LSN).
+"""
 
 import asyncio
 import logging
@@ -23,11 +28,14 @@ logger = logging.getLogger("cluster")
 
 ROUND_SECONDS = 1.0
 OPERATION_SECONDS = 60.0
-"""The steps of one group that take longer are given up and tried again."""
+"""The timeout for one group's steps in a round. They are retried later."""
 
 STEPS_A_ROUND = 16
-"""A replica that starts again compares all that its log holds with the archive: at a segment a second that would be
-minutes, in which nothing new is archived."""
+"""The most steps for one group in a round.
+
+A restarted replica verifies its whole log against the archive. At one segment a second that would take minutes, in
+which nothing new is archived.
+"""
 
 
 class Source(Protocol):
@@ -50,15 +58,15 @@ class Source(Protocol):
 
     @property
     def committed(self) -> int:
-        """Everything up to here is chosen."""
+        """The highest committed LSN."""
         ...
 
     def between(self, first: int, last: int) -> tuple[Entry, ...]:
-        """Entries of its log, as far as held."""
+        """Return the log entries from ``first`` to ``last`` inclusive, as far as the log has them."""
         ...
 
     def rows(self) -> tuple[int, tuple[Row, ...]] | None:
-        """All its rows, and the LSN that they are as of; None when it holds none (a log replica)."""
+        """Return the applied LSN and all rows as of that LSN, or None for a log replica, which has no rows."""
         ...
 
 
@@ -66,21 +74,21 @@ class Counts(Protocol):
     """The counters of the agent's metrics."""
 
     def segment_archived(self) -> None:
-        """This replica archived a segment."""
+        """Count a segment that this replica archived."""
         ...
 
     def mismatch(self) -> None:
-        """The archive and this replica differ, or an archived object is damaged."""
+        """Count a difference between the archive and this replica, or a damaged object in the archive."""
         ...
 
     def gap(self) -> None:
-        """Entries are missing in the archive that no replica seems to have."""
+        """Count a range of entries that the archive lacks and that no replica seems to have."""
         ...
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ArchiveView:
-    """One replica's archive, for metrics and people. ``oldest_age_seconds``: of the oldest entry that is committed and not archived."""
+    """The archiving status of one replica, for metrics and operators."""
 
     group: str
     table: str
@@ -88,13 +96,15 @@ class ArchiveView:
     archived: int
     unarchived_bytes: int
     oldest_age_seconds: float
+    """The age of the oldest entry that is committed but not archived."""
     stopped: bool
 
 
 class ArchiveAgent:
-    """Runs beside the node until cancelled; :meth:`archived_lsn` says what the node may forget.
+    """Archives the logs of one node's replicas. :meth:`archived_lsn` says how far the node may truncate each.
 
-    ``stalled``: an installed fault keeps the archive from this node; ``resting``: the node is frozen. ``clock``: monotonic; ``wall``: UTC seconds.
+    ``stalled`` returns True while an injected fault blocks the archive, and ``resting`` while the node is paused.
+    ``clock`` returns monotonic seconds.
     """
 
     def __init__(
@@ -120,12 +130,12 @@ class ArchiveAgent:
     # --- for the node ---------------------------------------------------------------------------------------------------
 
     def archived_lsn(self, group: str) -> int:
-        """Everything up to this LSN is archived and was verified by this replica: its log need not be kept for the archive."""
+        """Return the LSN up to which the log is archived and verified by this replica, and so may be truncated."""
         chain = self._chains.get(group)
         return chain.archived if chain else 0
 
     def views(self) -> list[ArchiveView]:
-        """Every replica here."""
+        """Return the status of every replica on this node."""
         return [self._view(source) for source in self._sources()]
 
     def _view(self, source: Source) -> ArchiveView:
@@ -147,14 +157,14 @@ class ArchiveAgent:
     # --- running --------------------------------------------------------------------------------------------------------
 
     async def run(self) -> None:
-        """A round a second until cancelled."""
+        """Run one round a second until cancelled."""
         while True:
             await asyncio.sleep(ROUND_SECONDS)
             if not self._resting():
                 await self.round()
 
     async def round(self) -> None:
-        """The next steps of every group; those that have gone are forgotten."""
+        """Take the next steps for every group, and forget the groups that have left this node."""
         sources = list(self._sources())
         for gone in self._chains.keys() - {source.place.group for source in sources}:
             del self._chains[gone]
@@ -162,16 +172,16 @@ class ArchiveAgent:
             self._chain(source.place.group).note(
                 first=source.first, committed=source.committed, between=source.between, at=self._clock()
             )
-        answers = True
+        is_available = True
         for source in sources:
             chain = self._chain(source.place.group)
-            if answers:
-                answers = await self._guarded(source, chain)
+            if is_available:
+                is_available = await self._run_steps(source, chain)
             else:
                 chain.unavailable(self._clock())
 
-    async def _guarded(self, source: Source, chain: Chain) -> bool:
-        """Steps, while they get on; whether the archive answered, if it was asked."""
+    async def _run_steps(self, source: Source, chain: Chain) -> bool:
+        """Take steps for as long as they make progress. Return False if the archive was unavailable."""
         try:
             async with asyncio.timeout(OPERATION_SECONDS):
                 for _ in range(STEPS_A_ROUND):
@@ -192,14 +202,14 @@ class ArchiveAgent:
         return True
 
     def _log_refusal(self, problem: str | None) -> None:
-        """Log once when the archive refuses, and once when it takes again."""
+        """Log once when the archive becomes unavailable, and once when it is back (``problem`` is None)."""
         if (problem is not None) is self._refused:
             return
         self._refused = problem is not None
         logger.warning("%s: %s", self._node, problem or "the archive accepts segments again")
 
     async def step(self, source: Source, chain: Chain) -> None:
-        """Decide, and do it; raises what the archive raises, and :class:`Damage`."""
+        """Choose the next step and carry it out. Raises :class:`ArchiveUnavailable` and :class:`Damage`."""
         view = chain.view(leads=source.leads, first=source.first, committed=source.committed, between=source.between)
         decision = decide(view, self._limits, self._clock())
         if isinstance(decision, Locate | Seal | Verify) and self._stalled():
@@ -218,6 +228,7 @@ class ArchiveAgent:
     # --- the three things to do -----------------------------------------------------------------------------------------
 
     async def _locate(self, chain: Chain, first: int) -> None:
+        """Continue from the segment that may hold LSN ``first``. List all objects only if none begins shortly before."""
         window = segment_key(chain.group, max(0, first - MAX_SEGMENT_ENTRIES))
         found = inventory(chain.group, await names(self._store, f"{chain.group}/", window))
         if found.segment_with(first) is None:
@@ -245,7 +256,11 @@ class ArchiveAgent:
             await self._take_snapshot(chain, last)
 
     async def _take_snapshot(self, chain: Chain, last: int) -> None:
-        """A damaged archive is told of; it is no reason to keep the log: what is in it was verified when it was archived."""
+        """Write a snapshot if one is due.
+
+        Damage in the archive is reported, but does not stop truncation: the entries were verified when they were
+        archived.
+        """
         try:
             await self._snapshots.after_segment(self._store, chain.group, chain.sealed, last)
         except Damage as damage:
@@ -253,7 +268,7 @@ class ArchiveAgent:
             logger.error("%s cannot rebuild %s: %s", self._node, chain.group, damage)  # noqa: TRY400
 
     async def _below_later_segments(self, chain: Chain, first: int, last: int) -> int:
-        """A follower that was away takes over only up to where the chain may have gone on without it."""
+        """Lower ``last`` so as not to overlap a later segment, which others may have archived in our absence."""
         later = inventory(chain.group, await self._store.list(f"{chain.group}/", after=segment_key(chain.group, first)))
         following = later.next_segment(first)
         return last if following is None else min(last, following - 1)
@@ -263,21 +278,20 @@ class ArchiveAgent:
         assert wanted is not None, key
         data = await self._store.get(key)
         if data is None:
-            await self._absent(source, chain, held=source.first <= wanted.lsn)
+            await self._on_missing_segment(source, chain, held=source.first <= wanted.lsn)
             return
-        found = await self._compared(source, key, wanted.lsn, data)
+        found = await self._compare_with_log(source, key, wanted.lsn, data)
         if found.last > source.committed:
             chain.behind(self._clock())
             return
-        await self._complete(key, found, data)
+        await self._ensure_manifest(key, found, data)
         chain.advanced(found.last)
-        if (
-            source.leads
-        ):  # it has started again, and finds what it archived in an earlier life: probably the next one, too
+        if source.leads:
+            # A restarted leader finds the segments that it archived before. The next one probably exists too.
             chain.taken()
 
-    async def _compared(self, source: Source, key: str, first: int, data: bytes) -> Segment:
-        """The segment in ``data``; raises :class:`Damage` when it is not sound, or says something else than the log here."""
+    async def _compare_with_log(self, source: Source, key: str, first: int, data: bytes) -> Segment:
+        """Return the segment in ``data``. Raises :class:`Damage` if it is corrupt or differs from the local log."""
         place, own = source.place, source.between(*segment.span_of(data))
         if own and own[0].lsn == first and await self._worker.run(lambda: segment.is_made_of(data, place, own)):
             return Segment(place=place, entries=own)
@@ -286,15 +300,15 @@ class ArchiveAgent:
             compare(found, source.between(found.first, found.last), key=key)
         return found
 
-    async def _complete(self, key: str, found: Segment, data: bytes) -> None:
-        """The manifest is there and right: whoever archived the segment may have died before writing it."""
+    async def _ensure_manifest(self, key: str, found: Segment, data: bytes) -> None:
+        """Check the segment's manifest, or write it: the replica that archived the segment may have crashed first."""
         manifest = await read_manifest(self._store, key)
         if manifest is None:
             await self._store.put_if_absent(manifest_key(key), _manifest(found, data))
         else:
             check_manifest(manifest, segment.manifest(found, data), key=key)
 
-    async def _absent(self, source: Source, chain: Chain, *, held: bool) -> None:
+    async def _on_missing_segment(self, source: Source, chain: Chain, *, held: bool) -> None:
         if not chain.absent(held=held, at=self._clock()):
             return
         found = await take_inventory(self._store, chain.group)
@@ -310,7 +324,10 @@ class ArchiveAgent:
         await self._go_on_after_gap(source, chain, found)
 
     async def _go_on_after_gap(self, source: Source, chain: Chain, found: Inventory) -> None:
-        """Behind a hole the chain goes on with a snapshot of the live rows: times within the hole cannot be restored."""
+        """Continue after lost entries from a snapshot. If there is none, the leader writes one from its live rows.
+
+        Times within the gap cannot be restored.
+        """
         beyond = found.beyond_hole(chain.archived)
         if beyond is None and source.leads and (held := source.rows()) is not None:
             beyond, rows = held

@@ -1,4 +1,8 @@
-"""Is the archive whole? Every object of every group, its checksums, its manifest, and no hole between them (shell)."""
+"""Audit the archive: check each group's objects, their checksums and manifests, and that no entry is missing (shell).
+
+A segment holds consecutive log entries, a snapshot holds the rows as of one log sequence number (LSN), and a manifest
+describes either.
+"""
 
 from collections.abc import Callable
 from dataclasses import dataclass, field
@@ -35,7 +39,7 @@ class GroupAudit:
     findings: list[Damage] = field(default_factory=list)
 
     def add(self, manifest: Manifest) -> None:
-        """Count a segment in."""
+        """Add a segment to the totals."""
         self.table, self.partition = manifest.table, manifest.partition
         self.segments += 1
         self.entries += manifest.count
@@ -46,16 +50,16 @@ class GroupAudit:
         self.last_at = _later(self.last_at, manifest.last_at)
 
 
-def _earlier(a: float | None, b: float | None) -> float | None:
-    return min((at for at in (a, b) if at is not None), default=None)
+def _earlier(one: float | None, other: float | None) -> float | None:
+    return min((at for at in (one, other) if at is not None), default=None)
 
 
-def _later(a: float | None, b: float | None) -> float | None:
-    return max((at for at in (a, b) if at is not None), default=None)
+def _later(one: float | None, other: float | None) -> float | None:
+    return max((at for at in (one, other) if at is not None), default=None)
 
 
 async def archived_groups(store: ObjectStore) -> tuple[str, ...]:
-    """All groups that have objects."""
+    """Return all groups that have objects."""
     return groups(await names(store, ""))
 
 
@@ -80,7 +84,10 @@ async def summarize(store: ObjectStore, group: str) -> GroupAudit:
 async def verify(
     store: ObjectStore, group: str, worker: Worker, progress: Callable[[str], None] = lambda _: None
 ) -> GroupAudit:
-    """Every object of ``group`` is read; a snapshot must be what the segments before it make. Raises ArchiveUnavailable."""
+    """Read and check every object of ``group``. Raises :class:`ArchiveUnavailable`.
+
+    Each snapshot must equal the result of replaying the segments before it.
+    """
     found = await take_inventory(store, group)
     audit = GroupAudit(group, snapshots=len(found.snapshots))
     check = _Check(store, found, worker, audit)
@@ -93,17 +100,18 @@ async def verify(
 
 
 class _Check:
-    """The chain so far: the rows that it makes (None after a finding: nothing can be compared with them any more)."""
+    """Checks one group's objects in log order, and replays the segments to compare the rows with each snapshot."""
 
     def __init__(self, store: ObjectStore, found: Inventory, worker: Worker, audit: GroupAudit) -> None:
         self._store, self._found, self._worker, self._audit = store, found, worker, audit
         self._reference: Reference | None = Reference(found.group)
+        """The rows replayed so far. After a gap or an unreadable segment, None until the next snapshot."""
         self._covered: int | None = 0
-        """The chain is whole up to here; None after an object that could not be read: what it held is not known."""
+        """The highest LSN checked so far. None after an unreadable segment, whose last LSN is unknown."""
         self._waiting = list(found.snapshots)
 
     async def segment(self, first: int) -> None:
-        """One segment and its manifest."""
+        """Check one segment and its manifest."""
         key = segment_key(self._found.group, first)
         try:
             read = await read_segment(self._store, self._found.group, first, self._worker)
@@ -113,23 +121,25 @@ class _Check:
             self._covered = None
             self._found_wrong(damage)
             return
-        sound, data = read
-        described = segment.manifest(sound, data)
+        decoded, data = read
+        described = segment.manifest(decoded, data)
         self._audit.add(described)
-        self._follow(sound, key)
+        self._replay(decoded, key)
         try:
             await self._manifest(key, described, newest=first == self._found.segments[-1])
         except Damage as damage:
             self._audit.findings.append(damage)
 
-    def _follow(self, sound: Segment, key: str) -> None:
-        missing = sound.first if self._covered is None else self._covered + 1
-        self._covered = max(self._covered or 0, sound.last)
-        if sound.first > missing:
-            self._found_wrong(Gap(f"nothing is archived from LSN {missing} to {sound.first - 1}", key=key, lsn=missing))
+    def _replay(self, decoded: Segment, key: str) -> None:
+        missing = decoded.first if self._covered is None else self._covered + 1
+        self._covered = max(self._covered or 0, decoded.last)
+        if decoded.first > missing:
+            self._found_wrong(
+                Gap(f"nothing is archived from LSN {missing} to {decoded.first - 1}", key=key, lsn=missing)
+            )
         if self._reference is not None:
-            self._reference.place = self._reference.place or sound.place
-            self._reference.fold(sound.entries)
+            self._reference.place = self._reference.place or decoded.place
+            self._reference.fold(decoded.entries)
 
     def _found_wrong(self, damage: Damage) -> None:
         self._audit.findings.append(damage)
@@ -143,7 +153,7 @@ class _Check:
             self._audit.findings.append(ManifestWrong("it is missing", key=manifest_key(key)))
 
     async def snapshots_before(self, first: int | None) -> None:
-        """The snapshots that come before the segment that begins with ``first`` (None: all that are left)."""
+        """Check the snapshots before the segment that begins at LSN ``first``, or all remaining ones if it is None."""
         while self._waiting and (first is None or self._waiting[0] < first):
             await self._snapshot(self._waiting.pop(0))
 
@@ -153,31 +163,31 @@ class _Check:
             read = await read_snapshot(self._store, self._found.group, lsn, self._worker)
             if read is None:
                 raise Truncated("it was listed and is gone", key=key, lsn=lsn)
-            sound, data = read
-            await self._manifest(key, snapshot.manifest(sound, data))
+            decoded, data = read
+            await self._manifest(key, snapshot.manifest(decoded, data))
         except Damage as damage:
             self._audit.findings.append(damage)
             return
-        self._compare(sound, key)
+        self._compare(decoded, key)
 
-    def _compare(self, sound: Snapshot, key: str) -> None:
+    def _compare(self, decoded: Snapshot, key: str) -> None:
         reference = self._reference
-        if reference is not None and reference.lsn == sound.lsn and reference.ordered() != sound.rows:
+        if reference is not None and reference.lsn == decoded.lsn and reference.ordered() != decoded.rows:
             self._audit.findings.append(
-                Mismatch("it differs from the rows that the earlier segments give", key=key, lsn=sound.lsn)
+                Mismatch("it differs from the rows that the earlier segments give", key=key, lsn=decoded.lsn)
             )
-        if reference is None or reference.lsn < sound.lsn:
-            self._begin_with(sound)
+        if reference is None or reference.lsn < decoded.lsn:
+            self._begin_with(decoded)
 
-    def _begin_with(self, sound: Snapshot) -> None:
-        """Retention has removed what was before, or there is a hole: the chain goes on from here."""
-        if self._audit.segments and self._covered is not None and self._covered < sound.lsn:
+    def _begin_with(self, decoded: Snapshot) -> None:
+        """Restart the replay from a snapshot, because the entries before it have expired or are missing."""
+        if self._audit.segments and self._covered is not None and self._covered < decoded.lsn:
             self._audit.findings.append(
                 Gap(
-                    f"LSN {self._covered + 1} to {sound.lsn} were never archived",
+                    f"LSN {self._covered + 1} to {decoded.lsn} were never archived",
                     lsn=self._covered + 1,
-                    key=snapshot_key(self._found.group, sound.lsn),
+                    key=snapshot_key(self._found.group, decoded.lsn),
                 )
             )
-        self._reference = Reference.of(sound)
-        self._covered = max(self._covered or 0, sound.lsn)
+        self._reference = Reference.of(decoded)
+        self._covered = max(self._covered or 0, decoded.lsn)

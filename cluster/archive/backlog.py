@@ -1,6 +1,7 @@
-"""The log that waits to be archived: a group's backlog and next segment, and a node's budget and write shedding (pure).
+"""Track a group's *backlog*, the committed log entries that are not archived yet, and limit a node's log (pure).
 
-A silent stall of the archive becomes an outage hours later; shedding says so in time, and in words, instead of a full disk.
+A log cannot be truncated until it is archived, so an unnoticed stall of the archive would fill the disk hours later.
+Instead, the log has a budget in bytes. When that is nearly used, the node *sheds* (rejects) writes with a clear error.
 """
 
 from collections import deque
@@ -12,7 +13,7 @@ from cluster.archive.segment import MAX_SEGMENT_ENTRIES
 from cluster.replication.messages import Entry
 
 ENTRY_BYTES = 64
-"""What an entry costs beside its payload, about."""
+"""The approximate size of an entry without its payload."""
 
 Between = Callable[[int, int], Iterable[Entry]]
 """The entries of the log from one LSN to another, both included, as far as held."""
@@ -20,7 +21,7 @@ Between = Callable[[int, int], Iterable[Entry]]
 
 @dataclass(frozen=True, slots=True)
 class Noted:
-    """Entries up to ``last`` that were first seen committed at ``at``, and their bytes."""
+    """One round's new entries: their last log sequence number (LSN), when they were seen committed, and their bytes."""
 
     last: int
     at: float
@@ -29,16 +30,20 @@ class Noted:
 
 @dataclass(slots=True)
 class Backlog:
-    """Kept by noting what is new once a round, so that its figures cost nothing to read."""
+    """One group's unarchived entries. It is updated once in each round of the agent, so its totals are cheap to read."""
 
     noted: deque[Noted] = field(default_factory=deque)
     seen: int = 0
+    """The highest committed LSN noted so far."""
     size: int = 0
     _full: tuple[int, Limits, int] | None = None
-    """The position and limits of the last full segment, and where it ends: it is asked for until it is archived."""
+    """The position, limits and last LSN of the latest full segment. Cached, as it is requested until it is archived."""
 
     def note(self, position: int, first: int, committed: int, between: Between, at: float) -> None:
-        """Take in what was committed since the last round; ``position``: archived up to here, ``first``: held from here."""
+        """Add the entries committed since the last round.
+
+        The log is archived up to LSN ``position``, and the local log begins at ``first``.
+        """
         start = max(self.seen, position, first - 1) + 1
         if committed < start:
             return
@@ -47,29 +52,32 @@ class Backlog:
         self.seen, self.size = committed, self.size + size
 
     def archived(self, position: int) -> None:
-        """Everything up to ``position`` is archived."""
+        """Drop the rounds up to LSN ``position``, which are now archived."""
         while self.noted and self.noted[0].last <= position:
             self.size -= self.noted.popleft().size
 
     def cut(self, position: int, committed: int, between: Between, limits: Limits) -> tuple[int, bool]:
-        """Return the end of the segment after ``position``, and whether that segment is full.
+        """Return the last LSN of the segment after ``position``, and whether that segment is full.
 
-        A full one ends with a round, so that no entry is looked at for it, unless a single round is more than it may have.
+        A full segment ends where a round ended, so that no entry has to be read, unless a single round exceeds the
+        limits.
         """
-        most = min(limits.seal_entries, MAX_SEGMENT_ENTRIES)
-        if position < self.seen <= committed and self.seen - position < most and self.size < limits.seal_bytes:
+        max_entries = min(limits.seal_entries, MAX_SEGMENT_ENTRIES)
+        if position < self.seen <= committed and self.seen - position < max_entries and self.size < limits.seal_bytes:
             return self.seen, False  # what has come since waits for the next round
-        if (last := self._fitting(position + most, limits.seal_bytes)) > position:
+        if (last := self._fitting(position + max_entries, limits.seal_bytes)) > position:
             return last, True
-        if self._full is not None and self._full[:2] == (position, limits):
-            return self._full[2], True
-        last, size = _walk(between(position + 1, min(committed, position + most)), position, limits.seal_bytes)
-        full = size >= limits.seal_bytes or last - position >= most
+        if self._full is not None:
+            cached_position, cached_limits, cached_last = self._full
+            if (cached_position, cached_limits) == (position, limits):
+                return cached_last, True
+        last, size = _walk(between(position + 1, min(committed, position + max_entries)), position, limits.seal_bytes)
+        full = size >= limits.seal_bytes or last - position >= max_entries
         self._full = (position, limits, last) if full else None
         return last, full
 
     def _fitting(self, last: int, seal_bytes: int) -> int:
-        """The last round whose entries, with all before, go no further than ``last`` and are no more than ``seal_bytes``; 0: none."""
+        """Return the LSN up to which whole rounds fit within both ``last`` and ``seal_bytes``, or 0 if none fits."""
         fits = size = 0
         for noted in self.noted:
             size += noted.size
@@ -85,7 +93,7 @@ class Backlog:
 
 
 def _walk(entries: Iterable[Entry], position: int, seal_bytes: int) -> tuple[int, int]:
-    """Up to the entry that makes a segment full, or to the last: its LSN, and the bytes until there."""
+    """Add up entries until they reach ``seal_bytes`` or run out. Return the last one's LSN and the total bytes."""
     last, size = position, 0
     for entry in entries:
         last, size = entry.lsn, size + len(entry.payload) + ENTRY_BYTES
@@ -95,13 +103,13 @@ def _walk(entries: Iterable[Entry], position: int, seal_bytes: int) -> tuple[int
 
 
 def _size(entries: Iterable[Entry]) -> int:
-    """About what they add to a segment."""
+    """Return the approximate size of the entries in a segment."""
     sizes = [len(entry.payload) for entry in entries]
     return sum(sizes) + ENTRY_BYTES * len(sizes)
 
 
 SHED_RATIO = 0.95
-"""From this share of the budget on writes are refused."""
+"""Writes are rejected once this share of the budget is used."""
 KEEP_ENTRIES = 1000
 """Entries kept per group though they are archived and applied, so that a follower which was away for a moment needs no snapshot."""
 _KEEP_LESS_RATIO, _KEEP_NONE_RATIO = 0.25, 0.5

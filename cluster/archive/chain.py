@@ -1,4 +1,8 @@
-"""One replica's knowledge of its group's archive, and how each thing that happens changes it (pure)."""
+"""One replica's progress in archiving its group's log, with a method for each outcome of a step (pure).
+
+The *chain* is the group's sequence of archived segments. A segment holds consecutive log entries, which are numbered by
+log sequence number (LSN).
+"""
 
 from dataclasses import dataclass, field
 
@@ -6,22 +10,22 @@ from cluster.archive.backlog import Backlog, Between
 from cluster.archive.decision import Limits, View
 
 AGAIN_SECONDS = 2.0
-"""After the archive did not answer."""
+"""The wait after the archive was unavailable."""
 LOOK_AGAIN_SHARE = 0.25
-"""After the leader's segment was not there: this share of ``seal_seconds`` later."""
+"""The wait after the leader's segment was not found, as a share of ``seal_seconds``."""
 CATCH_UP_SECONDS = 1.0
-"""After the archive was ahead of this replica."""
+"""The wait after the archive was ahead of this replica."""
 MISMATCH_SECONDS = 60.0
-"""After the archive and this replica differed: perhaps somebody has mended it."""
+"""The wait after the archive and this replica differed. Someone may have repaired it by then."""
 GAP_PATIENCE = 6.0
-"""An entry that this replica does not hold is missing in the archive for good after so many times ``seal_seconds``."""
+"""An entry that neither the archive nor this replica has counts as lost after this many times ``seal_seconds``."""
 
 
 @dataclass(slots=True)
 class Chain:
-    """See the module; the fields are those of :class:`cluster.archive.decision.View`.
+    """One replica's position in the chain. Times are monotonic seconds.
 
-    ``archived`` is what the node may truncate its log up to. ``gap``: entries are missing that nobody seems to have.
+    :class:`cluster.archive.decision.View` explains the fields that the two classes share.
     """
 
     group: str
@@ -33,14 +37,16 @@ class Chain:
     found: bool = False
     stopped: bool = False
     gap: bool = False
+    """True if the archive lacks entries that no replica seems to have."""
     not_before: float = 0.0
     missing_since: float | None = None
     sealed: int = 0
+    """The number of segments that this replica has archived or verified."""
     backlog: Backlog = field(default_factory=Backlog)
 
     @property
     def archived(self) -> int:
-        """Everything up to this LSN is archived, and verified by this replica."""
+        """The LSN up to which the log is archived and verified by this replica, and so may be truncated."""
         return self.position or 0
 
     def view(self, *, leads: bool, first: int, committed: int, between: Between) -> View:
@@ -65,21 +71,21 @@ class Chain:
         )
 
     def note(self, *, first: int, committed: int, between: Between, at: float) -> None:
-        """Take in what was committed since the last round."""
+        """Add the entries committed since the last round to the backlog."""
         self.backlog.note(self.position or 0, first, committed, between, at)
 
     def located(self, position: int, *, first: int, ceiling: int | None) -> None:
-        """A search for the segment that holds ``first`` ended: go on after ``position``."""
+        """Continue after ``position``, the result of a search for the segment that holds LSN ``first``."""
         self.position, self.searched, self.ceiling = position, first, ceiling
         self.found, self.missing_since = False, None
         self.backlog.archived(position)
 
     def taken(self) -> None:
-        """The next segment is there already: verify it."""
+        """Record that the next segment already exists, so that the next step verifies it."""
         self.found = True
 
     def advanced(self, last: int) -> None:
-        """Everything up to ``last`` is archived and verified."""
+        """Record that everything up to ``last`` is archived and verified."""
         self.position = max(self.position or 0, last)
         self.found = self.stopped = self.gap = False
         self.missing_since, self.not_before = None, 0.0
@@ -87,8 +93,11 @@ class Chain:
         self.backlog.archived(self.position)
 
     def absent(self, *, held: bool, at: float) -> bool:
-        """The next segment is not there; ``held``: this replica could archive it. Whether it must be taken for lost, now."""
-        self.found = self.stopped = False  # what differed has been taken away
+        """Record that the next segment does not exist, and return whether its entries now count as lost.
+
+        ``held`` is True if this replica still has them, and so could archive them itself.
+        """
+        self.found = self.stopped = False  # if the segment differed from the log, it has been removed since
         self.not_before = at + LOOK_AGAIN_SHARE * self.limits.seal_seconds
         if held:
             self.missing_since = None
@@ -101,14 +110,14 @@ class Chain:
         return True
 
     def behind(self, at: float) -> None:
-        """The segment reaches further than what is committed here."""
+        """Back off because the segment reaches further than what is committed here."""
         self.not_before = at + CATCH_UP_SECONDS
 
     def unavailable(self, at: float) -> None:
-        """The archive did not answer."""
+        """Back off because the archive did not answer."""
         self.not_before = at + AGAIN_SECONDS
 
     def mismatched(self, at: float) -> None:
-        """The archive and this replica differ: no truncation until they do not."""
+        """Stop truncating the log until the archive and this replica agree again."""
         self.stopped = True
         self.not_before = at + MISMATCH_SECONDS

@@ -4,7 +4,7 @@ from typing import ClassVar
 
 
 class Damage(Exception):
-    """An archived object cannot be believed. ``key`` names the object, ``lsn`` the entry, where they are known."""
+    """An archived object is damaged. ``key`` names the object and ``lsn`` the log entry, if they are known."""
 
     reason: ClassVar[str] = "damage"
 

@@ -1,8 +1,12 @@
 """Decide the next step of a replica's archive agent (pure).
 
-All replicas run it. The leader seals; a follower takes over when the leader has not for three times as long; each replica that
-finds a segment archived compares it with its own log before that log may be truncated (Elhemali et al., USENIX ATC 2022, §5.2).
-Races are decided by the store's put-if-absent, so that the worst a wrong decision costs is a refused put.
+The log is archived in *segments* of consecutive entries, which are numbered by log sequence number (LSN). To *seal* a
+segment is to encode and upload it.
+
+All replicas run this. The leader seals, and a follower takes over if entries have waited three times as long as they
+should. A replica that finds a segment archived compares it with its own log before that log may be truncated (Elhemali
+et al., USENIX ATC 2022, §5.2). The object store's put-if-absent decides races, so a wrong decision costs at most a
+rejected put.
 """
 
 from dataclasses import dataclass
@@ -11,7 +15,7 @@ from typing import Literal
 from cluster.archive.names import segment_key
 
 TAKE_OVER = 3.0
-"""A follower seals when the oldest unarchived entry is so many times older than the leader lets it become."""
+"""A follower seals when the oldest unarchived entry has waited this many times ``seal_seconds``."""
 LOOK_SHARE = 0.5
 """A follower looks for the leader's segment at first after this share of ``seal_seconds``."""
 
@@ -27,26 +31,28 @@ class Limits:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class View:
-    """One replica and what it knows of its group's archive. Times are monotonic seconds.
-
-    ``first`` … ``committed``: what its own log holds of what is chosen. ``position``: the archive's chain is known, and verified
-    here, up to this LSN (None: not looked for yet). ``cut``: where the next segment would end; ``full``: it has as much as a
-    segment may have. ``found``: somebody has archived the next segment already. ``searched``: the ``first`` with which the archive
-    was last searched.
-    """
+    """The state of one replica, and what it knows of its group's archive. Times are monotonic seconds."""
 
     group: str
     leads: bool
     first: int
+    """The lowest LSN in the local log."""
     committed: int
     position: int | None
+    """The LSN up to which the log is archived and verified here. None until the archive has been searched."""
     cut: int
+    """The LSN at which the next segment would end."""
     full: bool
+    """True if the next segment cannot take more entries."""
     oldest_at: float | None
+    """When the oldest unarchived entry was first seen committed."""
     not_before: float = 0.0
     found: bool = False
+    """True if the next segment is believed to be archived already."""
     stopped: bool = False
+    """True if truncation has stopped, because the next segment is damaged or differs from the local log."""
     searched: int | None = None
+    """The value of ``first`` when the archive was last searched."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -85,7 +91,7 @@ Decision = Locate | Seal | Verify | Wait
 
 
 def decide(view: View, limits: Limits, at: float) -> Decision:
-    """The next step of one replica's agent."""
+    """Return the next step of one replica's agent."""
     if at < view.not_before:
         return Wait("backing_off")
     holds_next = view.position is not None and view.first <= view.position + 1
@@ -93,13 +99,13 @@ def decide(view: View, limits: Limits, at: float) -> Decision:
         return Locate(view.first)
     if view.committed <= view.position:
         return Wait("nothing_committed")
-    following = Verify(segment_key(view.group, view.position + 1))
+    verify_next = Verify(segment_key(view.group, view.position + 1))
     if view.found or view.stopped or not holds_next:
-        return following
+        return verify_next
     age = at - view.oldest_at if view.oldest_at is not None else 0.0
     if view.leads:
         due = view.full or age >= limits.seal_seconds
         return Seal(view.position + 1, view.cut) if due else Wait("gathering")
     if age >= TAKE_OVER * limits.seal_seconds:
         return Seal(view.position + 1, view.cut)
-    return following if view.full or age >= LOOK_SHARE * limits.seal_seconds else Wait("leader_is_first")
+    return verify_next if view.full or age >= LOOK_SHARE * limits.seal_seconds else Wait("leader_is_first")

@@ -13,13 +13,17 @@ from cluster.archive.store import LIST_KEYS, ArchiveUnavailable
 from cluster.storage.disk import fsync_directory
 
 DRAFTS = ".drafts"
-"""Folder of what is being written; what a crash has left there may be removed at any time."""
+"""The folder of temporary files. Those left by a crash may be removed at any time."""
 
 T = TypeVar("T")
 
 
 class DirectoryStore:
-    """Objects are files. One is written aside, fsynced, read back, and then linked to its name, which fails when it is taken."""
+    """An object store in which each object is a file.
+
+    A put writes a temporary file, fsyncs it, reads it back, and hard-links it to its name, which fails if the name
+    exists.
+    """
 
     def __init__(self, root: Path) -> None:
         self._root = root
@@ -77,7 +81,7 @@ class DirectoryStore:
 
 
 def _make_folder(root: Path, folder: Path) -> None:
-    """Make ``folder``, and each new name on the way to it durable."""
+    """Create ``folder``, and fsync its ancestors up to ``root`` so that it survives a crash."""
     if folder.is_dir():
         return
     folder.mkdir(parents=True, exist_ok=True)
@@ -87,7 +91,7 @@ def _make_folder(root: Path, folder: Path) -> None:
 
 
 def _write(path: Path, data: bytes) -> None:
-    """Write, make durable, and verify what the disk has taken."""
+    """Write and fsync a new file, and verify it by reading it back."""
     with path.open("xb") as file:
         file.write(data)
         file.flush()

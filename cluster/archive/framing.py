@@ -19,7 +19,7 @@ _DIGEST_BYTES = 32
 
 
 def seal(header: bytes, records: Iterable[bytes]) -> bytes:
-    """The object that holds ``header`` and ``records`` (none of which is empty)."""
+    """Encode ``header`` and ``records`` as one object. None of them may be empty."""
     framed = [header, *records]
     assert all(framed), "an empty record would look like the end"
     marks = map(_RECORD.pack, map(len, framed), map(zlib.crc32, framed))
@@ -29,15 +29,16 @@ def seal(header: bytes, records: Iterable[bytes]) -> bytes:
 
 
 def header_of(data: bytes) -> bytes:
-    """The header of an object, unchecked; empty when there is none."""
+    """Return the header of an object, unchecked; empty when there is none."""
     if not data.startswith(MAGIC) or len(data) < len(MAGIC) + _RECORD.size:
         return b""
     start = len(MAGIC) + _RECORD.size
-    return data[start : start + _RECORD.unpack_from(data, len(MAGIC))[0]]
+    length, _checksum = _RECORD.unpack_from(data, len(MAGIC))
+    return data[start : start + length]
 
 
 def unseal(data: bytes) -> tuple[bytes, list[bytes]]:
-    """Header and records of a sealed object; raises :class:`Truncated` or :class:`ChecksumWrong`, saying where."""
+    """Check an object, and return its header and records. Raises :class:`Truncated` or :class:`ChecksumWrong`."""
     if not data.startswith(MAGIC):
         if MAGIC.startswith(data):
             raise Truncated(f"{len(data)} bytes are too few for a header")
@@ -54,7 +55,7 @@ def unseal(data: bytes) -> tuple[bytes, list[bytes]]:
 
 
 def _walk(data: bytes) -> tuple[list[bytes], int]:
-    """All records, the header first, and where the digest begins."""
+    """Return all records, the header first, and where the digest begins."""
     found: list[bytes] = []
     at = len(MAGIC)
     while True:

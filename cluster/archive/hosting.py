@@ -1,4 +1,8 @@
-"""The archive as a storage node uses it: its agent, what may be truncated, and the budget of its log (shell)."""
+"""A storage node's interface to the archive (shell).
+
+It runs the archive agent, says up to which log sequence number (LSN) each log may be truncated, and tracks the
+*budget*: the disk space that the write-ahead log may use while it cannot be archived.
+"""
 
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
@@ -21,7 +25,7 @@ from cluster.storage.worker import Worker
 
 T = TypeVar("T")
 Rows = Callable[[str], tuple[int, tuple[Row, ...]] | None]
-"""All rows of a group here, and the LSN they are as of; None when there are none (a log replica)."""
+"""Returns a group's applied LSN and all its rows on this node, or None for a log replica."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -90,7 +94,10 @@ class HostedSource:
 
 
 class NodeArchive:
-    """One for each storage node that archives; :meth:`run` beside the node's other tasks."""
+    """The archiving of one storage node, which runs :meth:`run` as a task.
+
+    :class:`ArchiveAgent` explains ``clock``, ``stalled`` and ``resting``.
+    """
 
     def __init__(
         self,
@@ -136,7 +143,7 @@ class NodeArchive:
         return self._agent.archived_lsn(group.name) >= group.replica.commit_lsn
 
     def may_forget(self, group: str, durable: int) -> int:
-        """The LSN up to which the log may be truncated; ``durable``: applied to the items and fsynced."""
+        """Return the LSN up to which the log may be truncated. It is applied and fsynced up to ``durable``."""
         return max(0, min(durable - backlog.kept_entries(self.spent), self._agent.archived_lsn(group)))
 
     @property
@@ -146,7 +153,7 @@ class NodeArchive:
 
     @property
     def is_tight(self) -> bool:
-        """True if so much of the budget is spent that every entry that can be dropped is."""
+        """True if so much of the budget is used that fewer entries than usual are kept for followers."""
         return backlog.kept_entries(self.spent) < backlog.KEEP_ENTRIES
 
     @property
@@ -155,11 +162,11 @@ class NodeArchive:
         return backlog.sheds(self.spent)
 
     def views(self) -> Iterable[ArchiveView]:
-        """Every replica here, for metrics and people."""
+        """Return the archiving status of every replica on this node."""
         return self._agent.views()
 
     async def reference(self, group: str, lsn: int) -> Reference:
-        """The rows of a group hosted here as of ``lsn``, from the archive, and above it from the log here.
+        """Rebuild a group's rows as of ``lsn`` from the archive, and from the local log where the archive ends.
 
         Raises :class:`~cluster.archive.damage.Damage` and :class:`ArchiveUnavailable`.
         """
@@ -178,7 +185,7 @@ class NodeArchive:
         return found
 
     async def in_worker(self, work: Callable[[], T]) -> T:
-        """Do other work that takes long beside the event loop, in turn."""
+        """Run slow work in the archive's worker, off the event loop."""
         return await self._worker.run(work)
 
     async def run(self) -> None:
@@ -186,5 +193,5 @@ class NodeArchive:
         await self._agent.run()
 
     async def close(self) -> None:
-        """Take no more work."""
+        """Shut down the worker."""
         await self._worker.close()

@@ -1,7 +1,8 @@
-"""Names of archived objects, and what a list of them says without opening any: chain, snapshots, what has had its time (pure).
+"""Build and parse the names of archived objects, and find segments and snapshots from a listing alone (pure).
 
-``<group>/<first LSN>.wal`` is a segment, ``<group>/<LSN>.snapshot`` the rows as of an LSN; ``.manifest`` is added for what is
-written beside each. LSNs have twenty digits, so that the order of names is the order of the log.
+``<group>/<first LSN>.wal`` is a segment of a replication group's log. ``<group>/<LSN>.snapshot`` holds its rows as of
+that log sequence number (LSN). Each is described by a manifest, whose name adds ``.manifest``. LSNs have twenty digits,
+so that names sort in log order.
 """
 
 import re
@@ -17,7 +18,7 @@ _NAME = re.compile(r"(?P<group>.+)/(?P<lsn>[0-9]{20})\.(?P<kind>wal|snapshot)(?P
 
 @dataclass(frozen=True, slots=True)
 class Key:
-    """A name taken apart. ``lsn``: a segment's first, a snapshot's own."""
+    """A parsed object name. ``lsn`` is a segment's first LSN, or the LSN at which a snapshot was taken."""
 
     group: str
     lsn: int
@@ -25,27 +26,27 @@ class Key:
     manifest: bool
 
     def __str__(self) -> str:
-        """The name."""
+        """Return the name."""
         return f"{self.group}/{self.lsn:020d}.{self.kind}{MANIFEST if self.manifest else ''}"
 
 
 def segment_key(group: str, first: int) -> str:
-    """The segment of ``group`` whose first entry is ``first``."""
+    """Return the name of the segment of ``group`` whose first entry is ``first``."""
     return str(Key(group, first, "wal", manifest=False))
 
 
 def snapshot_key(group: str, lsn: int) -> str:
-    """The snapshot of ``group`` as of ``lsn``."""
+    """Return the name of the snapshot of ``group`` as of ``lsn``."""
     return str(Key(group, lsn, "snapshot", manifest=False))
 
 
 def manifest_key(key: str) -> str:
-    """The manifest of the object ``key``."""
+    """Return the name of the manifest of the object ``key``."""
     return key + MANIFEST
 
 
 def parse(name: str) -> Key | None:
-    """``name`` taken apart; None when it is not of the archive."""
+    """Parse an object name, or return None if it is not one of the archive's."""
     found = _NAME.fullmatch(name)
     if found is None:
         return None
@@ -55,7 +56,7 @@ def parse(name: str) -> Key | None:
 
 @dataclass(frozen=True, slots=True)
 class Inventory:
-    """First LSNs of segments and LSNs of snapshots of one group, ascending; ``manifests``: names of manifests."""
+    """One group's objects: its segments' first LSNs and its snapshots' LSNs, both sorted, and its manifests' names."""
 
     group: str
     segments: tuple[int, ...] = ()
@@ -63,24 +64,24 @@ class Inventory:
     manifests: frozenset[str] = frozenset()
 
     def segment_with(self, lsn: int) -> int | None:
-        """The first LSN of the last segment that does not begin after ``lsn``: if any holds it, this one."""
+        """Return the first LSN of the segment that may hold ``lsn``: the last that begins at or before it."""
         index = bisect_right(self.segments, lsn)
         return self.segments[index - 1] if index else None
 
     def segments_from(self, lsn: int) -> tuple[int, ...]:
-        """First LSNs of the segments that may hold ``lsn`` or later entries."""
+        """Return the first LSNs of the segments that may hold ``lsn`` or later entries."""
         index = max(0, bisect_right(self.segments, lsn) - 1)
         return self.segments[index:]
 
     def next_segment(self, lsn: int) -> int | None:
-        """The first LSN of the first segment that begins after ``lsn``."""
+        """Return the first LSN of the first segment that begins after ``lsn``."""
         index = bisect_right(self.segments, lsn)
         return self.segments[index] if index < len(self.segments) else None
 
     def beyond_hole(self, position: int) -> int | None:
-        """Find the snapshot at which the chain continues if no replica can archive the entry after ``position``.
+        """Return the LSN after which archiving continues if no replica has the entry after ``position``.
 
-        The LSN after which the chain goes on, or None when no snapshot bridges the hole.
+        Return None if there is no later snapshot to bridge the gap.
         """
         snapshot = next((lsn for lsn in self.snapshots if lsn > position), None)
         if snapshot is None:
@@ -90,7 +91,7 @@ class Inventory:
 
 
 def inventory(group: str, names: Iterable[str]) -> Inventory:
-    """The inventory of ``group`` out of a listing; names that are not of it are left out."""
+    """Build the inventory of ``group`` from a listing, ignoring other names."""
     keys = [(name, key) for name in names if (key := parse(name)) is not None and key.group == group]
     objects = [key for _, key in keys if not key.manifest]
     return Inventory(
@@ -102,14 +103,14 @@ def inventory(group: str, names: Iterable[str]) -> Inventory:
 
 
 def groups(names: Iterable[str]) -> tuple[str, ...]:
-    """The groups that have objects, in order."""
+    """Return the groups that have objects, in order."""
     return tuple(sorted({key.group for name in names if (key := parse(name)) is not None}))
 
 
 def expired(found: Inventory, kept_snapshot: int, names: Iterable[str]) -> tuple[str, ...]:
-    """Names that nobody needs for a rebuild as of ``kept_snapshot`` or later, the oldest first.
+    """Return the names that no rebuild as of LSN ``kept_snapshot`` or later needs, oldest first.
 
-    A segment goes when the next one begins no later than the entry after the snapshot: all that it holds is in the snapshot.
+    A segment expires if the next one begins no later than the entry after the snapshot, which then covers all of it.
     """
     gone = set[str]()
     for name in names:

@@ -10,7 +10,7 @@ from cluster.config import ArchiveConfig, ClusterConfig
 
 
 def open_configured(config: ClusterConfig) -> ObjectStore | None:
-    """The archive of a store; None when it is off. Raises ArchiveUnavailable when it cannot be used at all."""
+    """Open the configured archive, or return None if it is off. Raises ArchiveUnavailable if it is unusable."""
     archive = config.archive
     match archive.store:
         case "off":
@@ -24,12 +24,12 @@ def open_configured(config: ClusterConfig) -> ObjectStore | None:
 
 
 def default_directory(data_dir: Path) -> Path:
-    """Beside the store's data, not in it: who removes the data must not take the archive with it."""
+    """Return a folder beside the store's data, so that deleting the data does not delete the archive."""
     return data_dir.parent / "archive"
 
 
 def open_address(address: str, archive: ArchiveConfig) -> ObjectStore:
-    """``s3://bucket/prefix`` (endpoint and credentials from ``archive``), ``file:///path``, or a path."""
+    """Open ``s3://bucket/prefix`` (endpoint and credentials from ``archive``), ``file:///path``, or a path."""
     parts = urlsplit(address)
     if parts.scheme == "s3":
         return _s3(archive, parts.netloc, parts.path)

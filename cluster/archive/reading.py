@@ -1,4 +1,7 @@
-"""Objects of the archive, downloaded and checked; a group's rows rebuilt from them (shell)."""
+"""Download and check archived objects, and rebuild a replication group's rows from them (shell).
+
+A rebuild starts from a snapshot, and replays the later segments of the log into a :class:`Reference`.
+"""
 
 import hashlib
 from collections.abc import AsyncIterator
@@ -14,18 +17,18 @@ from cluster.storage.worker import Worker
 
 
 async def take_inventory(store: ObjectStore, group: str) -> Inventory:
-    """Everything that is archived of ``group``, by name."""
+    """List the archived objects of ``group``."""
     return inventory(group, await names(store, f"{group}/"))
 
 
 async def read_segment(store: ObjectStore, group: str, first: int, worker: Worker) -> tuple[Segment, bytes] | None:
-    """A segment and its bytes, checked; None when it is not there. Raises :class:`Damage`."""
+    """Return a checked segment and its bytes, or None if it does not exist. Raises :class:`Damage`."""
     data = await store.get(segment_key(group, first))
     return None if data is None else (await checked_segment(data, group, first, worker), data)
 
 
 async def checked_segment(data: bytes, group: str, first: int, worker: Worker) -> Segment:
-    """The segment of ``group`` that begins with LSN ``first``, in ``data``. Raises :class:`Damage`."""
+    """Decode ``data``, which must be the segment of ``group`` that begins at LSN ``first``. Raises :class:`Damage`."""
     key = segment_key(group, first)
     found = await worker.run(lambda: segment.decode(data, group=group, key=key))
     if found.first != first:
@@ -34,7 +37,7 @@ async def checked_segment(data: bytes, group: str, first: int, worker: Worker) -
 
 
 async def read_snapshot(store: ObjectStore, group: str, lsn: int, worker: Worker) -> tuple[Snapshot, bytes] | None:
-    """A snapshot and its bytes, checked; None when it is not there. Raises :class:`Damage`."""
+    """Return a checked snapshot and its bytes, or None if it does not exist. Raises :class:`Damage`."""
     key = snapshot_key(group, lsn)
     data = await store.get(key)
     if data is None:
@@ -46,23 +49,23 @@ async def read_snapshot(store: ObjectStore, group: str, lsn: int, worker: Worker
 
 
 async def read_manifest(store: ObjectStore, key: str) -> Manifest | None:
-    """The manifest of the object ``key``; None when there is none. Raises :class:`ManifestWrong`."""
+    """Return the manifest of the object ``key``; None when there is none. Raises :class:`ManifestWrong`."""
     name = manifest_key(key)
     data = await store.get(name)
     return None if data is None else segment.decode_manifest(data, key=name)
 
 
 def check_manifest(manifest: Manifest, expected: Manifest, *, key: str) -> None:
-    """Raise :class:`ManifestWrong` unless ``manifest`` is what the object itself says."""
+    """Raise :class:`ManifestWrong` unless ``manifest`` equals ``expected``, which was computed from the object."""
     if manifest != expected:
         raise ManifestWrong("it does not describe its object", key=manifest_key(key))
 
 
 async def rebuild(store: ObjectStore, group: str, worker: Worker, until: Until = LATEST) -> Reference:
-    """A group's rows from the archive alone, from the nearest snapshot on.
+    """Rebuild a group's rows from the archive alone, starting at the nearest snapshot.
 
-    When the archive does not reach ``until``, the reference says so (``complete``, ``lsn``). Raises :class:`Damage` (a hole, a wrong
-    checksum) and :class:`ArchiveUnavailable`.
+    If the archive ends before ``until``, the result is not ``complete``, and its ``lsn`` says where. Raises
+    :class:`Damage` for a gap or a wrong checksum, and :class:`ArchiveUnavailable`.
     """
     found = await take_inventory(store, group)
     reference = await _nearest_snapshot(store, found, worker, until) or Reference(group)
@@ -70,13 +73,13 @@ async def rebuild(store: ObjectStore, group: str, worker: Worker, until: Until =
     if reference.complete:
         return reference
     async for following in _segments(store, found, reference, worker):
-        await worker.run(lambda part=following: _fold(reference, part, until))  # type: ignore[misc]
+        await worker.run(lambda part=following: _replay(reference, part, until))  # type: ignore[misc]
         if reference.complete:
             break
     return reference
 
 
-def _fold(reference: Reference, part: Segment, until: Until) -> None:
+def _replay(reference: Reference, part: Segment, until: Until) -> None:
     if part.last <= reference.lsn:
         return
     if part.first > reference.lsn + 1:
@@ -93,7 +96,8 @@ async def _segments(
         read = await read_segment(store, found.group, first, worker)
         if read is None:
             raise Truncated("it was listed and is gone", key=segment_key(found.group, first), lsn=first)
-        yield read[0]
+        decoded, _data = read
+        yield decoded
 
 
 async def _nearest_snapshot(store: ObjectStore, found: Inventory, worker: Worker, until: Until) -> Reference | None:
@@ -107,8 +111,8 @@ async def _nearest_snapshot(store: ObjectStore, found: Inventory, worker: Worker
         read = await read_snapshot(store, found.group, lsn, worker)
         if read is None:
             continue
-        sound, data = read
+        decoded, data = read
         if hashlib.sha256(data).hexdigest() != manifest.sha256:
             raise ManifestWrong("it does not describe its object", key=manifest_key(key))
-        return Reference.of(sound)
+        return Reference.of(decoded)
     return None

@@ -1,7 +1,8 @@
-"""The reference: a group's rows as the archive alone has them, as of an LSN or a time (pure).
+"""Replay archived log entries into a *reference*: a group's rows as of a log sequence number (LSN) or a time (pure).
 
-It is what scrub compares live replicas with, and what a restore writes back. A point in time is a prefix of the log: everything before
-the first change that was made later. So a leader whose clock ran ahead can hide writes, but never mixes two states of the table.
+The scrub compares live replicas with the reference, and a restore writes it back. A point in time is always a prefix of
+the log, which ends before the first change with a later timestamp. So a leader whose clock ran ahead can hide writes,
+but never mixes two states of the table.
 """
 
 from collections.abc import Iterable
@@ -36,26 +37,26 @@ LATEST = Until()
 
 @dataclass(slots=True)
 class Reference:
-    """Rows by place as of ``lsn``. ``at``: UTC seconds of the latest change up to there (0.0: none).
-
-    ``complete``: the end that was asked for was reached; otherwise the archive ends at ``lsn``.
-    """
+    """A group's rows as of ``lsn``, by their hash and key."""
 
     group: str
     place: Place | None = None
+    """The partition that they belong to."""
     lsn: int = 0
     at: float = 0.0
+    """The time of the latest change in UTC seconds, or 0.0 if there is none."""
     rows: dict[Position, Row] = field(default_factory=dict)
     complete: bool = False
+    """True if the requested end was reached. Otherwise the archive ends at ``lsn``."""
 
     @classmethod
     def of(cls, snapshot: Snapshot) -> "Reference":
-        """The rows of a snapshot."""
+        """Start from the rows of a snapshot."""
         rows = {(row.hash, row.partition_key, row.sort_key): row for row in snapshot.rows}
         return cls(snapshot.place.group, snapshot.place, snapshot.lsn, snapshot.at, rows)
 
     def fold(self, entries: Iterable[Entry], until: Until = LATEST) -> None:
-        """Take further entries of the log, in order, until the end is reached; raises :class:`Gap` on a hole."""
+        """Apply further log entries in order, up to ``until``. Raises :class:`Gap` if one is missing."""
         for entry in entries:
             if entry.lsn <= self.lsn:
                 continue
@@ -71,22 +72,22 @@ class Reference:
         self.lsn = entry.lsn
         self.at = max(self.at, changed_at(entry) or 0.0)
         for change in changes_of(entry.payload):
-            place = (change.hash, change.partition_key, change.sort_key)
+            position = (change.hash, change.partition_key, change.sort_key)
             if change.body is None:
-                self.rows.pop(place, None)
+                self.rows.pop(position, None)
             else:
                 checksum = item_checksum(change.partition_key, change.sort_key, change.body, entry.lsn)
-                self.rows[place] = Row(*place, entry.lsn, checksum, change.body)
+                self.rows[position] = Row(*position, entry.lsn, checksum, change.body)
 
     def items(self) -> list[Row]:
-        """The customer's rows, in the order of the ring."""
+        """Return the customer's rows in hash order. System rows, which have no partition key, are left out."""
         return [row for row in self.ordered() if row.partition_key]
 
     def ordered(self) -> tuple[Row, ...]:
-        """Rows in the order of the ring, as a replica's item table gives them."""
+        """Return all rows in hash order, as a replica's item table does."""
         return tuple(row for _, row in sorted(self.rows.items()))
 
     def snapshot(self) -> Snapshot:
-        """These rows, to be archived."""
+        """Return these rows as a snapshot for the archive."""
         assert self.place is not None, "nothing has been read"
         return Snapshot(place=self.place, lsn=self.lsn, at=self.at, rows=self.ordered())

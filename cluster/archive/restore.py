@@ -1,6 +1,6 @@
-"""A table as of a point in time, read from the archive alone (shell).
+"""Read a table as of a point in time from the archive alone (shell).
 
-The archive knows its tables by itself: the catalogue of tables is a group like any other, and is archived too.
+The table's definition also comes from the archive: the catalogue of tables is a replication group like any other.
 """
 
 from collections.abc import Callable
@@ -34,14 +34,14 @@ class Restored:
         return sum(len(reference.items()) for reference in self.references)
 
     def items(self) -> list[Item]:
-        """All items as DynamoDB JSON, partition after partition."""
+        """Return all items as DynamoDB JSON, partition after partition."""
         return [
             msgspec.msgpack.decode(row.body, type=dict) for reference in self.references for row in reference.items()
         ]
 
 
 async def read_tables(store: ObjectStore, worker: Worker, at: float | None) -> dict[str, Table]:
-    """The tables that there were at ``at`` (UTC seconds; None: latest), by name. Raises :class:`Damage`."""
+    """Return the tables that existed at ``at`` (UTC seconds; None for the latest), by name. Raises :class:`Damage`."""
     found = await rebuild(store, catalogue.GROUP, worker, Until(at=at) if at is not None else LATEST)
     tables = (catalogue.table_in(msgspec.msgpack.decode(row.body)) for row in found.ordered())
     return {table.name: table for table in tables}
@@ -55,7 +55,7 @@ async def read_table(
     at: float | None,
     progress: Callable[[str], None] = lambda _: None,
 ) -> Restored:
-    """``name`` as of ``at``; raises :class:`NotArchived`, :class:`Damage` and :class:`ArchiveUnavailable`."""
+    """Read a table as of ``at``. Raises :class:`NotArchived`, :class:`Damage` and :class:`ArchiveUnavailable`."""
     tables = await read_tables(store, worker, at)
     if name not in tables:
         known = ", ".join(sorted(tables)) or "no table"
@@ -72,10 +72,19 @@ async def read_table(
 async def _read_partition(
     store: ObjectStore, table: Table, partition: Partition, worker: Worker, until: Until
 ) -> Reference:
-    """A split's child counts from the entry that opened it. Before that, or while that is not archived, its parent has the rows."""
+    """Rebuild one partition's rows.
+
+    A partition made by a split owns its rows only from the log entry that opened it. Before that entry, or while it is
+    not archived, the rows are read from the parent.
+    """
     reference = await rebuild(store, catalogue.group_of(table, partition), worker, until)
     parent = lineage.parent_id(partition.id)
-    if parent is not None and not any(place == split_rows.place(place[0], split_rows.OPEN) for place in reference.rows):
+    if parent is not None and not _is_opened(reference):
         return await _read_partition(store, table, msgspec.structs.replace(partition, id=parent), worker, until)
-    reference.rows = {place: row for place, row in reference.rows.items() if partition.holds(place[0])}
+    reference.rows = {place: row for place, row in reference.rows.items() if partition.holds(row.hash)}
     return reference
+
+
+def _is_opened(child: Reference) -> bool:
+    """Return whether the child of a split has the system row that marks it as open."""
+    return any(place == split_rows.place(row.hash, split_rows.OPEN) for place, row in child.rows.items())

@@ -3,8 +3,8 @@
 ``If-None-Match: *`` makes a put conditional: of two replicas that seal the same entries one wins. ``ChecksumSHA256`` is verified
 by the store on put and by the client on get. Needs boto3 (the extra ``s3``).
 
-S3 knows that header on PUT since August 2024. Stores that speak the protocol as it was before refuse it (501), or pass over it and
-replace the object: each store is tried with :data:`PROBE` before the first put.
+S3 has supported that header on PUT since August 2024. Older compatible stores reject it (501), or ignore it and
+overwrite the object. So each store is tested with :data:`PROBE` before the first put.
 https://docs.aws.amazon.com/AmazonS3/latest/userguide/conditional-writes.html
 """
 
@@ -20,7 +20,10 @@ from cluster.archive.store import LIST_KEYS, ArchiveUnavailable
 CONNECT_SECONDS = 5.0
 READ_SECONDS = 30.0
 PROBE = "put-if-absent.probe"
-"""An object that stays. It is in no group and comes after all of them (UUIDs, ``catalogue``): a listing without it ends no earlier."""
+"""The test object, which is never deleted.
+
+It sorts after all groups (UUIDs and ``catalogue``), so filtering it out cannot end a paged listing early.
+"""
 
 _TAKEN = frozenset({"PreconditionFailed", "412"})
 _ABSENT = frozenset({"NoSuchKey", "404"})
@@ -34,9 +37,9 @@ T = TypeVar("T")
 
 
 def make_client(*, endpoint_url: str | None, region: str | None, credentials_file: Path | None) -> Any:
-    """A boto3 client; credentials from ``credentials_file`` (in the format of ``~/.aws/credentials``) or the usual environment.
+    """Create a boto3 client. Raises ArchiveUnavailable if boto3 is not installed.
 
-    Raises ArchiveUnavailable when boto3 is not installed.
+    Credentials come from ``credentials_file``, in the format of ``~/.aws/credentials``, or from the usual environment.
     """
     try:
         import boto3  # noqa: PLC0415
@@ -69,6 +72,7 @@ class S3Store:
         """See :class:`cluster.archive.store.ObjectStore`."""
         if self._overwrites is None:
             text = b"Whether this store honours If-None-Match: *\n"
+            # If the same key can be put twice, the store ignores the condition.
             self._overwrites = await self._put(PROBE, text) and await self._put(PROBE, text)
         if self._overwrites:
             raise ArchiveUnavailable(f"the store of bucket {self._bucket} replaces objects that are there: {_REMEDY}")

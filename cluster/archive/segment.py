@@ -1,7 +1,10 @@
-"""A segment: consecutive committed entries of one group, the manifest that says what is inside, and whether a log agrees with it (pure).
+"""Encode, decode and check *segments*: consecutive committed log entries of one replication group (pure).
 
-A manifest follows from the segment alone, so that any replica may write the one that another did not live to write.
-Everything is checked on the way in and on the way out: no holes, no foreign entry, every checksum.
+Entries are numbered by log sequence number (LSN). Encoding and decoding both check that none is missing or belongs to
+another partition, and decoding verifies every checksum.
+
+A *manifest* describes a segment. It is computed from the segment alone, so any replica can write it if the one that
+archived the segment crashed first.
 """
 
 import hashlib
@@ -20,11 +23,11 @@ from cluster.storage.system_rows import position_of
 
 FORMAT = 1
 MAX_SEGMENT_ENTRIES = 10_000
-"""No segment has more: whoever looks for the segment that holds an LSN need not look further back."""
+"""The most entries in a segment. It bounds how far back the segment that holds an LSN can begin."""
 
 
 class Place(msgspec.Struct, frozen=True, kw_only=True):
-    """The owner of some entries: a partition ``[start, end)`` of a table."""
+    """The partition that entries belong to. It covers ``[start, end)`` of the table's hash ring."""
 
     table: str
     partition: str
@@ -55,11 +58,10 @@ class Segment(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Manifest(msgspec.Struct, frozen=True, kw_only=True):
-    """A description of an object.
+    """A description of a segment or snapshot.
 
-    ``first_at`` and ``last_at`` are the UTC seconds of its first and last change, if any.
-
-    ``last_at`` of a snapshot is the latest change that is in it or was before it. ``members``: of the last change of membership inside.
+    ``first_at`` and ``last_at`` are the UTC seconds of its first and last change, if any. For a snapshot, ``last_at``
+    is the latest change up to its LSN. ``members`` comes from the last membership change in the segment.
     """
 
     format: int = FORMAT
@@ -99,9 +101,11 @@ _manifest = msgspec.json.Decoder(Manifest)
 
 
 def changed_at(entry: Entry) -> float | None:
-    """UTC seconds at which the entry's change was made, as the leader's clock said; None when it has none."""
+    """Return the time of the entry's change, in UTC seconds by the leader's clock, or None if it has none."""
     changes = records.changes_of(entry.payload)
-    return changes[-1].at or None if changes else None
+    if not changes:
+        return None
+    return changes[-1].at or None
 
 
 def check(place: Place, entries: Sequence[Entry]) -> None:
@@ -128,13 +132,13 @@ def _belongs(place: Place, change: Change) -> bool:
 
 
 def encode(place: Place, entries: Sequence[Entry]) -> bytes:
-    """The object that holds ``entries``; raises what :func:`check` raises."""
+    """Encode ``entries`` as a segment. Raises the same errors as :func:`check`."""
     check(place, entries)
     return _sealed(place, entries)
 
 
 def span_of(data: bytes) -> tuple[int, int]:
-    """The first and the last LSN that an object's header promises, unchecked; (0, 0) when it is no segment."""
+    """Return the first and last LSN in an object's header, unchecked, or (0, 0) if it is not a segment."""
     try:
         header = _header.decode(framing.header_of(data))
     except msgspec.MsgspecError:
@@ -145,7 +149,7 @@ def span_of(data: bytes) -> tuple[int, int]:
 def is_made_of(data: bytes, place: Place, entries: Sequence[Entry]) -> bool:
     """Return True if ``data`` equals the encoding of these local entries, in which case it need not be decoded.
 
-    False says little: the same entries may stand under different ballots.
+    False does not prove a mismatch: replicas may hold the same entries with different ballots.
     """
     return bool(entries) and _sealed(place, entries) == data
 
@@ -156,7 +160,7 @@ def _sealed(place: Place, entries: Sequence[Entry]) -> bytes:
 
 
 def decode(data: bytes, *, group: str, key: str | None = None) -> Segment:
-    """The segment in ``data``, all of it checked; raises :class:`Damage` that names ``key``. ``group``: whose it must be."""
+    """Decode and check a segment, which must belong to ``group``. Raises :class:`Damage` that names ``key``."""
     try:
         return _decode(data, group)
     except Damage as damage:
@@ -200,12 +204,12 @@ def manifest(segment: Segment, data: bytes) -> Manifest:
 
 
 def encode_manifest(manifest: Manifest) -> bytes:
-    """JSON for people; the same bytes for the same manifest."""
+    """Encode a manifest as readable JSON. Equal manifests give equal bytes."""
     return msgspec.json.format(msgspec.json.encode(manifest), indent=2)
 
 
 def decode_manifest(data: bytes, *, key: str) -> Manifest:
-    """The manifest in ``data``; raises :class:`ManifestWrong` that names ``key``."""
+    """Decode the manifest in ``data``; raises :class:`ManifestWrong` that names ``key``."""
     try:
         return _manifest.decode(data)
     except msgspec.MsgspecError as error:
@@ -215,8 +219,8 @@ def decode_manifest(data: bytes, *, key: str) -> Manifest:
 def compare(segment: Segment, local: Iterable[Entry], *, key: str) -> int:
     """Return the number of ``local`` entries compared; raise :class:`Mismatch` at the first that differs from the archive.
 
-    Ballots are not compared: after a change of leader the same chosen entry may stand under different ballots on two replicas.
-    What was chosen - payload and members - is one and the same everywhere, or the replicas have diverged.
+    Ballots are not compared: after a change of leader, two replicas may hold a committed entry with different ballots.
+    Its payload and members must be the same everywhere, or the replicas have diverged.
     """
     compared = 0
     for entry in local:

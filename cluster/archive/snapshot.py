@@ -1,4 +1,7 @@
-"""A snapshot: a group's rows as of an LSN, so that a rebuild does not replay the log from inception for ever (pure)."""
+"""Encode and decode *snapshots*: a replication group's rows as of one log sequence number, or LSN (pure).
+
+A rebuild starts from a snapshot, so that it need not replay the whole log.
+"""
 
 import hashlib
 from collections.abc import Sequence
@@ -13,7 +16,7 @@ from cluster.storage.records import item_checksum
 
 
 class Snapshot(msgspec.Struct, frozen=True, kw_only=True):
-    """Rows in the order of the ring as of ``lsn``; ``at``: UTC seconds of the latest change up to there (0.0: none known)."""
+    """A partition's rows as of ``lsn``, in hash order. ``at`` is the latest change in UTC seconds, or 0.0 if unknown."""
 
     place: Place
     lsn: int
@@ -35,14 +38,14 @@ _row = msgspec.msgpack.Decoder(Row)
 
 
 def encode(snapshot: Snapshot) -> bytes:
-    """The object that holds ``snapshot``; raises :class:`Damage` when a row is damaged or foreign."""
+    """Encode a snapshot. Raises :class:`Damage` if a row is damaged or belongs to another partition."""
     _check(snapshot.place, snapshot.rows)
     header = _Header(format=FORMAT, kind="snapshot", place=snapshot.place, lsn=snapshot.lsn, at=snapshot.at)
     return framing.seal(_encode(header), map(_encode, snapshot.rows))
 
 
 def decode(data: bytes, *, group: str, key: str | None = None) -> Snapshot:
-    """The snapshot in ``data``, all of it checked; raises :class:`Damage` that names ``key``."""
+    """Decode and check a snapshot. Raises :class:`Damage` that names ``key``."""
     try:
         return _decode(data, group)
     except Damage as damage:

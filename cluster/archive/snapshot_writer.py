@@ -1,4 +1,4 @@
-"""Writing snapshots of the reference now and then, and removing what has had its time (shell)."""
+"""Write periodic snapshots of a group's rows to the archive, and delete objects past their retention (shell)."""
 
 import logging
 from collections.abc import Callable
@@ -19,13 +19,16 @@ DAY_SECONDS = 86_400.0
 
 
 class Snapshots:
-    """``every``: segments between two snapshots; ``retention_days``: how far back a restore must be possible (None: for ever)."""
+    """Writes a snapshot after every ``every`` segments of the log.
+
+    ``retention_days`` is how far back a restore must be possible, or None for no limit. ``wall`` returns UTC seconds.
+    """
 
     def __init__(self, worker: Worker, *, every: int, retention_days: float | None, wall: Callable[[], float]) -> None:
         self._worker, self._every, self._retention_days, self._wall = worker, every, retention_days, wall
 
     async def after_segment(self, store: ObjectStore, group: str, sealed: int, last: int) -> None:
-        """The leader has archived up to ``last``, its ``sealed``-th segment: write a snapshot when it is time."""
+        """Write a snapshot if one is due, now that the leader has archived ``sealed`` segments, up to LSN ``last``."""
         if sealed % self._every:
             return
         reference = await rebuild(store, group, self._worker, Until(lsn=last))
@@ -35,7 +38,7 @@ class Snapshots:
         await self.expire(store, group)
 
     async def bridge(self, store: ObjectStore, place: Place, lsn: int, rows: tuple[Row, ...]) -> None:
-        """Archive the live rows of a leader as the point from which the chain goes on."""
+        """Write a snapshot of the leader's live rows, so that archiving can continue after lost log entries."""
         await self._write(store, Snapshot(place=place, lsn=lsn, at=self._wall(), rows=rows))
 
     async def _write(self, store: ObjectStore, made: Snapshot) -> None:
@@ -46,7 +49,7 @@ class Snapshots:
             await store.put_if_absent(manifest_key(key), described)
 
     async def expire(self, store: ObjectStore, group: str) -> int:
-        """Remove what no restore within the retention needs; how many objects."""
+        """Delete the objects that no restore within the retention period needs, and return their number."""
         if self._retention_days is None:
             return 0
         horizon = self._wall() - self._retention_days * DAY_SECONDS

@@ -3,7 +3,7 @@
 from typing import Protocol
 
 LIST_KEYS = 1000
-"""A listing comes in parts of at most so many keys."""
+"""The most keys in one page of a listing."""
 
 
 class ArchiveUnavailable(Exception):
@@ -11,27 +11,27 @@ class ArchiveUnavailable(Exception):
 
 
 class ObjectStore(Protocol):
-    """Immutable objects by name. Every method raises :class:`ArchiveUnavailable`; none changes an object that is there."""
+    """Immutable objects by name. Every method may raise :class:`ArchiveUnavailable`."""
 
     async def put_if_absent(self, key: str, data: bytes) -> bool:
         """Store ``data``, durably and with its checksum verified by the store; False when ``key`` is taken already."""
         ...
 
     async def get(self, key: str) -> bytes | None:
-        """The object, or None."""
+        """Return the object, or None if it does not exist."""
         ...
 
     async def list(self, prefix: str, after: str = "") -> tuple[str, ...]:
-        """Names that begin with ``prefix`` and come after ``after``, in order; at most :data:`LIST_KEYS`: ask again after the last."""
+        """Return the first :data:`LIST_KEYS` names, in order, that begin with ``prefix`` and come after ``after``."""
         ...
 
     async def delete(self, key: str) -> None:
-        """Remove an object (by retention only); nothing when it is not there."""
+        """Delete an object if it exists. Only objects past their retention are deleted."""
         ...
 
 
 async def names(store: ObjectStore, prefix: str, after: str = "") -> list[str]:
-    """All names that begin with ``prefix`` and come after ``after``."""
+    """Return all names that begin with ``prefix`` and come after ``after``."""
     found: list[str] = []
     while part := await store.list(prefix, after):
         found += part

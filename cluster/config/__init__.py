@@ -1,4 +1,7 @@
-"""The store's section of ``fivenines.yaml``."""
+"""The store's section of ``fivenines.yaml``.
+
+Read :class:`ClusterConfig` below first. ``topology.py`` derives the names and addresses of all components from it.
+"""
 
 from pathlib import Path
 from typing import Annotated, Any, Literal, Self
@@ -218,8 +221,8 @@ class ClusterConfig(Frozen):
     splits: SplitConfig = SplitConfig()
 
     @model_validator(mode="after")
-    def _a_leader_that_stood_still_replaces_nobody(self) -> Self:
-        # It has heard nobody meanwhile. Once that is long enough to take the others for dead, its own lease must be over.
+    def _lease_expires_before_members_count_as_dead(self) -> Self:
+        # A stalled leader hears from no member. Its lease must expire before it could take them for dead.
         if self.healing.dead_after_seconds < self.timing.lease_seconds:
             raise ValueError(
                 f"healing.dead_after_seconds ({self.healing.dead_after_seconds:g}) is shorter than"
@@ -256,13 +259,13 @@ class ClusterConfig(Frozen):
         return self.regions or (self.region,)
 
     def regions_of(self, table: TableConfig) -> tuple[str, ...]:
-        """The regions that store the table's items. The witness stores those of strong tables."""
+        """Return the regions that store the table's items. The witness stores those of strong tables."""
         if table.global_mode is None:
             return (self.region,)
         return tuple(name for name in self.regions if name != self.witness or table.global_mode == "strong")
 
     def in_region(self, name: str) -> "ClusterConfig":
-        """The configuration of one region. ``region`` keeps its folders; the others get ``regions/NAME/`` beside them."""
+        """Return one region's configuration. ``region`` keeps its folders; others get ``regions/NAME/`` beside them."""
         if name not in self.region_names:
             raise ValueError(f"No region '{name}'. Configured: {', '.join(self.region_names)}.")
         if name == self.region:

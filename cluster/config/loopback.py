@@ -8,7 +8,7 @@ from cluster.config.topology import Topology, build
 
 
 def only_one_address() -> bool:
-    """True when 127.0.1.1 cannot be bound."""
+    """Return True if 127.0.1.1 cannot be bound."""
     with contextlib.closing(socket.socket(socket.AF_INET, socket.SOCK_STREAM)) as probe:
         try:
             probe.bind(("127.0.1.1", 0))
@@ -18,6 +18,6 @@ def only_one_address() -> bool:
 
 
 def load_topology(config: ClusterConfig) -> Topology:
-    """The topology of ``config`` on this host."""
+    """Return the topology of ``config`` on this host."""
     single = config.loopback == "single" or (config.loopback == "auto" and only_one_address())
     return build(config, single=single)

@@ -11,6 +11,9 @@ from dataclasses import dataclass, replace
 from cluster.config import ClusterConfig
 
 REGION_PORTS = 4000
+# The last byte of an address: storage nodes are numbered after this offset, and the zone's process has a fixed one.
+_NODE_OFFSET = 10
+_ZONE_MEMBER = 100
 
 
 @dataclass(frozen=True, slots=True)
@@ -102,7 +105,7 @@ class Topology:
         return tuple(node for zone in self.zones for node in zone.nodes)
 
     def zone_of(self, component: str) -> str:
-        """The zone of a component by its name; raises KeyError."""
+        """Return the zone of the named component. Raises KeyError if there is no such component."""
         for zone in self.zones:
             if component in zone.components:
                 return zone.name
@@ -110,7 +113,7 @@ class Topology:
 
 
 def endpoint_host(endpoint: str, *, region: str, account: str, domain: str) -> str:
-    """The DNS name of an endpoint, after the pattern of DynamoDB's own names."""
+    """Return the DNS name of an endpoint, after the pattern of DynamoDB's own names."""
     patterns = {
         "standard": f"dynamodb.{region}.{domain}",
         "fips": f"dynamodb-fips.{region}.{domain}",
@@ -121,47 +124,48 @@ def endpoint_host(endpoint: str, *, region: str, account: str, domain: str) -> s
 
 
 def build(config: ClusterConfig, *, single: bool) -> Topology:
-    """The topology of ``config``; ``single`` says that only 127.0.0.1 can be had."""
+    """Build the topology of ``config``. ``single`` is True if 127.0.0.1 is the only loopback address."""
     region = config.region_names.index(config.region)
     shift = REGION_PORTS * region
 
-    def at(zone: int, member: int, port: int) -> Address:
+    def address(zone: int, member: int, port: int) -> Address:
         if single:
-            return Address("127.0.0.1", port + shift + 100 * zone + 10 * (member % 10 if member < 100 else 0))
+            number = member % _NODE_OFFSET if member < _ZONE_MEMBER else 0
+            return Address("127.0.0.1", port + shift + 100 * zone + 10 * number)
         return Address(f"127.{region}.{zone}.{member}", port)
 
-    def router(zone_name: str, i: int, j: int) -> Router:
-        http = {name: at(i, j, config.http_port + k) for k, name in enumerate(config.endpoints)}
-        return Router(f"{zone_name}-router-{j}", zone_name, http, at(i, j, config.https_port))
+    def router(zone_name: str, zone: int, number: int) -> Router:
+        http = {name: address(zone, number, config.http_port + offset) for offset, name in enumerate(config.endpoints)}
+        return Router(f"{zone_name}-router-{number}", zone_name, http, address(zone, number, config.https_port))
 
     zones = tuple(
         Zone(
             name,
-            tuple(router(name, i, j) for j in range(1, config.routers_per_zone + 1)),
+            tuple(router(name, zone, number) for number in range(1, config.routers_per_zone + 1)),
             tuple(
-                Node(f"{name}-node-{j}", name, at(i, 10 + j, config.metrics_port))
-                for j in range(1, config.nodes_per_zone + 1)
+                Node(f"{name}-node-{number}", name, address(zone, _NODE_OFFSET + number, config.metrics_port))
+                for number in range(1, config.nodes_per_zone + 1)
             ),
             f"{name}-memds-1",
-            at(i, 100, config.transport_port),
-            at(i, 100, config.admin_port),
+            address(zone, _ZONE_MEMBER, config.transport_port),
+            address(zone, _ZONE_MEMBER, config.admin_port),
         )
-        for i, name in enumerate(config.zones, start=1)
+        for zone, name in enumerate(config.zones, start=1)
     )
     hosts = {
-        e: endpoint_host(e, region=config.region, account=config.account, domain=config.domain)
-        for e in config.endpoints
+        endpoint: endpoint_host(endpoint, region=config.region, account=config.account, domain=config.domain)
+        for endpoint in config.endpoints
     }
     dns, dns_admin = Address("127.0.0.1", config.dns_port + shift), Address("127.0.0.1", config.dns_admin_port + shift)
     return Topology(zones, hosts, dns, dns_admin, single)
 
 
 def gateways(config: ClusterConfig, *, single: bool) -> Topology:
-    """The network between regions. Each zone of each region is in it as ``REGION/ZONE``, with one component of that name."""
+    """Build the network between regions. It has a zone ``REGION/ZONE`` for each zone, with one component so named."""
     zones = []
     for region in config.region_names:
-        its = config.model_copy(update={"region": region, "transport_port": config.gateway_port})
-        for zone in build(its, single=single).zones:
+        regional = config.model_copy(update={"region": region, "transport_port": config.gateway_port})
+        for zone in build(regional, single=single).zones:
             name = f"{region}/{zone.name}"
             zones.append(Zone(name, (), (), name, zone.transport, zone.admin))
     return replace(build(config, single=single), zones=tuple(zones))
@@ -169,16 +173,16 @@ def gateways(config: ClusterConfig, *, single: bool) -> Topology:
 
 _EMPTY_HASH = hashlib.blake2b(digest_size=8)
 RING_END = 2**64 - 1
-"""The last position of the ring (and the ``end`` of the last partition, which holds it: 2^64 has no place in 64 bits)."""
+"""The last position of the hash ring. The last partition ends at it and includes it, as 2^64 exceeds 64 bits."""
 
 
 def zone_of(component: str) -> str:
-    """The zone in a component's name (``az1-node-2``)."""
+    """Return the zone in a component's name (``az1-node-2``)."""
     return component.rsplit("-", 2)[0]
 
 
 def key_hash(partition_key: bytes) -> int:
-    """The 64-bit position of a partition key on the ring; the ring is cut into a table's partitions evenly at first."""
+    """Return a partition key's 64-bit position on the hash ring, which a new table's partitions divide evenly."""
     state = _EMPTY_HASH.copy()
     state.update(partition_key)
     return int.from_bytes(state.digest())

@@ -1,1 +1,1 @@
-"""The region's name server."""
+"""The region's DNS server, which resolves endpoints to request routers. Read ``answers.py`` first."""

@@ -28,16 +28,16 @@ class DnsAdmin:
     registry: CollectorRegistry
     ready: bool = False
     withdrawn: frozenset[str] = frozenset()
-    """Routers that are in no answer, because somebody has taken them out."""
+    """The routers that have been taken out of the endpoints' DNS answers."""
     installed: dict[str, Fault] = dataclasses.field(default_factory=dict)
     """Faults in force, by id."""
 
     def answers(self) -> Mapping[str, str]:
-        """Endpoint (or ``any``) → how its answers are broken."""
+        """Return how the answers are broken, for each endpoint (or ``any``) that has a fault."""
         return {str(fault.endpoint): str(fault.answer) for fault in self.installed.values()}
 
     def app(self, token: str | None) -> web.Application:
-        """The application to serve."""
+        """Build the application to serve."""
         app = admin_app(token, self)
         app.add_routes(
             [
@@ -50,7 +50,7 @@ class DnsAdmin:
         return app
 
     async def add(self, fault_id: str, fault: Fault) -> None:
-        """Break answers; raises :class:`NotHere`."""
+        """Install a DNS fault. Raises :class:`NotHere` if it does not apply here, or its id is in use."""
         if fault.kind is not FaultKind.DNS:
             raise NotHere(422, f"the DNS server cannot apply a {fault.kind} fault, only dns")
         if fault.endpoint not in {*self.endpoints, "any"}:
@@ -61,7 +61,7 @@ class DnsAdmin:
         self.installed[fault_id] = fault
 
     async def remove(self, fault_id: str) -> Fault | None:
-        """Answer right again; None when there is no fault of that id."""
+        """Remove and return a fault, or return None if there is none with that id."""
         return self.installed.pop(fault_id, None)
 
     async def _ready(self, _request: web.Request) -> web.Response:
@@ -74,7 +74,7 @@ class DnsAdmin:
         return web.json_response({"routers": sorted(self.withdrawn)})
 
     async def _withdraw(self, request: web.Request) -> web.Response:
-        """Says which routers are in no answer from now on. An answer without any address is an outage, and is refused."""
+        """Replace the set of withdrawn routers. At most half may be withdrawn: an empty answer would be an outage."""
         try:
             wanted = Withdrawal.model_validate_json(await request.read()).routers
         except ValidationError as error:

@@ -1,8 +1,8 @@
 """Build the responses of the region's DNS server (pure).
 
-Every endpoint's name has one address per router, dead or alive: telling them apart is the client's (and the canary's) business.
-Only a router that somebody has *withdrawn* is in no endpoint's answer; its own name still has its address.
-``_https._tcp.NAME`` has one SRV record per router, for the loopback where routers differ by port.
+An endpoint's name resolves to the address of every request router, healthy or not: clients and canaries must cope.
+Only a router that was *withdrawn* through the admin API is left out, and its own name still resolves.
+``_https._tcp.NAME`` has one SRV record per router, for hosts on which routers share an address and differ by port.
 """
 
 from collections.abc import Collection, Mapping
@@ -55,7 +55,7 @@ class Directory:
     existing: frozenset[dns.name.Name]
 
     def endpoint_of(self, name: dns.name.Name) -> str | None:
-        """The endpoint whose name, or whose service name, this is."""
+        """Return the endpoint that has this host name or SRV name, if any."""
         if name.labels[:2] == _SRV_PREFIX.labels:
             name = dns.name.Name(name.labels[2:])
         return self.endpoints.get(name)
@@ -66,7 +66,7 @@ class Directory:
 
 
 def directory(topology: Topology, domain: str) -> Directory:
-    """The names of ``topology`` under ``domain``."""
+    """Build the names of ``topology`` under ``domain``."""
     zone = dns.name.from_text(domain)
     targets = tuple(
         Target(dns.name.from_text(f"{router.name}.routers", zone), router.https.host, router.https.port, router.name)
@@ -75,11 +75,13 @@ def directory(topology: Topology, domain: str) -> Directory:
     endpoints = {dns.name.from_text(host): endpoint for endpoint, host in topology.endpoint_hosts.items()}
     services = [dns.name.Name(_SRV_PREFIX.labels + name.labels) for name in endpoints]
     names = [*services, *(target.name for target in targets), zone]
-    existing = frozenset(above for name in names for above in _from_here_up(name) if above.is_subdomain(zone))
+    existing = frozenset(
+        ancestor for name in names for ancestor in _with_ancestors(name) if ancestor.is_subdomain(zone)
+    )
     return Directory(zone, endpoints, targets, existing)
 
 
-def _from_here_up(name: dns.name.Name) -> list[dns.name.Name]:
+def _with_ancestors(name: dns.name.Name) -> list[dns.name.Name]:
     return [dns.name.Name(name.labels[start:]) for start in range(len(name.labels))]
 
 
@@ -90,9 +92,10 @@ def answer(
     turn: int,
     withdrawn: Collection[str] = (),
 ) -> dns.message.Message:
-    """The response. ``faults``: endpoint (or ``any``) → :class:`DnsFault`; ``turn`` says which address comes first.
+    """Build the response to a query.
 
-    ``withdrawn``: routers to leave out, as long as there is another one.
+    ``faults`` maps an endpoint, or ``any``, to a :class:`DnsFault`. ``turn`` rotates the addresses, for round robin.
+    The ``withdrawn`` routers are left out, unless none would remain.
     """
     response = dns.message.make_response(query)
     response.flags |= dns.flags.AA
@@ -133,15 +136,15 @@ def _add_records(
     name, kind = question.name.canonicalize(), question.rdtype
     first = turn % len(serving)
     rotated = serving[first:] + serving[:first]
-    addresses = kind in (dns.rdatatype.A, dns.rdatatype.ANY)
-    if name in names.endpoints and addresses:
+    wants_addresses = kind in (dns.rdatatype.A, dns.rdatatype.ANY)
+    if name in names.endpoints and wants_addresses:
         found = [NOBODY] if wrong else list(dict.fromkeys(target.address for target in rotated))
         _add(response.answer, question.name, "A", found)
     elif names.endpoint_of(name) is not None and kind in (dns.rdatatype.SRV, dns.rdatatype.ANY):
         _add(response.answer, question.name, "SRV", [f"0 1 {target.port} {target.name}" for target in rotated])
         for target in rotated:
             _add(response.additional, target.name, "A", [NOBODY if wrong else target.address])
-    elif addresses:
+    elif wants_addresses:
         found = [target.address for target in names.targets if target.name == name]
         if found:
             _add(response.answer, question.name, "A", found)
@@ -159,5 +162,5 @@ def _soa(names: Directory) -> dns.rrset.RRset:
 
 
 def _add_soa(response: dns.message.Message, names: Directory) -> None:
-    """Says for how long "no such thing" may be believed."""
+    """Add the SOA record, which tells resolvers how long they may cache a negative answer."""
     response.authority.append(_soa(names))

@@ -33,7 +33,7 @@ _ANSWERS_KEPT = 1024
 
 
 class Responder:
-    """Turns a query's bytes into an answer's, as ``admin`` has it; counts."""
+    """Answers encoded queries, with the faults and withdrawn routers that are set in ``admin``, and counts them."""
 
     def __init__(self, topology: Topology, domain: str) -> None:
         registry = CollectorRegistry()
@@ -50,28 +50,31 @@ class Responder:
         )
 
     def refused(self, reason: str) -> None:
-        """Count something that gets no answer."""
+        """Count a packet or connection that gets no answer."""
         self._refused.labels(reason).inc()
 
     def respond(self, wire: bytes, *, tcp: bool) -> bytes | None:
-        """The answer's bytes; None when ``wire`` is no query and is dropped."""
+        """Return the encoded response, or None if ``wire`` is not a query and is dropped."""
         admin = self.admin
-        turn = next(self._turns) % len(admin.routers - admin.withdrawn or admin.routers)
+        serving = (admin.routers - admin.withdrawn) or admin.routers
+        turn = next(self._turns) % len(serving)
+        query_id, query = wire[:2], wire[2:]
         try:
-            known = self._known_answer(wire[2:], tuple(admin.answers().items()), admin.withdrawn, turn, tcp=tcp)
+            known = self._known_answer(query, tuple(admin.answers().items()), admin.withdrawn, turn, tcp=tcp)
         except (dns.exception.DNSException, ValueError, IndexError, struct.error):
             self.refused("malformed")
             return None
         if known is None:
             self.refused("not_a_query")
             return None
-        self._answered.labels(known[0]).inc()
-        return wire[:2] + known[1]
+        rcode, response = known
+        self._answered.labels(rcode).inc()
+        return query_id + response
 
     def _answer(
         self, asked: bytes, faults: tuple[tuple[str, str], ...], withdrawn: frozenset[str], turn: int, *, tcp: bool
     ) -> tuple[str, bytes] | None:
-        """The answer's code and bytes. Both messages are without their first two bytes, the id (RFC 1035 §4.1.1)."""
+        """Return the response's code and bytes. For caching, both messages lack their two-byte id (RFC 1035 §4.1.1)."""
         query = dns.message.from_wire(bytes(2) + asked, ignore_trailing=False)
         if query.flags & dns.flags.QR:
             return None
@@ -79,7 +82,7 @@ class Responder:
         return dns.rcode.to_text(response.rcode()), self._encoded(query, response, tcp=tcp)[2:]
 
     def _encoded(self, query: dns.message.Message, response: dns.message.Message, *, tcp: bool) -> bytes:
-        """As much as fits; what does not is asked again over TCP."""
+        """Encode the response. If it is too big for UDP, drop the additional records, or else make the client use TCP."""
         if tcp:
             return response.to_wire(max_size=65535, want_shuffle=False)
         room = min(max(query.payload, _PLAIN_UDP_BYTES), _MAX_UDP_BYTES) if query.edns >= 0 else _PLAIN_UDP_BYTES
@@ -117,17 +120,17 @@ class _Tcp:
         self._open = 0
 
     async def serve(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-        """One connection: queries one after the other, each with its length before it."""
+        """Serve one connection: a sequence of queries, each prefixed with its length."""
         if self._open >= _TCP_CONNECTIONS:
             self._responder.refused("too_many_connections")
             writer.close()
             return
         self._open += 1
         try:
-            async with asyncio.timeout(None) as patience:
+            async with asyncio.timeout(None) as idle_timeout:
                 while True:
-                    patience.reschedule(asyncio.get_running_loop().time() + _TCP_IDLE_SECONDS)
-                    if not await self._one(reader, writer):
+                    idle_timeout.reschedule(asyncio.get_running_loop().time() + _TCP_IDLE_SECONDS)
+                    if not await self._serve_query(reader, writer):
                         return
         except (TimeoutError, ConnectionError, asyncio.IncompleteReadError):
             return
@@ -135,7 +138,7 @@ class _Tcp:
             self._open -= 1
             writer.close()
 
-    async def _one(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> bool:
+    async def _serve_query(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> bool:
         (length,) = struct.unpack("!H", await reader.readexactly(2))
         if length > _MAX_TCP_QUERY_BYTES:
             self._responder.refused("too_large")

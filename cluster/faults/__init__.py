@@ -1,1 +1,1 @@
-"""Faults as values, and what they do on the way."""
+"""Fault injection. Read ``fault.py`` first, which defines the faults. ``injection.py`` computes their effects."""

@@ -98,7 +98,7 @@ class Fault(BaseModel):
         return "region" in places_of(self.kind) and not (self.zone or self.node or self.router)
 
     def to_json(self) -> dict[str, Any]:
-        """As JSON for the process that carries it out, which is in its region."""
+        """Return the fault as JSON for the process that applies it. That runs in its region, so ``region`` is omitted."""
         return self.model_dump(mode="json", by_alias=True, exclude_defaults=True, exclude={"region"})
 
     @model_validator(mode="after")
@@ -168,17 +168,17 @@ NOT_BUILT_YET: frozenset[FaultKind] = frozenset()
 
 
 def places_of(kind: FaultKind) -> tuple[str, ...]:
-    """Ways in which a fault of this kind may name its place."""
+    """Return the fields with which a fault of this kind may name its place."""
     return _PLACES_OF[kind]
 
 
 def fields_of(kind: FaultKind) -> tuple[str, ...]:
-    """The other fields that a fault of this kind may have."""
+    """Return the other fields that a fault of this kind may have."""
     return _FIELDS_OF.get(kind, ())
 
 
 def check(fault: Fault) -> None:
-    """Raise ValueError, saying what would be right, when ``fault`` has fields that its kind does not know or lacks some."""
+    """Raise ValueError, with the valid choices, if ``fault`` has the wrong fields for its kind."""
     given = {name for name in type(fault).model_fields if name != "kind" and getattr(fault, name) not in (None, False)}
     places = {name for name in given if name in _PLACES} | ({"from"} if "source" in given else set())
     places = places or given & {"region"}
@@ -187,10 +187,10 @@ def check(fault: Fault) -> None:
         raise ValueError(f"a {fault.kind} names its place by exactly one of: {', '.join(allowed)} (from goes with to)")
     if ("source" in given) != ("target" in given):
         raise ValueError("'from' and 'to' go together")
-    spare = given - set(_PLACES if allowed else ()) - {"region", "source", "target"} - set(fields_of(fault.kind))
-    if spare:
+    unexpected = given - set(_PLACES if allowed else ()) - {"region", "source", "target"} - set(fields_of(fault.kind))
+    if unexpected:
         raise ValueError(
-            f"a {fault.kind} has no {', '.join(sorted(spare))}; it has: {', '.join(fields_of(fault.kind)) or 'no other fields'}"
+            f"a {fault.kind} has no {', '.join(sorted(unexpected))}; it has: {', '.join(fields_of(fault.kind)) or 'no other fields'}"
         )
     missing = [name for name in _REQUIRED.get(fault.kind, ()) if getattr(fault, name) is None]
     if missing:

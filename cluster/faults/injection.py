@@ -1,7 +1,7 @@
-"""The faults installed in a zone process, and what they make of each thing that components do (shell).
+"""The faults that are installed in a zone's process, and their effect on each operation (shell).
 
-The wrappers of the ports ask here: the transport for the fate of a message, the disk for its slowness, the front for errors
-and certificates, everybody for the wall clock.
+Components look up here how to misbehave: the transport whether to drop or delay a message, the disk how slow to be, the
+HTTP front end which error or certificate to return, and all of them how far their wall clock is skewed.
 """
 
 import random
@@ -16,7 +16,7 @@ _UNHARMED = Fate()
 
 
 class FaultSet:
-    """Installed faults by id, and questions about them. Questions are cheap while nothing is installed."""
+    """The installed faults, by id. Lookups are cheap while there are none."""
 
     def __init__(
         self,
@@ -28,46 +28,50 @@ class FaultSet:
         self._zone_of, self._clock, self._chance = zone_of, clock, chance
         self._installed: dict[str, Fault] = {}
         self._by_kind: dict[FaultKind, tuple[Fault, ...]] = {}
-        self._dice: dict[tuple[Fault, str], random.Random] = {}
+        self._generators: dict[tuple[Fault, str], random.Random] = {}
         self.quiet = True
-        """Whether nothing is installed: no other question needs to be asked then."""
+        """True if no fault is installed, so that callers can skip all other lookups."""
 
     def add(self, fault_id: str, fault: Fault) -> None:
-        """Install (or replace) one."""
+        """Install a fault, replacing any with the same id."""
         self._installed[fault_id] = fault
-        self._sort()
+        self._reindex()
 
     def remove(self, fault_id: str) -> Fault | None:
-        """Take one out; None when there is none of that id."""
+        """Remove and return a fault, or return None if there is none with that id."""
         fault = self._installed.pop(fault_id, None)
-        self._sort()
+        self._reindex()
         return fault
 
     def installed(self) -> dict[str, Fault]:
-        """All of them by id."""
+        """Return all installed faults by id."""
         return dict(self._installed)
 
-    def _sort(self) -> None:
+    def _reindex(self) -> None:
         self.quiet = not self._installed
         kinds = {fault.kind for fault in self._installed.values()}
-        self._by_kind = {kind: tuple(f for f in self._installed.values() if f.kind == kind) for kind in kinds}
+        self._by_kind = {
+            kind: tuple(fault for fault in self._installed.values() if fault.kind == kind) for kind in kinds
+        }
         kept = set(self._installed.values())
-        self._dice = {place: dice for place, dice in self._dice.items() if place[0] in kept}
+        self._generators = {
+            (fault, where): generator for (fault, where), generator in self._generators.items() if fault in kept
+        }
 
     def _happens(self, fault: Fault, where: str) -> bool:
         """Return True if a fault with a probability applies this time.
 
-        A fault with a seed draws from it for each place by itself: what other places do in between changes nothing, so that
-        two runs draw the same sequences.
+        A fault with a seed has a separate random generator for each component or network path (``where``). Two runs
+        therefore draw the same sequences, however the components interleave.
         """
         if fault.probability is None:
             return True
         if fault.seed is None:
             return self._chance() < fault.probability
-        dice = self._dice.get((fault, where))
-        if dice is None:
-            dice = self._dice[fault, where] = random.Random(f"{fault.seed}/{where}")
-        return dice.random() < fault.probability
+        generator = self._generators.get((fault, where))
+        if generator is None:
+            generator = self._generators[fault, where] = random.Random(f"{fault.seed}/{where}")
+        return generator.random() < fault.probability
 
     def concerns(self, fault: Fault, component: str) -> bool:
         """Return True if ``fault`` names ``component`` or its zone."""
@@ -79,37 +83,37 @@ class FaultSet:
         return (fault for fault in self._by_kind.get(kind, ()) if self.concerns(fault, component))
 
     def newest(self, kind: FaultKind) -> Fault | None:
-        """The fault in force of a kind that concerns the whole region."""
+        """Return the most recently installed fault of a kind that affects the whole region, if any."""
         faults = self._by_kind.get(kind)
         return faults[-1] if faults else None
 
-    # --- the front's questions ------------------------------------------------------------------------------------------
+    # --- For the HTTP front end ---
 
     def error_for(self, router: str, endpoint: str, operation: str, table: str | None) -> int | None:
-        """The HTTP status to answer instead of serving; ``operation``: read or write."""
+        """Return the HTTP status with which to fail a request, or None to serve it. ``operation`` is read or write."""
         for fault in self._by_kind.get(FaultKind.ERROR, ()):
             named = self.concerns(fault, router) or fault.endpoint in (endpoint, "any")
-            if named and self._strikes(fault, router, operation, table):
+            if named and self._fails_request(fault, router, operation, table):
                 return fault.status or _DEFAULT_ERROR_STATUS
         for fault in self._of(FaultKind.VERSION, router):
-            if self._strikes(fault, router, operation, table):
+            if self._fails_request(fault, router, operation, table):
                 return fault.status or _DEFAULT_ERROR_STATUS
         return None
 
     def version_of(self, router: str) -> str | None:
-        """The version that a bad deployment has brought to this router, the newest; None: its own."""
+        """Return the version of the newest bad deployment injected into this router, or None if there is none."""
         deployed: str | None = None
         for fault in self._of(FaultKind.VERSION, router):
             deployed = fault.version
         return deployed
 
-    def _strikes(self, fault: Fault, component: str, operation: str, table: str | None) -> bool:
+    def _fails_request(self, fault: Fault, component: str, operation: str, table: str | None) -> bool:
         if fault.operation not in (None, operation) or fault.table not in (None, table):
             return False
         return self._happens(fault, component)
 
     def tls_problem(self, endpoint: str) -> str | None:
-        """``expired`` or ``unknown_ca``: the certificate to show for this endpoint."""
+        """Return the defect of the certificate to present for this endpoint: ``expired``, ``unknown_ca`` or None."""
         for fault in self._by_kind.get(FaultKind.TLS, ()):
             if fault.endpoint in (endpoint, "any"):
                 return fault.problem
@@ -120,25 +124,27 @@ class FaultSet:
         return any(True for _ in self._of(FaultKind.MUTE_METRICS, component))
 
     def wall_clock(self, component: str) -> float:
-        """UTC epoch seconds as the component believes."""
+        """Return the component's time in UTC epoch seconds, including any injected skew."""
         if self.quiet:
             return self._clock()
         return self._clock() + sum(fault.seconds or 0.0 for fault in self._of(FaultKind.SKEW, component))
 
-    # --- the node's and its disk's questions ----------------------------------------------------------------------------
+    # --- For a storage node and its disk ---
 
     def node_fails(self, node: str, operation: str, table: str) -> bool:
         """Return True if the storage node must answer this with an internal error."""
         faults = self._by_kind.get(FaultKind.ERROR)
         if not faults:
             return False
-        return any(fault.node == node and self._strikes(fault, node, operation, table) for fault in faults)
+        return any(fault.node == node and self._fails_request(fault, node, operation, table) for fault in faults)
 
     def replica_down(self, node: str, table: str, partition: str) -> bool:
         """Return True if the node's replica of this partition must neither send nor receive."""
         if self.quiet:
             return False
-        return any((f.table, f.partition) == (table, partition) for f in self._of(FaultKind.REPLICA_DOWN, node))
+        return any(
+            (fault.table, fault.partition) == (table, partition) for fault in self._of(FaultKind.REPLICA_DOWN, node)
+        )
 
     def fsync_factor(self, component: str) -> float:
         """Return the factor by which an fsync is slowed down."""
@@ -154,7 +160,7 @@ class FaultSet:
         """Return True if the node can neither write to the archive nor read from it."""
         return not self.quiet and any(True for _ in self._of(FaultKind.ARCHIVE_STALL, node))
 
-    # --- the transport's questions --------------------------------------------------------------------------------------
+    # --- For the transport ---
 
     def severed(self, sender: str, receiver: str) -> bool:
         """Return True if a network partition cuts the path."""

@@ -1,7 +1,11 @@
-"""One strong read or write of an item: CASPaxos, with the three regions as acceptors (shell).
+"""Run one read or write of an item in a strong global table: CASPaxos, with three regions as acceptors (shell).
 
-Source: Rystsov, "CASPaxos: Replicated State Machines without logs", 2018. Two additions: a chosen copy is stored like a write to an
-eventual table, and a copy lists its latest writes, so that an interrupted proposer learns whether another has finished its write.
+A round has two phases. *Prepare* gets a majority's promise for a ballot, and their copies of the item. *Accept*
+proposes the changed copy, which is *chosen* once a majority accepts it.
+
+Source: Rystsov, "CASPaxos: Replicated State Machines without logs", 2018. There are two additions. A chosen copy is
+*stored* like a write to an eventual table. And a copy lists the ballots of its latest writes, so that an interrupted
+proposer learns whether another has finished its write.
 """
 
 import asyncio
@@ -16,15 +20,19 @@ T = TypeVar("T")
 MAJORITY = 2
 REMEMBERED_WRITES = 8
 ROUNDS = 3
-"""A write that has lost so many rounds, and certainly has no effect, is a conflict."""
+"""After this many lost rounds, a write that has certainly had no effect fails as a conflict."""
 PEEKS = 3
-"""A read looks so often for the outcome of a write in progress before it runs a round of its own."""
+"""How many times a read polls for the outcome of a write in progress before it runs a round of its own."""
 PAUSE_SECONDS = 0.01
 LEAD_SECONDS = 0.1
+"""Ballots are timestamps. Each level of urgency moves a ballot this far ahead."""
 
 
 class Proposer:
-    """The caller sets the deadline: cancelling is safe at any point. Methods raise :class:`StoreError`."""
+    """The proposer of one request. Its methods raise :class:`StoreError`.
+
+    The caller enforces the deadline: cancelling is safe at any point.
+    """
 
     def __init__(
         self, regions: Regions, table: str, key: ItemKey, replication: Replication, wall_clock: Callable[[], float]
@@ -34,7 +42,7 @@ class Proposer:
         self._highest = Version()
 
     async def read(self) -> bytes | None:
-        """The newest item. Usually one round trip, and nothing is written."""
+        """Return the newest item. This usually takes one round trip, and writes nothing."""
         needed: Version | None = None
         for _ in range(PEEKS):
             stored, newest = _newest(await self._majority(Peek(self._key)))
@@ -47,45 +55,58 @@ class Proposer:
     async def change(
         self, function: Callable[[bytes | None], tuple[bytes | None, T]], above: Version, *, yields: bool = True
     ) -> T:
-        """Apply ``function`` (from the item to the new item and an answer) at most once.
+        """Change the item at most once. ``function`` maps the current item to the new item and an answer.
 
-        ``above``: a ballot that is known to be used. ``yields``: report a conflict instead of trying until the deadline.
+        ``above`` is a ballot known to be in use. If ``yields``, report a conflict instead of retrying until the
+        deadline.
         """
         self._highest = above
         loop = asyncio.get_running_loop()
-        proposed: dict[Version, T] = {}
+        proposed: dict[Version, T] = {}  # by ballot, the answer for each proposal that may have taken effect
         for rounds in itertools.count(1):
             began = loop.time()
-            ballot = self._ballot(rounds if proposed or not yields else 0)
+            must_finish = bool(proposed) or not yields
+            ballot = self._ballot(urgency=rounds if must_finish else 0)
             if promises := await self._majority(Prepare(self._key, ballot)):
                 stored, newest = _newest(promises)
                 body, writes = newest.body, newest.stamp.writes
                 if (own := own_write(list(proposed), writes)) is not None:
+                    # The item already includes our earlier proposal, so the change must not be applied again.
                     answer = proposed[own]
                 else:
                     body, answer = function(body)
                     if body != newest.body:
-                        proposed[ballot], writes = answer, (*writes, ballot)[-REMEMBERED_WRITES:]
+                        proposed[ballot] = answer
+                        writes = (*writes, ballot)[-REMEMBERED_WRITES:]
                     elif stored is newest and not proposed:
-                        return answer
-                if await self._majority(Accept(self._key, copy := Copy.of(ballot, body, writes))):
+                        return answer  # nothing changes, and the copy that was read is already chosen
+                copy = Copy.of(ballot, body, writes)
+                if await self._majority(Accept(self._key, copy)):
                     await self._store(copy)
                     return answer
             if yields and rounds >= ROUNDS and not proposed:
                 break
-            # The winner needs two round trips. Regions pause for different times, so that they do not meet again.
+            # The winner needs two round trips. Regions back off for different times, so as not to collide again.
             turn = (self._replication.regions.index(self._replication.region) + rounds) % len(self._replication.regions)
-            await asyncio.sleep((turn / 2 if proposed else 2 + turn) * max(PAUSE_SECONDS, loop.time() - began))
+            rounds_to_wait = turn / 2 if proposed else 2 + turn
+            round_seconds = max(PAUSE_SECONDS, loop.time() - began)
+            await asyncio.sleep(rounds_to_wait * round_seconds)
         raise StoreError(ErrorKind.REPLICATED_CONFLICT, "The item is being modified by a request in another Region")
 
     def _ballot(self, urgency: int) -> Version:
-        """A request that cannot give up bids higher with each round, so that newcomers do not interrupt it again."""
+        """Return a ballot above all that were seen.
+
+        A request that cannot give up raises ``urgency`` with each round, so that new requests do not preempt it again.
+        """
         at = max(self._wall_clock(), self._highest.microseconds / 1e6) + urgency * LEAD_SECONDS
         self._highest = self._highest.successor(at, self._replication.region)
         return self._highest
 
     async def _majority(self, step: Step) -> list[Result]:
-        """The first two answers if both agree; otherwise none. The third region may be dark, so nobody waits for it."""
+        """Send a step to all regions, and return the first two intact replies, or [] if either is a rejection.
+
+        The third region may be down, so its reply is not awaited.
+        """
         heard: asyncio.Queue[Result | None] = asyncio.Queue()
         for region in self._replication.regions:
             self._regions.begin(region, self._table, step, heard.put_nowait)
@@ -99,11 +120,12 @@ class Proposer:
         raise StoreError(ErrorKind.UNAVAILABLE, "fewer than two regions answer")
 
     async def _store(self, chosen: Copy) -> None:
-        """The outbox here makes sure that every region gets it. Telling them now only saves their readers a wait."""
-        if await self._regions.ask(self._replication.region, self._table, [Merge(self._key, chosen, ships=True)]) == (
-            None,
-        ):
+        """Store the chosen copy in this region, whose outbox ensures that every other region gets it."""
+        merge = Merge(self._key, chosen, ships=True)
+        results = await self._regions.ask(self._replication.region, self._table, [merge])
+        if results == (None,):
             raise StoreError(ErrorKind.TIMEOUT, "the regions have agreed, but this one could not store the item")
+        # Sending it right away only saves the readers in other regions a wait.
         for region in self._replication.others:
             self._regions.begin(region, self._table, Merge(self._key, chosen), lambda _result: None)
 
@@ -117,6 +139,6 @@ def own_write(proposed: list[Version], writes: tuple[Version, ...]) -> Version |
 
 
 def _newest(results: list[Result]) -> tuple[Copy, Copy]:
-    """The newest copy that is known to be chosen, and the newest that may be."""
+    """Return the newest copy that is known to be chosen, and the newest that may be."""
     stored = max((result.stored for result in results), key=lambda copy: copy.version)
     return stored, max([stored, *(result.accepted for result in results)], key=lambda copy: copy.version)

@@ -1,1 +1,4 @@
-"""The links between regions: gateways, the shipping of writes, and the scrub across regions."""
+"""Replicate global tables between regions, and check that the regions agree.
+
+Read ``replicator.py`` first, then ``shipping.py``. The rules for one item are in :mod:`cluster.global_tables`.
+"""

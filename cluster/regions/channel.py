@@ -1,4 +1,7 @@
-"""A channel: one partition of a global table on its leader, and one other region (shell)."""
+"""A *channel* connects the leader of one partition of a global table to one other region (shell).
+
+Replication and the scrub across regions use it to read local items, and to send *steps*: requests about one item each.
+"""
 
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
@@ -19,7 +22,7 @@ BATCH_ITEMS = 200
 
 @dataclass(frozen=True, slots=True)
 class Channel:
-    """Whatever reads raises :class:`StoreError` when the rows cannot be read, or the node leads no longer."""
+    """One partition and its destination. Reads raise :class:`StoreError` if they fail, or leadership was lost."""
 
     node: StorageNode
     group: HostedGroup
@@ -34,7 +37,7 @@ class Channel:
 
     @contextmanager
     def reading(self) -> Iterator[ItemTable]:
-        """The node's rows. Damage that the block meets is handed over for repair."""
+        """Yield the node's item table. Damage found inside the ``with`` block is reported for repair."""
         if self.node.paused or not self.group.serves():
             raise StoreError(ErrorKind.NO_LEADER, "the partition's leader has changed")
         try:
@@ -47,20 +50,21 @@ class Channel:
             raise StoreError(ErrorKind.CORRUPT, str(error)) from error
 
     def get(self, position: int, key: ItemKey) -> bytes | None:
-        """One row, inside :meth:`reading`."""
+        """Return the body of one row. Call it inside :meth:`reading`."""
         return self.node.items.get(self.group.name, position, key)
 
     def batch(self, keys: Sequence[ItemKey]) -> dict[ItemKey, State]:
-        """The states of as many of the first keys as fit into one message."""
+        """Load the states of as many of the first keys as fit into one message."""
         states, size = {}, 0
         with self.reading():
             for key in keys[:BATCH_ITEMS]:
                 state = states[key] = rows.load(self.get, key, self.replication)
-                if (size := size + len(state.copy.body or b"")) >= PAGE_BYTES:
+                size += len(state.copy.body or b"")
+                if size >= PAGE_BYTES:
                     break
         return states
 
     async def ask(self, steps: Sequence[Step], *, here: bool = False) -> Results:
-        """Ask the destination, or the own region."""
+        """Send steps to the destination, or to the local region if ``here``, and return their results."""
         region = self.replication.region if here else self.destination
         return await self.regions.ask(region, self.group.table.name, steps) if steps else ()

@@ -1,4 +1,8 @@
-"""A storage node ships and scrubs the partitions of global tables that it leads, and shows their metrics (shell)."""
+"""Replicate the partitions of global tables that a storage node leads, and export their metrics (shell).
+
+A *channel* is one such partition and one destination region. Each has a task that *ships* (sends) new writes, and is
+periodically *scrubbed*: compared with the destination, which is repaired if it differs.
+"""
 
 import asyncio
 import logging
@@ -20,13 +24,13 @@ LOOK_SECONDS = 0.25
 
 
 class Replicator(Collector):
-    """Of one node, for as long as that runs."""
+    """Runs the channels of one storage node."""
 
     def __init__(self, node: StorageNode, regions: Regions, scrub_seconds: float) -> None:
         self._node, self._regions, self._scrub_seconds = node, regions, scrub_seconds
         self._shipping: dict[Channel, Shipping] = {}
         self._scrubs: dict[Channel, Comparison] = {}
-        self._covered_at: dict[Channel, float] = {}
+        self._fully_scrubbed_at: dict[Channel, float] = {}
         registry, labels = node.metrics.registry, ["table", "destination"]
         self._mismatches = Counter(
             "store_region_scrub_mismatch", "items that differed between regions", labels, registry=registry
@@ -45,7 +49,7 @@ class Replicator(Collector):
         ]
 
     async def run(self) -> None:
-        """Follow the node's leaderships until cancelled."""
+        """Start and stop channels as the node gains and loses leadership, until cancelled."""
         running: dict[Channel, asyncio.Task[None]] = {}
         async with asyncio.TaskGroup() as tasks:
             tasks.create_task(self._keep_scrubbing())
@@ -53,11 +57,13 @@ class Replicator(Collector):
                 channels = self._channels()
                 for channel in [channel for channel in running if channel not in channels]:
                     running.pop(channel).cancel()
-                    for kept in (self._shipping, self._scrubs, self._covered_at):
+                    for kept in (self._shipping, self._scrubs, self._fully_scrubbed_at):
                         kept.pop(channel, None)
                 for channel in [channel for channel in channels if channel not in running]:
-                    self._shipping[channel], self._covered_at[channel] = Shipping(channel), self._node.wall_clock()
+                    self._shipping[channel] = Shipping(channel)
+                    self._fully_scrubbed_at[channel] = self._node.wall_clock()
                     running[channel] = tasks.create_task(self._shipping[channel].run())
+                    # Export the counters at zero from the start.
                     for counter in (self._mismatches, self._repaired):
                         counter.labels(channel.group.table.name, channel.destination)
                 await asyncio.sleep(LOOK_SECONDS)
@@ -69,9 +75,9 @@ class Replicator(Collector):
 
     async def scrub(self) -> list[Comparison]:
         """Scrub every channel now."""
-        return [self._noted(channel, await scrub(channel)) for channel in self._channels()]
+        return [self._record(channel, await scrub(channel)) for channel in self._channels()]
 
-    def _noted(self, channel: Channel, found: Comparison) -> Comparison:
+    def _record(self, channel: Channel, found: Comparison) -> Comparison:
         self._mismatches.labels(found.table, found.destination).inc(found.mismatches)
         self._repaired.labels(found.table, found.destination).inc(found.repaired)
         if found.mismatches:
@@ -82,19 +88,19 @@ class Replicator(Collector):
         if channel in self._shipping:
             self._scrubs[channel] = found
             if found.problem is None:
-                self._covered_at[channel] = found.at
+                self._fully_scrubbed_at[channel] = found.at
         return found
 
     def scrubs(self) -> list[Comparison]:
-        """The latest scrub of each channel."""
+        """Return the latest scrub of each channel."""
         return list(self._scrubs.values())
 
     def describe(self) -> Iterator[Metric]:
-        """The names, so that a page may be asked for some of them only."""
+        """List the metrics, so that a scrape can select them by name."""
         return self.collect()
 
     def collect(self) -> Iterator[Metric]:
-        """The gauges of each channel."""
+        """Yield the gauges of each channel."""
         labels = ["table", "partition", "destination"]
         lag = GaugeMetricFamily("store_replication_lag_seconds", "age of the oldest unshipped write", labels=labels)
         backlog = GaugeMetricFamily("store_replication_backlog_items", "items with unshipped writes", labels=labels)
@@ -104,5 +110,7 @@ class Replicator(Collector):
         for channel, shipping in self._shipping.items():
             lag.add_metric(channel.labels, round(shipping.lag_seconds(), 3))
             backlog.add_metric(channel.labels, shipping.backlog)
-            age.add_metric(channel.labels, round(max(0.0, self._node.wall_clock() - self._covered_at[channel]), 3))
+            age.add_metric(
+                channel.labels, round(max(0.0, self._node.wall_clock() - self._fully_scrubbed_at[channel]), 3)
+            )
         yield from (lag, backlog, age)

@@ -1,6 +1,7 @@
-"""The scrub over regions: a leader checks that another region has all that it has in its range of the ring, and sends what is missing (shell).
+"""The scrub across regions: a leader checks that another region has all its items, and sends what is missing (shell).
 
-What only the other region has is found by that region's scrub.
+It covers one *channel*: one partition of a global table, and one destination region. Items that only the destination
+has are found by that region's own scrub.
 """
 
 import asyncio
@@ -16,12 +17,12 @@ from cluster.storage.rows import place_of
 from cluster.storage.system_rows import beside, item_beside
 
 PAUSE_SECONDS = 0.05
-"""Between two batches."""
+"""The pause between two batches."""
 
 
 @dataclass(slots=True)
 class Comparison:
-    """Items and tombstones of one channel. ``problem``: why the scrub did not reach the end; ``at``: UTC seconds."""
+    """The result of one channel's scrub, which began at ``at`` (UTC seconds). It counts items and tombstones."""
 
     table: str
     partition: str
@@ -32,6 +33,7 @@ class Comparison:
     mismatches: int = 0
     repaired: int = 0
     problem: str | None = None
+    """Why the scrub stopped early, if it did."""
 
     @property
     def clean(self) -> bool:
@@ -59,23 +61,34 @@ async def scrub(channel: Channel) -> Comparison:
 
 
 def _keys(channel: Channel, after: Position | None) -> tuple[list[ItemKey], Position | None]:
-    """Of the next rows: the keys that have a stamp, and of items that wrongly lack one. Then where to go on."""
+    """Return the item keys in the next page of rows, and the position to continue after, or None at the end.
+
+    Every item or tombstone should have a *stamp*, a system row with its version. So keys are taken from the stamps, and
+    from the items that wrongly lack one.
+    """
     keys = []
     with channel.reading() as items:
         piece, more = items.rows(channel.group.name, after)
         for row in piece:
             key = ItemKey(row.partition_key, row.sort_key)
-            if not row.partition_key:
-                keys += [item_beside(place_of(row))] if row.sort_key.startswith(rows.STAMP) else []
-            elif channel.get(row.hash, ItemKey(b"", beside(rows.STAMP, key)[2])) is None:
-                keys.append(key)
+            if row.partition_key:
+                _, _, stamp_sort_key = beside(rows.STAMP, key)
+                if channel.get(row.hash, ItemKey(b"", stamp_sort_key)) is None:
+                    keys.append(key)
+            elif row.sort_key.startswith(rows.STAMP):
+                keys.append(item_beside(place_of(row)))
     return keys, place_of(piece[-1]) if more else None
 
 
 async def _compare(channel: Channel, batch: dict[ItemKey, State], found: Comparison) -> None:
-    """``batch`` was read before the destination answers, and versions only rise: what it confirmed by then, it must have."""
+    """Compare a batch with the destination, send it the copies that it lacks, and add the counts to ``found``.
+
+    The batch was read first, and versions only rise. So the destination must have every write that it had confirmed by
+    then.
+    """
     repairs, relayed = [], []
-    for (key, state), theirs in zip(batch.items(), await channel.ask([Compare(key) for key in batch]), strict=True):
+    replies = await channel.ask([Compare(key) for key in batch])
+    for (key, state), theirs in zip(batch.items(), replies, strict=True):
         if theirs is None:
             raise StoreError(ErrorKind.UNREACHABLE, f"{channel.destination} does not answer")
         found.compared += 1
@@ -87,16 +100,16 @@ async def _compare(channel: Channel, batch: dict[ItemKey, State], found: Compari
         elif theirs.version != state.copy.version:
             found.in_flight += 1
             if theirs.version < state.copy.version and channel.destination not in state.outbox:
-                relayed.append(Merge(key, state.copy))  # a third region wrote it, and may be dark
+                relayed.append(Merge(key, state.copy))  # a third region wrote it, and may be down
     results = await channel.ask(repairs + relayed)
     found.repaired += sum(result is not None and result.ok for result in results[: len(repairs)])
 
 
 def _is_wrong(channel: Channel, state: State, theirs: Result) -> bool:
+    """Return whether the destination's copy is damaged, or lacks a write that cannot be in flight."""
     version = state.copy.version
     if theirs.version >= version:
         return theirs.version == version and not theirs.ok
-    return channel.destination not in state.outbox and version.region in (
-        channel.replication.region,
-        channel.destination,
-    )
+    is_in_outbox = channel.destination in state.outbox
+    is_from_third_region = version.region not in (channel.replication.region, channel.destination)
+    return not is_in_outbox and not is_from_third_region

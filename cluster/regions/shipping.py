@@ -1,4 +1,8 @@
-"""A leader ships the items that its outbox marks for a region, and measures what is left (shell)."""
+"""Send (*ship*) a partition's new writes from its leader to another region, and measure the replication lag (shell).
+
+A write to a global table also adds its item to the *outbox* for each other region. An outbox is a set of replicated
+system rows, each with the time of its item's oldest unconfirmed write. The destination's confirmation removes the row.
+"""
 
 import asyncio
 import math
@@ -12,11 +16,11 @@ from cluster.storage.system_rows import item_beside
 
 LOOK_SECONDS = 0.1
 RETRY_SECONDS = 0.5
-"""After a batch of which nothing arrived, the outbox is only counted for so long."""
+"""Sending pauses this long after a batch that failed entirely. The outbox is still counted meanwhile."""
 
 
 class Shipping:
-    """Of one channel. It keeps nothing that a new leader would need."""
+    """Ships one partition's outbox to one region. It keeps no state that a new leader would need."""
 
     def __init__(self, channel: Channel) -> None:
         self._channel, self._kind = channel, rows.outbox_kind(channel.replication, channel.destination)
@@ -25,47 +29,53 @@ class Shipping:
         self._oldest, self._retry_at = math.inf, -math.inf
 
     def lag_seconds(self) -> float:
-        """The age of the oldest write that the destination has not confirmed; 0 if there is none."""
+        """Return the age of the oldest write that the destination has not confirmed; 0 if there is none."""
         return max(0.0, self._channel.node.wall_clock() - self._oldest)
 
     async def run(self) -> None:
         """Pass over the outbox whenever it may hold something, until cancelled."""
-        passed = None
+        applied_at_last_pass = None
         while True:
-            if (applied := self._channel.group.replica.applied_lsn) != passed or self.backlog:
+            applied = self._channel.group.replica.applied_lsn
+            if applied != applied_at_last_pass or self.backlog:
                 try:
                     await self._pass()
-                    passed = applied
+                    applied_at_last_pass = applied
                 except StoreError:
                     await asyncio.sleep(RETRY_SECONDS)
             await asyncio.sleep(LOOK_SECONDS)
 
     async def _pass(self) -> None:
-        channel, after, left, oldest = self._channel, b"", 0, math.inf
+        """Ship the whole outbox in batches, and update the backlog and the lag."""
+        channel = self._channel
+        after = b""
+        left = 0  # the number of items that this pass could not ship
+        oldest = math.inf  # the time of their oldest write
         while True:
             with channel.reading() as items:
                 places = items.system_places(channel.group.name, self._kind, after, BATCH_ITEMS)
-                marks = {item_beside(place): rows.value_at(channel.get, place, float) or 0.0 for place in places}
-            self.backlog, self._oldest = max(self.backlog, left + len(marks)), min([self._oldest, *marks.values()])
-            for key in await self._ship(list(marks)):
-                del marks[key]
-            left, oldest = left + len(marks), min([oldest, *marks.values()])
+                pending = {item_beside(place): rows.value_at(channel.get, place, float) or 0.0 for place in places}
+            # During a pass the metrics only rise. They are set exactly at its end.
+            self.backlog = max(self.backlog, left + len(pending))
+            self._oldest = min([self._oldest, *pending.values()])
+            for key in await self._ship(list(pending)):
+                del pending[key]
+            left += len(pending)
+            oldest = min([oldest, *pending.values()])
             if len(places) < BATCH_ITEMS:
                 self.backlog, self._oldest = left, oldest
                 return
-            after = places[-1][2]
-            if marks:
+            _, _, after = places[-1]  # the last row's sort key
+            if pending:
                 await asyncio.sleep(LOOK_SECONDS)
 
     async def _ship(self, keys: Sequence[ItemKey]) -> list[ItemKey]:
-        """The keys that the destination has confirmed and the outbox has noted."""
+        """Send items, record the destination's confirmations in the outbox, and return the keys for which both worked."""
         channel, loop = self._channel, asyncio.get_running_loop()
         done: list[ItemKey] = []
         while keys and loop.time() >= self._retry_at:
-            merges, at = (
-                [Merge(key, state.copy) for key, state in channel.batch(keys).items()],
-                channel.node.wall_clock(),
-            )
+            merges = [Merge(key, state.copy) for key, state in channel.batch(keys).items()]
+            at = channel.node.wall_clock()
             receipts = [
                 Shipped(merge.key, channel.destination, merge.copy.version, at)
                 for merge, result in zip(merges, await channel.ask(merges), strict=True)

@@ -1,1 +1,4 @@
-"""Scrub: do all replicas of a group, and its archive, hold the same rows; and the repair of those that do not."""
+"""The scrub checks that all replicas of a replication group, and its archive, hold the same rows, and repairs them.
+
+Read ``rounds.py`` first: it is one scrub of one group. ``scrub.py`` connects the parts to a storage node.
+"""

@@ -1,4 +1,8 @@
-"""Find the replicas that differ, by buckets first and then by rows (pure)."""
+"""Find where replicas differ, first by bucket and then by row (pure).
+
+A *bucket* is a range of key hashes, with one digest over its rows. A *print* is a row's fingerprint: its key, its
+checksum, and the log sequence number (LSN) of its last write.
+"""
 
 from collections import Counter
 from collections.abc import Iterable, Mapping
@@ -9,16 +13,17 @@ from cluster.contract.messages import DigestIs, Position, Print
 
 @dataclass(frozen=True, slots=True)
 class Finding:
-    """A bucket that is not the same everywhere, or has damaged rows. ``differ``: whoever is not with the majority (all, if there is none)."""
+    """A bucket that differs between replicas, or has damaged rows."""
 
     bucket: int
     differ: tuple[str, ...]
+    """The replicas that disagree with the majority, or all of them if there is no majority."""
     damaged: int
 
 
 def compare(digests: Mapping[str, DigestIs]) -> tuple[Finding, ...]:
     """Compare the digests that the replicas took at one LSN."""
-    by_number = {name: {b.number: b for b in digest.buckets} for name, digest in digests.items()}
+    by_number = {name: {bucket.number: bucket for bucket in digest.buckets} for name, digest in digests.items()}
     numbers = sorted({number for buckets in by_number.values() for number in buckets})
     found = []
     for number in numbers:
@@ -31,7 +36,7 @@ def compare(digests: Mapping[str, DigestIs]) -> tuple[Finding, ...]:
 
 
 def dissenters(votes: Mapping[str, object]) -> tuple[str, ...]:
-    """Whoever does not vote as more than half of all do; everybody, if there is no such half."""
+    """Return the voters that disagree with the majority, or all of them if there is no majority."""
     tally = Counter(votes.values())
     winner, count = next(iter(tally.most_common(1)), (None, 0))
     if count * 2 <= len(votes):
@@ -40,12 +45,12 @@ def dissenters(votes: Mapping[str, object]) -> tuple[str, ...]:
 
 
 def suspicious(prints: Mapping[str, Iterable[Print]], upto: int) -> tuple[Position, ...]:
-    """Places whose rows are not known to be the same everywhere, or are damaged, in order.
+    """Return the sorted positions of the rows that are damaged or may differ between replicas.
 
-    The prints were taken at different moments after ``upto``: a sound row that was written later says nothing about what was there
-    then. A row that was deleted meanwhile is suspected in vain, which costs a question.
+    The prints were taken at different moments after LSN ``upto``, so an intact row that was written later is ignored. A
+    row that was deleted meanwhile is a false positive, which only costs another request.
     """
-    rows = {name: {(p.hash, p.partition_key, p.sort_key): p for p in taken} for name, taken in prints.items()}
+    rows = {name: {(row.hash, row.partition_key, row.sort_key): row for row in taken} for name, taken in prints.items()}
     places = sorted({place for taken in rows.values() for place in taken})
     return tuple(place for place in places if _suspicious([taken.get(place) for taken in rows.values()], upto))
 

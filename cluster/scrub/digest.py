@@ -1,6 +1,7 @@
-"""The digest of a group's rows, by buckets of the ring, and the prints that tell two rows apart (pure).
+"""Compute the digest of a replication group's rows, and the fingerprints (*prints*) of single rows (pure).
 
-Rows are taken as they are stored: a damaged one makes its bucket's digest another, and is counted beside it.
+The digest has one hash for each *bucket*, a range of the ring of key hashes. Rows are hashed as they are stored, so a
+damaged row changes its bucket's hash. Damaged rows are also counted.
 """
 
 import hashlib
@@ -14,19 +15,19 @@ from cluster.storage.records import item_checksum
 from cluster.storage.system_rows import position_of
 
 BUCKET_SHIFT = 56
-"""A bucket is what shares the top eight bits of its ring position: a ninth of the ring is about 28 buckets."""
+"""The top eight bits of a key's hash are its bucket, so a ninth of the ring has about 28 buckets."""
 _DIGEST_BYTES = 16
-# Signed where SQLite's integers are: a rotten row may hold any of them.
+# Signed where SQLite's integers are: a damaged row may hold any of them.
 _HEAD = struct.Struct(">QIIqqI")
 
 
 def bucket_of(position: int) -> int:
-    """The bucket of a ring position."""
+    """Return the bucket of a ring position."""
     return position >> BUCKET_SHIFT
 
 
 def before(bucket: int) -> Position | None:
-    """A place that comes before every row of the bucket and behind those of the one before it."""
+    """Return the position after which a scan of the bucket begins, or None for the first bucket."""
     return (bucket << BUCKET_SHIFT, b"", b"") if bucket else None
 
 
@@ -37,7 +38,7 @@ def is_sound(row: Row) -> bool:
 
 
 def print_of(row: Row) -> Print:
-    """A row without its body."""
+    """Return a row's fingerprint: the row without its body, and whether it is intact."""
     return Print(row.hash, row.partition_key, row.sort_key, row.lsn, row.checksum, is_sound(row))
 
 
@@ -48,7 +49,7 @@ def _encoded(row: Row) -> Iterator[bytes]:
 
 
 @dataclass(slots=True)
-class _Open:
+class _OpenBucket:
     number: int
     hasher: Any
     rows: int = 0
@@ -56,19 +57,19 @@ class _Open:
 
 
 class Digester:
-    """Takes rows in the order of the ring."""
+    """Computes a digest from rows, which must arrive in hash order."""
 
     def __init__(self) -> None:
-        self._open: _Open | None = None
+        self._open: _OpenBucket | None = None
         self._done: list[Bucket] = []
 
     def take(self, rows: Iterable[Row]) -> None:
-        """The next rows."""
+        """Add the next rows."""
         for row in rows:
             number = bucket_of(row.hash)
             if self._open is None or self._open.number != number:
                 self._close()
-                self._open = _Open(number, hashlib.blake2b(digest_size=_DIGEST_BYTES))
+                self._open = _OpenBucket(number, hashlib.blake2b(digest_size=_DIGEST_BYTES))
             self._open.hasher.update(b"".join(_encoded(row)))
             self._open.rows += 1
             self._open.damaged += not is_sound(row)
@@ -80,6 +81,6 @@ class Digester:
             self._open = None
 
     def digest(self, lsn: int) -> DigestIs:
-        """Of all rows that were taken, which are those of ``lsn``."""
+        """Return the digest of all added rows, labelled with the log sequence number at which they were read."""
         self._close()
         return DigestIs(lsn, tuple(self._done))

@@ -1,7 +1,8 @@
-"""A storage replica's part in a scrub: digest its items at markers, and return its rows (shell).
+"""A storage replica's part in a scrub: compute digests of its items, and return rows to the leader (shell).
 
-The snapshot is taken in the event loop, exactly where the marker is applied; it is read in the node's worker, in pieces so small that
-neither an fsync nor the event loop waits long for one. Only the newest digest of each group is kept.
+The leader writes a *marker* to the log, so that all replicas digest the same state. A replica opens a snapshot of its
+items in the event loop, exactly when it applies the marker. The node's worker reads that snapshot in pieces so small
+that neither an fsync nor the event loop waits long. Only the newest digest of each group is kept.
 """
 
 import asyncio
@@ -35,20 +36,20 @@ from cluster.storage.table import ItemTable, TableDamaged
 logger = logging.getLogger("cluster")
 
 PIECE_BYTES = 32 * 1024
-"""Rows that the worker takes at once: less than a millisecond, in which the event loop may have to wait for it."""
+"""The size of one piece. It takes less than a millisecond, during which the event loop may have to wait."""
 PAUSE_SECONDS = 0.002
-"""Between two pieces."""
+"""The pause between two pieces."""
 LOOK_SECONDS = 0.02
-"""A question about an LSN that is not applied yet is looked at so often."""
+"""The polling interval while a request waits for a log entry to be applied."""
 ANSWER_SECONDS = 0.5
-"""So long before nobody waits any more, whoever asks for a digest is told that it is not finished."""
+"""If a digest is not finished this long before the request's deadline, the reply says so."""
 ROW_ANSWER_SECONDS = 0.2
 PRINTS_BYTES = 256 * 1024
 
 
 @dataclass(slots=True)
 class _Damage:
-    """The table cannot be read: handed from the worker to the event loop, which condemns it."""
+    """The worker's report to the event loop that the item table cannot be read."""
 
     reason: str
 
@@ -60,7 +61,7 @@ class _Reading:
         self._reader, self._lock, self._open = reader, threading.Lock(), True
 
     def rows(self, group: str, after: Position | None, size: int) -> tuple[tuple[Row, ...], Position | None] | _Damage:
-        """See :meth:`SnapshotReader.rows`; in the worker."""
+        """Call :meth:`SnapshotReader.rows`. This runs in the worker."""
         with self._lock:
             if not self._open:
                 return (), None
@@ -70,7 +71,7 @@ class _Reading:
                 return _Damage(str(error))
 
     def close(self) -> None:
-        """Wait at most for one piece."""
+        """Close the reader, waiting at most for one piece to be read."""
         with self._lock:
             if self._open:
                 self._open = False
@@ -78,14 +79,14 @@ class _Reading:
 
 
 @dataclass(slots=True)
-class _Taking:
+class _DigestJob:
     lsn: int
     reading: _Reading
     task: "asyncio.Task[DigestIs | None]"
 
 
 class Digests:
-    """Of one node. ``condemn``: the item table is damaged."""
+    """One node's digests. It calls ``condemn`` if the item table is damaged, so that the node replaces it."""
 
     def __init__(
         self,
@@ -97,26 +98,26 @@ class Digests:
         condemn: Callable[[str], None],
     ) -> None:
         self._node, self._items, self._log, self._groups, self._condemn = node, items, log, groups, condemn
-        self._newest: dict[str, _Taking] = {}
+        self._newest: dict[str, _DigestJob] = {}
         self._readings: dict[_Reading, None] = {}
         self._closed = False
 
     # --- digests --------------------------------------------------------------------------------------------------------
 
     def marked(self, group: str, lsn: int) -> None:
-        """The items of ``group`` are those of ``lsn`` just now: digest them."""
+        """Start a digest of ``group``, whose log is applied exactly up to the marker at ``lsn``."""
         if self._closed:
             return
         old = self._newest.pop(group, None)
         if old is not None:
             old.task.cancel()
-            self._let_go(old.reading)
-        reading = self._begin()
+            self._release(old.reading)
+        reading = self._open_snapshot()
         if reading is not None:
-            task = asyncio.get_running_loop().create_task(self._take(group, lsn, reading))
-            self._newest[group] = _Taking(lsn, reading, task)
+            task = asyncio.get_running_loop().create_task(self._compute(group, lsn, reading))
+            self._newest[group] = _DigestJob(lsn, reading, task)
 
-    def _begin(self) -> _Reading | None:
+    def _open_snapshot(self) -> _Reading | None:
         try:
             reading = _Reading(self._items.snapshot_reader())
         except apsw.Error as error:
@@ -128,15 +129,15 @@ class Digests:
         self._readings[reading] = None
         return reading
 
-    def _let_go(self, reading: _Reading) -> None:
+    def _release(self, reading: _Reading) -> None:
         reading.close()
         self._readings.pop(reading, None)
 
-    async def _take(self, group: str, lsn: int, reading: _Reading) -> DigestIs | None:
+    async def _compute(self, group: str, lsn: int, reading: _Reading) -> DigestIs | None:
         digester, after = Digester(), None
         try:
             while True:
-                found = await self._log.in_worker(partial(_piece, digester, reading, group, after))
+                found = await self._log.in_worker(partial(_digest_piece, digester, reading, group, after))
                 if isinstance(found, _Damage):
                     self._condemn(found.reason)
                     return None
@@ -145,26 +146,26 @@ class Digests:
                 after = found
                 await asyncio.sleep(PAUSE_SECONDS)
         finally:
-            self._let_go(reading)
+            self._release(reading)
 
     async def digest(self, question: WhatDigest, until: float) -> DigestIs | Refused:
-        """The digest as of the marker, waiting for it until ``until`` (the loop's clock)."""
-        if not await self._applied(question.group, question.lsn, until):
+        """Return the digest at the requested marker. ``until`` is the deadline, on the event loop's clock."""
+        if not await self._wait_until_applied(question.group, question.lsn, until):
             return self._refused(question.group)
         if question.anew and self._items.applied(question.group) == question.lsn:
             self.marked(question.group, question.lsn)
-        taking = self._newest.get(question.group)
-        if taking is None or taking.lsn != question.lsn:
+        job = self._newest.get(question.group)
+        if job is None or job.lsn != question.lsn:
             return Refused(ErrorKind.UNAVAILABLE, f"{self._node} has no digest of {question.group} at {question.lsn}")
-        patience = max(0.0, until - ANSWER_SECONDS - asyncio.get_running_loop().time())
-        await asyncio.wait([taking.task], timeout=patience)
-        if not taking.task.done():
+        wait_seconds = max(0.0, until - ANSWER_SECONDS - asyncio.get_running_loop().time())
+        await asyncio.wait([job.task], timeout=wait_seconds)
+        if not job.task.done():
             return Refused(ErrorKind.TIMEOUT, "the digest is not finished yet")
-        digest = None if taking.task.cancelled() else taking.task.result()
+        digest = None if job.task.cancelled() else job.task.result()
         return digest or Refused(ErrorKind.UNAVAILABLE, "the digest was given up")
 
-    async def _applied(self, group: str, lsn: int, until: float) -> bool:
-        """Wait until the items of ``group`` are those of ``lsn`` or later; False when they will not be soon."""
+    async def _wait_until_applied(self, group: str, lsn: int, until: float) -> bool:
+        """Wait until ``group`` has applied ``lsn``. Return False on a timeout, or if its items are not on this node."""
         while self._holds(group):
             if self._items.applied(group) >= lsn:
                 return True
@@ -183,15 +184,15 @@ class Digests:
     # --- rows -----------------------------------------------------------------------------------------------------------
 
     async def prints(self, question: WhatPrints) -> PrintsAre | Refused:
-        """Rows of a bucket as they are now."""
-        reading = self._begin() if self._holds(question.group) and not self._closed else None
+        """Return one page of the current fingerprints of the rows in a bucket, which is a range of key hashes."""
+        reading = self._open_snapshot() if self._holds(question.group) and not self._closed else None
         if reading is None:
             return self._refused(question.group)
         try:
             after = question.after or before(question.bucket)
             found = await self._log.in_worker(partial(reading.rows, question.group, after, PRINTS_BYTES))
         finally:
-            self._let_go(reading)
+            self._release(reading)
         if isinstance(found, _Damage):
             self._condemn(found.reason)
             return self._refused(question.group)
@@ -200,8 +201,8 @@ class Digests:
         return PrintsAre(tuple(map(print_of, inside)), more=following is not None and len(inside) == len(rows))
 
     async def row(self, question: WhatRow, until: float) -> RowIs | Refused:
-        """The row at a place, as it is stored; of a replica that stays behind, as it was."""
-        await self._applied(question.group, question.at_least, until - ROW_ANSWER_SECONDS)
+        """Return one row as it is stored, and the applied LSN, even if this replica does not catch up in time."""
+        await self._wait_until_applied(question.group, question.at_least, until - ROW_ANSWER_SECONDS)
         if not self._holds(question.group):
             return self._refused(question.group)
         try:
@@ -212,15 +213,18 @@ class Digests:
             return self._refused(question.group)
 
     def close(self) -> None:
-        """Take no more digests, and let go of the table."""
+        """Cancel all digests, close their snapshots, and accept no more."""
         self._closed = True
-        for taking in self._newest.values():
-            taking.task.cancel()
+        for job in self._newest.values():
+            job.task.cancel()
         for reading in list(self._readings):
-            self._let_go(reading)
+            self._release(reading)
 
 
-def _piece(digester: Digester, reading: _Reading, group: str, after: Position | None) -> Position | _Damage | None:
+def _digest_piece(
+    digester: Digester, reading: _Reading, group: str, after: Position | None
+) -> Position | _Damage | None:
+    """Add the next piece to the digest. Return the position to continue after, or None at the end."""
     found = reading.rows(group, after, PIECE_BYTES)
     if isinstance(found, _Damage):
         return found

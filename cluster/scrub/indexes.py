@@ -22,13 +22,13 @@ RETRY_SECONDS = 0.2
 
 
 class IndexUpkeep:
-    """Of one node. ``resting``: whether the node is paused."""
+    """Maintains one node's secondary indexes. ``resting`` returns True while the node is paused."""
 
     def __init__(self, node: Host, metrics: ScrubMetrics, resting: Callable[[], bool]) -> None:
         self._node, self._rows, self._metrics, self._resting = node, node.items.indexes, metrics, resting
 
     async def run(self) -> None:
-        """Backfill new indexes and delete the rows of old ones, until cancelled. It has no timer while there is nothing to do."""
+        """Backfill new indexes and delete the rows of dropped ones, until cancelled. While idle, it does not poll."""
         work = asyncio.Event()
         self._rows.on_work = work.set
         while True:

@@ -10,7 +10,11 @@ _SECONDS = (0.05, 0.1, 0.25, 0.5, 1, 2, 5, 10, 30, 60, 120)
 
 
 class ScrubMetrics(Collector):
-    """In the node's registry. ``age``: seconds since the group that waits longest was scrubbed completely; None: none is led here."""
+    """The scrub's metrics in a node's registry.
+
+    ``age`` returns the most seconds that a group led here has gone without a complete scrub, or None if none is led
+    here.
+    """
 
     def __init__(self, registry: CollectorRegistry, age: Callable[[], float | None]) -> None:
         self._age = age
@@ -30,7 +34,7 @@ class ScrubMetrics(Collector):
         registry.register(self)
 
     def collect(self) -> Iterator[Metric]:
-        """The gauge, when it is asked for."""
+        """Compute the gauge for a scrape."""
         age = GaugeMetricFamily(
             "store_scrub_coverage_age_seconds", "of the groups led here, the longest time without a complete scrub"
         )

@@ -1,7 +1,10 @@
-"""Making one row right again, by the leader of its group: ask, settle, and rewrite it through the log (shell).
+"""Repair one row on its group's leader: collect each replica's copy, choose one, and write it to the log (shell).
 
-The key's lock is held, so that nobody writes the row meanwhile: once a replica has applied what the leader had applied, its row is what
-it will be until the lock is free. A leader that lost its office in between, and may have got it back, writes nothing.
+The key's lock is held throughout, so no client writes the row. Once a replica has applied as much of the log as the
+leader, its copy therefore stays the same. A node that lost leadership meanwhile writes nothing, even if it was elected
+again.
+
+A *reference* is the group's rows as rebuilt from the archive. It votes along with the replicas.
 """
 
 import asyncio
@@ -25,9 +28,9 @@ from cluster.storage.system_rows import position_of
 logger = logging.getLogger("cluster")
 
 ROW_SECONDS = 0.7
-"""A replica that does not show its row by then has no voice."""
+"""A replica that does not return its row within this time has no vote."""
 AT_ONCE = 16
-"""Rows that are mended at the same time."""
+"""The number of rows that are repaired concurrently."""
 
 
 class RepairResult(StrEnum):
@@ -38,15 +41,15 @@ class RepairResult(StrEnum):
     UNDECIDED = "undecided"
     ARCHIVE_DIFFERS = "archive_differs"
     NOT_DONE = "not_done"
-    """The office was lost, or the log takes no writes: somebody will try again."""
+    """Leadership was lost, or the log accepts no writes. A later scrub tries again."""
 
 
 FindReference = Callable[[HostedGroup, int], Awaitable[Reference | None]]
-"""The rows of a group as of an LSN from the archive; None when it cannot be had."""
+"""Rebuilds a group's rows as of a log sequence number (LSN) from the archive, or returns None if it cannot."""
 
 
 class Repairer:
-    """Of one node. ``reference`` is asked only when neither the replicas nor the log in memory decide."""
+    """Repairs rows for one node. It calls ``reference`` only if neither the replicas nor the log in memory decide."""
 
     def __init__(self, node: Host, replicas: Replicas, metrics: ScrubMetrics, reference: FindReference) -> None:
         self._node, self._replicas, self._metrics, self._reference = node, replicas, metrics, reference
@@ -54,7 +57,7 @@ class Repairer:
     async def repair_all(
         self, group: HostedGroup, places: Sequence[Position], reference: Reference | None
     ) -> dict[Position, RepairResult]:
-        """Several rows, some at a time."""
+        """Repair several rows, :data:`AT_ONCE` at a time."""
         done: dict[Position, RepairResult] = {}
         for start in range(0, len(places), AT_ONCE):
             part = places[start : start + AT_ONCE]
@@ -63,23 +66,25 @@ class Repairer:
         return done
 
     async def repair(self, group: HostedGroup, place: Position, reference: Reference | None = None) -> RepairResult:
-        """The row at ``place``."""
+        """Take the key's lock and repair the row at ``place``."""
         async with group.requests.locks.held(lock_of(place)):
             return await self.repair_held(group, place, reference)
 
     async def repair_held(
         self, group: HostedGroup, place: Position, reference: Reference | None = None
     ) -> RepairResult:
-        """As :meth:`repair`, by whoever holds the key's lock."""
+        """Repair a row whose key's lock the caller already holds."""
         if not group.leads():
             return RepairResult.NOT_DONE
         ballot, upto = group.replica.ballot, group.replica.applied_lsn
-        rows = await self._replicas.rows(group, WhatRow(group.name, place, upto), ROW_SECONDS)
-        now: dict[str, Vote] = {name: vote_of(said.row) for name, said in rows.items() if said.applied >= upto}
-        votes = with_corroboration(now, {name: vote_of(said.row) for name, said in rows.items() if said.applied < upto})
+        replies = await self._replicas.rows(group, WhatRow(group.name, place, upto), ROW_SECONDS)
+        current = {name: vote_of(reply.row) for name, reply in replies.items() if reply.applied >= upto}
+        lagging = {name: vote_of(reply.row) for name, reply in replies.items() if reply.applied < upto}
+        votes = with_corroboration(current, lagging)
         settlement = settle(_with_archive(votes, group, place, reference, upto))
-        if settlement.verdict is Verdict.UNDECIDED and (said := logged(group, place, upto)) is not None:
-            settlement = settle({**votes, ARCHIVE: said})
+        # Without a majority, let the leader's log vote in place of the archive, and only then download the archive.
+        if settlement.verdict is Verdict.UNDECIDED and (from_log := logged(group, place, upto)) is not None:
+            settlement = settle({**votes, ARCHIVE: from_log})
         if settlement.verdict is Verdict.UNDECIDED and reference is None:
             reference = await self._reference(group, upto)
             settlement = settle(_with_archive(votes, group, place, reference, upto))
@@ -118,14 +123,20 @@ class Repairer:
         return RepairResult.REPAIRED
 
     def _payload(self, group: HostedGroup, place: Position, row: Row | None) -> bytes:
-        """A change, as a customer's write makes one. A row where no item can be is nothing that the log, or the archive, knows of."""
+        """Encode the repair as an ordinary write or delete.
+
+        A row at an impossible position gets an erasure instead: it never came from the log, and the archive would
+        reject a change there.
+        """
         if row is None and not _possible(group, place):
             return encode_erasure(place)
         return encode_change(Change(*place, None if row is None else row.body, self._node.wall_clock()))
 
 
 def _possible(group: HostedGroup, place: Position) -> bool:
-    return place[0] == position_of(place[1], place[2]) and group.partition.holds(place[0])
+    """Return whether the position's hash matches its key, and belongs to the group's partition."""
+    ring_position, partition_key, sort_key = place
+    return ring_position == position_of(partition_key, sort_key) and group.partition.holds(ring_position)
 
 
 def logged(group: HostedGroup, place: Position, upto: int) -> Vote | None:
@@ -136,7 +147,8 @@ def logged(group: HostedGroup, place: Position, upto: int) -> Vote | None:
                 continue
             if change.body is None:
                 return Seen.ABSENT
-            return Row(*place, entry.lsn, item_checksum(place[1], place[2], change.body, entry.lsn), change.body)
+            checksum = item_checksum(change.partition_key, change.sort_key, change.body, entry.lsn)
+            return Row(*place, entry.lsn, checksum, change.body)
     return None
 
 
@@ -149,7 +161,10 @@ def _with_archive(
 
 
 def _advance(group: HostedGroup, reference: Reference, upto: int) -> bool:
-    """Take the log's entries since; whether the reference is as of ``upto`` or later (other keys' changes do not matter) then."""
+    """Apply the local log to the reference, and return whether it has reached ``upto``.
+
+    It may be further ahead. That does no harm, because only other keys can have changed since.
+    """
     if reference.lsn < upto:
         try:
             reference.fold(group.replica.entries(reference.lsn + 1, upto))

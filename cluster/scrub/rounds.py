@@ -1,4 +1,12 @@
-"""One scrub of one group, by its leader: mark, digest, compare, suspect, mend (shell)."""
+"""Run one scrub of a replication group on its leader: find the rows that differ, and repair them (shell).
+
+1. Write a *marker* to the log. Each replica computes a digest of its rows when it applies the marker.
+2. Compare the digests, which have one hash for each range of key hashes (*bucket*).
+3. For each bucket that differs, compare the fingerprints (*prints*) of its rows.
+4. Repair the rows that differ.
+
+Some scrubs also compare the *reference*: the rows as rebuilt from the archive.
+"""
 
 import logging
 from collections.abc import Callable
@@ -25,12 +33,12 @@ logger = logging.getLogger("cluster")
 DIGEST_SECONDS = 30.0
 """A replica that has no digest by then is left out."""
 SHOWN = 5
-"""So many places are named in the log."""
+"""The most row positions that one log message lists."""
 NOT_ASKED = "not asked"
 
 
 class Rounds:
-    """Of one node. ``clock``: its monotonic seconds."""
+    """Runs the scrubs of one node. ``clock`` returns monotonic seconds."""
 
     def __init__(
         self,
@@ -51,8 +59,8 @@ class Rounds:
         if question is None:
             return None
         digests = await self._replicas.digests(group, question, DIGEST_SECONDS)
-        asked = self._replicas.of(group)
-        reference, told = await self._reference(group, question.lsn) if with_archive else (None, NOT_ASKED)
+        members = self._replicas.of(group)
+        reference, archive_status = await self._reference(group, question.lsn) if with_archive else (None, NOT_ASKED)
         outcomes, compared = await self._compare(group, question.lsn, digests, reference)
         if RepairResult.NOT_DONE in outcomes.values():
             return None
@@ -63,10 +71,10 @@ class Rounds:
             lsn=question.lsn,
             at=self._node.wall_clock(),
             seconds=round(seconds, 3),
-            replicas=tuple(node for node in asked if node in compared),
-            complete=compared.issuperset(asked) and len(asked) > 1,
-            reference=told,
-            mismatches=len(wrong) + told.startswith("damaged"),
+            replicas=tuple(node for node in members if node in compared),
+            complete=compared.issuperset(members) and len(members) > 1,
+            reference=archive_status,
+            mismatches=len(wrong) + archive_status.startswith("damaged"),
             repaired=wrong.count(RepairResult.REPAIRED),
             undecided=wrong.count(RepairResult.UNDECIDED),
         )
@@ -106,8 +114,8 @@ class Rounds:
             return None, f"damaged: {error}"
 
     async def _reference_or_none(self, group: HostedGroup, lsn: int) -> Reference | None:
-        reference, told = await self._reference(group, lsn)
-        logger.info("%s: comparing with the archive of %s: %s", self._node.name, group.name, told)
+        reference, archive_status = await self._reference(group, lsn)
+        logger.info("%s: comparing with the archive of %s: %s", self._node.name, group.name, archive_status)
         return reference
 
     async def _digest(self, reference: Reference) -> DigestIs:
@@ -131,7 +139,7 @@ class Rounds:
             digests = {**digests, ARCHIVE: await self._digest(reference)}
         outcomes: dict[Position, RepairResult] = {}
         for finding in compare(digests):
-            prints = await self._prints(group, finding, tuple(n for n in digests if n != ARCHIVE), reference)
+            prints = await self._prints(group, finding, tuple(name for name in digests if name != ARCHIVE), reference)
             compared &= prints.keys()
             places = suspicious(prints, lsn)
             logger.info("%s: %s: %s, %d rows to look at", self._node.name, group.name, finding, len(places))

@@ -1,10 +1,10 @@
-"""Schedule the scrubs of led groups, and keep the last result of each (pure)."""
+"""Schedule the scrubs (comparisons of replicas) of the groups that a node leads, and keep their results (pure)."""
 
 import zlib
 from dataclasses import dataclass, field
 
 HURRY_SHARE = 10
-"""Damage that was met, or mended, and a scrub that could not finish, bring the next one near, but not nearer than this part of the usual time."""
+"""A scrub that is brought forward begins at least ``every_seconds / HURRY_SHARE`` after the previous one began."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -18,34 +18,35 @@ class ScrubSettings:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class GroupScrub:
-    """One scrub of a group. ``at``: UTC seconds of its end. ``mismatches``, ``repaired``, ``undecided``: rows.
-
-    ``replicas``: whose rows were compared; ``complete``: those are all that hold items. ``reference``: ``not asked``, ``compared``,
-    ``unavailable: …`` or ``damaged: …``. ``clean``: nothing was found to be wrong.
-    """
+    """The result of one scrub of a group. ``mismatches``, ``repaired`` and ``undecided`` count rows."""
 
     lsn: int
     at: float
+    """When it ended, in UTC seconds."""
     seconds: float
     replicas: tuple[str, ...]
+    """The replicas whose rows were compared."""
     complete: bool
+    """True if all storage replicas were compared, and there is more than one."""
     reference: str
+    """The comparison with the archive: ``not asked``, ``compared``, ``unavailable: …`` or ``damaged: …``."""
     mismatches: int = 0
     repaired: int = 0
     undecided: int = 0
 
     @property
     def clean(self) -> bool:
-        """See the class."""
+        """True if nothing was found to be wrong."""
         return not self.mismatches and not self.undecided
 
 
 @dataclass(slots=True)
 class Standing:
-    """A led group's turn. Times: the node's monotonic seconds; ``verified_at``: of the last complete scrub, or when the office was taken."""
+    """One group's entry in the schedule. Times are monotonic seconds."""
 
     due_at: float
     verified_at: float
+    """The end of the last complete scrub, or else when this node became the leader."""
     begun_at: float = float("-inf")
     scrubs: int = 0
     last: GroupScrub | None = None
@@ -53,13 +54,13 @@ class Standing:
 
 @dataclass(slots=True)
 class Schedule:
-    """The groups led here, each with its turn."""
+    """The schedule of the groups that this node leads."""
 
     settings: ScrubSettings
     standings: dict[str, Standing] = field(default_factory=dict)
 
     def leads(self, groups: list[str], at: float) -> None:
-        """These are led here now. Groups that begin together have their turns spread over the period, each always in the same place."""
+        """Set the groups that this node leads. A hash of the name spreads their first scrubs over the interval."""
         for gone in [name for name in self.standings if name not in groups]:
             del self.standings[gone]
         for name in groups:
@@ -70,10 +71,13 @@ class Schedule:
     def due(self, at: float) -> str | None:
         """Return the group that has waited longest for its scrub."""
         waiting = [(standing.due_at, name) for name, standing in self.standings.items() if standing.due_at <= at]
-        return min(waiting)[1] if waiting else None
+        if not waiting:
+            return None
+        _due_at, name = min(waiting)
+        return name
 
     def begins(self, name: str, at: float) -> bool:
-        """A scrub begins; whether it is one that compares with the archive."""
+        """Record that a scrub begins, and return whether it should also compare with the archive."""
         standing = self.standings.get(name)
         if standing is None:
             return False
@@ -93,12 +97,12 @@ class Schedule:
             self.hurry(name, at)
 
     def hurry(self, name: str, at: float) -> None:
-        """Something is wrong there."""
+        """Bring the group's next scrub forward, after damage, a repair or an unfinished scrub."""
         standing = self.standings.get(name)
         if standing is not None:
             soon = max(at, standing.begun_at + self.settings.every_seconds / HURRY_SHARE)
             standing.due_at = min(standing.due_at, soon)
 
     def age(self, at: float) -> float | None:
-        """The longest time without a complete scrub; None when nothing is led here."""
+        """Return the longest time without a complete scrub; None when nothing is led here."""
         return max((at - standing.verified_at for standing in self.standings.values()), default=None)

@@ -1,6 +1,8 @@
-"""The scrub of one storage node: what it does as a replica, what it does for the groups that it leads, and its pages (shell).
+"""A storage node's scrub, which finds and repairs damaged rows in the background (shell).
 
-For others: :meth:`Scrub.now` scrubs at once, :meth:`Scrub.views` says what the last scrubs have found.
+As a leader, the node periodically compares the replicas of its groups (:mod:`cluster.scrub.rounds`), and repairs rows
+that were found damaged when read. As a replica, it answers the leader's requests. It also verifies the pages and
+indexes of its own item table.
 """
 
 import asyncio
@@ -28,16 +30,16 @@ logger = logging.getLogger("cluster")
 
 LOOK_SECONDS = 0.5
 ATTEMPTS = 4
-"""Who asks for a scrub now does not mind that a group changes its members, or its leader, just then."""
-MENDING_AT_ONCE = 64
-"""Rows that were met damaged and are being mended; when there are more, the next scrub finds them."""
+"""The attempts at a scrub on demand, which may coincide with a change of membership or leader."""
+MAX_CONCURRENT_REPAIRS = 64
+"""The most concurrent repairs of rows that were found damaged when read. The next scrub finds any others."""
 PIECE_PAGES = 256
-"""A megabyte: a millisecond of the worker's time once it is read."""
+"""The pages verified at once: a megabyte, which takes the worker a millisecond once it is read."""
 PAUSE_SECONDS = 0.02
 
 
 class Scrub:
-    """See the module. ``resting``: whether the node is paused."""
+    """Runs one node's scrubs and repairs. ``resting`` returns True while the node is paused."""
 
     def __init__(
         self,
@@ -58,77 +60,83 @@ class Scrub:
         self.metrics = ScrubMetrics(node.metrics.registry, lambda: self._schedule.age(clock()))
         self._rounds = Rounds(node, replicas=self._replicas, archive=archive, metrics=self.metrics, clock=clock)
         self.indexes = IndexUpkeep(node, self.metrics, resting)
-        self._turn = asyncio.Lock()
-        self._mending: dict[tuple[str, Position], asyncio.Task[RepairResult]] = {}
+        self._scrub_lock = asyncio.Lock()
+        self._repairs: dict[tuple[str, Position], asyncio.Task[RepairResult]] = {}
 
     # --- as a replica ---------------------------------------------------------------------------------------------------
 
     def marked(self, group: str, lsn: int) -> None:
-        """A marker was applied just now."""
+        """Start a digest of the group's rows, because the scrub marker at ``lsn`` in its log was just applied."""
         self._digests.marked(group, lsn)
 
     async def answer(self, question: WhatDigest | WhatPrints | WhatRow, deadline: float) -> Body:
-        """A leader asks. ``deadline``: on the loop's clock."""
+        """Answer a leader's request. ``deadline`` is on the event loop's clock."""
         return await self._replicas.answer(question, deadline)
 
     def met(self, group: str, error: CorruptItem) -> None:
-        """A damaged row was met here, and is not served: the group's leader is to mend it."""
+        """Report a damaged row, which this node does not serve, to the group's leader for repair."""
         hosted = self._groups.get(group)
         if hosted is None:
             return
         if hosted.leads():
-            self._begin(hosted, error.place)
+            self._start_repair(hosted, error.place)
         elif (leader := hosted.replica.leader_hint) is not None:
             self._hub.notify(self._node.name, leader, Damaged(group, error.place))
 
     # --- as a leader ----------------------------------------------------------------------------------------------------
 
     def on_message(self, body: Damaged) -> None:
-        """A replica has met a damaged row."""
+        """Start to repair a row that a replica has reported as damaged."""
         hosted = self._groups.get(body.group)
         if hosted is not None and hosted.leads():
-            self._begin(hosted, body.place)
+            self._start_repair(hosted, body.place)
 
-    def _begin(self, group: HostedGroup, place: Position) -> asyncio.Task[RepairResult] | None:
+    def _start_repair(self, group: HostedGroup, place: Position) -> asyncio.Task[RepairResult] | None:
         self._schedule.hurry(group.name, self._clock())
-        known = self._mending.get((group.name, place))
-        if known is not None or len(self._mending) >= MENDING_AT_ONCE:
+        known = self._repairs.get((group.name, place))
+        if known is not None or len(self._repairs) >= MAX_CONCURRENT_REPAIRS:
             return known
         task = asyncio.get_running_loop().create_task(self._rounds.repairer.repair(group, place))
-        self._mending[group.name, place] = task
-        task.add_done_callback(lambda done: self._ended(group.name, place, done))
+        self._repairs[group.name, place] = task
+        task.add_done_callback(lambda done: self._on_repair_done(group.name, place, done))
         return task
 
-    def _ended(self, group: str, place: Position, task: asyncio.Task[RepairResult]) -> None:
-        self._mending.pop((group, place), None)
+    def _on_repair_done(self, group: str, place: Position, task: asyncio.Task[RepairResult]) -> None:
+        self._repairs.pop((group, place), None)
         if not task.cancelled() and (error := task.exception()) is not None:
             logger.error("%s: repairing the row at %s of %s failed", self._node.name, place, group, exc_info=error)
         elif not task.cancelled():
             logger.info("%s: the damaged row at %s of %s: %s", self._node.name, place, group, task.result())
 
     async def repaired(self, group: str, places: Sequence[Position], until: float) -> bool:
-        """Mend damaged rows that a reader waits for; whether it is worth looking again by ``until`` (the loop's clock).
+        """Repair the rows that a read waits for, and return whether any is intact now, so that a retry may succeed.
 
-        What is not done by then goes on without the reader.
+        Repairs that are unfinished at ``until``, on the event loop's clock, continue in the background.
         """
         hosted = self._groups.get(group)
-        tasks = [task for place in places if hosted is not None and (task := self._begin(hosted, place)) is not None]
+        tasks = [
+            task for place in places if hosted is not None and (task := self._start_repair(hosted, place)) is not None
+        ]
         if not tasks:
             return False
-        patience = until - asyncio.get_running_loop().time()
-        await asyncio.wait(tasks, timeout=max(0.0, patience))
-        return any(t.done() and not t.cancelled() and t.exception() is None and _sound(t.result()) for t in tasks)
+        wait_seconds = until - asyncio.get_running_loop().time()
+        await asyncio.wait(tasks, timeout=max(0.0, wait_seconds))
+        finished = (task for task in tasks if task.done() and not task.cancelled())
+        return any(task.exception() is None and _is_intact(task.result()) for task in finished)
 
     async def repaired_held(self, group: str, place: Position) -> bool:
-        """Mend the row of a key whose lock the caller holds; whether it is sound now."""
+        """Repair a row whose key's lock the caller holds, and return whether it is intact now."""
         self._schedule.hurry(group, self._clock())
         hosted = self._groups.get(group)
-        return hosted is not None and _sound(await self._rounds.repairer.repair_held(hosted, place))
+        return hosted is not None and _is_intact(await self._rounds.repairer.repair_held(hosted, place))
 
     async def group(self, name: str, *, with_archive: bool = False) -> GroupScrub | None:
-        """Scrub one group, and its archive too if it is its turn; None when it is not led here (any more), or its log takes no writes."""
-        async with self._turn:
-            self._led()
+        """Scrub one group, and its archive if that is requested or due.
+
+        Return None if this node is not its leader, or the log accepts no writes.
+        """
+        async with self._scrub_lock:
+            self._update_led_groups()
             with_archive = self._schedule.begins(name, self._clock()) or with_archive
             group = self._groups.get(name)
             found = await self._rounds.scrub(group, with_archive=with_archive) if group is not None else None
@@ -139,10 +147,10 @@ class Scrub:
             return found
 
     async def now(self) -> dict[str, GroupScrub]:
-        """Scrub the indexes here, and every group led here with its archive. A group whose office is lost meanwhile is left out."""
+        """Scrub this node's indexes, and each group that it leads, with its archive. Omit a group that it stops leading."""
         await self.indexes.scrub()
         found = {}
-        for name in self._led():
+        for name in self._update_led_groups():
             for _ in range(ATTEMPTS):
                 result = await self.group(name, with_archive=True)
                 if result is not None:
@@ -153,22 +161,26 @@ class Scrub:
 
     def views(self) -> dict[str, GroupScrub]:
         """Return the result of the last scrub of each group led here."""
-        return {name: s.last for name, s in sorted(self._schedule.standings.items()) if s.last is not None}
+        return {
+            name: standing.last
+            for name, standing in sorted(self._schedule.standings.items())
+            if standing.last is not None
+        }
 
-    def _led(self) -> list[str]:
+    def _update_led_groups(self) -> list[str]:
         led = sorted(name for name, group in self._groups.items() if group.leads())
         self._schedule.leads(led, self._clock())
         return led
 
     async def run(self) -> None:
-        """Until cancelled."""
+        """Run the scrubs, the page checks and the index backfills until cancelled."""
         try:
             async with asyncio.TaskGroup() as tasks:
                 tasks.create_task(self._keep_scrubbing())
                 tasks.create_task(self._keep_verifying())
                 tasks.create_task(self.indexes.run())
         finally:
-            for task in list(self._mending.values()):
+            for task in list(self._repairs.values()):
                 task.cancel()
             self._digests.close()
 
@@ -178,28 +190,28 @@ class Scrub:
             await asyncio.sleep(look)
             if self._resting():
                 continue
-            self._led()
+            self._update_led_groups()
             if (name := self._schedule.due(self._clock())) is not None:
                 await self.group(name)
 
     async def _keep_verifying(self) -> None:
-        """Check the pages and indexes of the item table, read or not; a table with a damaged page is condemned."""
+        """Periodically check all pages and indexes of the item table. A table with a damaged page is replaced."""
         while True:
             await asyncio.sleep(self._settings.pages_every_seconds)
             if self._resting():
                 continue
-            with contextlib.suppress(OSError):  # a disk that refuses is no damage
+            with contextlib.suppress(OSError):  # an I/O error does not mean that the data is damaged
                 if (damage := await damaged_page(self._node.items, self._node.log)) is not None:
                     self._node.condemn(damage)
             await self.indexes.scrub()
 
 
-def _sound(outcome: RepairResult) -> bool:
+def _is_intact(outcome: RepairResult) -> bool:
     return outcome in (RepairResult.REPAIRED, RepairResult.AGREED)
 
 
 async def damaged_page(items: ItemTable, log: GroupCommit) -> str | None:
-    """Look at every page, piece by piece, beside everything else that the worker does; what is wrong, or None. Raises OSError."""
+    """Verify every page, in pieces between the worker's other jobs. Describe the damage, if any. Raises OSError."""
     first: int | None = 1
     while first is not None:
         damaged, first = await log.in_worker(partial(items.verify_pages, first, PIECE_PAGES))

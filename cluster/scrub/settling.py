@@ -1,9 +1,11 @@
-"""Decide which row is right when the replicas and the archive disagree (pure).
+"""Decide which copy of a row is right when the replicas and the archive disagree (pure).
 
-More than half of those that have something sound to say, and at least two of them, decide. When they are divided evenly, the side of
-the archive does: it was made from the log alone, so that what it shares with a replica to the bit was written once. One voice is
-never enough: a lost write cannot be told from an item that never was. A damaged row still has a voice when its LSN and its checksum are
-those of a sound one: they are what was computed when that row was written, so only its body has changed.
+Each votes with its copy. The winner needs a majority of the valid votes, and at least two: with a single vote, a lost
+write looks like an item that never existed. The archive breaks a tie. It is built from the log alone, so a row that it
+shares exactly with a replica was really written.
+
+A damaged copy votes for an intact one with the same log sequence number (LSN) and checksum. Both were set when the row
+was written, so only the body has changed since. Any other damaged copy has no valid vote.
 """
 
 from collections.abc import Mapping
@@ -14,8 +16,9 @@ from cluster.contract.messages import Row
 from cluster.scrub.digest import is_sound
 
 ARCHIVE = "archive"
-"""The voter that is no replica."""
+"""The archive's name as a voter."""
 ENOUGH = 2
+"""The fewest votes that can win."""
 
 
 class Seen(StrEnum):
@@ -25,23 +28,23 @@ class Seen(StrEnum):
 
 
 @dataclass(frozen=True, slots=True)
-class Rotten:
-    """A row that is not sound, as far as it may bear witness."""
+class DamagedRow:
+    """The vote of a voter whose copy is damaged: the fields that may still identify the original write."""
 
     lsn: int
     checksum: int
 
 
-Vote = Row | Rotten | Seen
+Vote = Row | DamagedRow | Seen
 
 
 class Verdict(StrEnum):
     """The action to take for one position."""
 
     AGREED = "agreed"
-    """Nothing: the replicas hold the same."""
+    """Do nothing: the replicas agree."""
     ARCHIVE_DIFFERS = "archive_differs"
-    """Nothing here: the replicas hold the same, but the archive makes another row."""
+    """Write nothing: the replicas agree, but the archive has a different row."""
     REWRITE = "rewrite"
     ERASE = "erase"
     UNDECIDED = "undecided"
@@ -60,37 +63,40 @@ def vote_of(row: Row | None) -> Vote:
     """Return the vote of a voter that holds ``row``."""
     if row is None:
         return Seen.ABSENT
-    return row if is_sound(row) else Rotten(row.lsn, row.checksum)
+    return row if is_sound(row) else DamagedRow(row.lsn, row.checksum)
 
 
 def with_corroboration(votes: Mapping[str, Vote], older: Mapping[str, Vote]) -> dict[str, Vote]:
-    """The votes, and those rows of replicas that are behind which a damaged row says are still right.
+    """Return ``votes``, plus those ``older`` votes of lagging replicas that a damaged copy shows to be current.
 
-    Whoever is behind knows nothing of the present, but a sound row of the LSN and checksum that a damaged one has is what that was.
+    A lagging replica normally has no vote. But if its intact row has the LSN and checksum of a current, damaged copy,
+    it is the original of that copy.
     """
-    still = {name: vote for name, vote in older.items() if isinstance(vote, Row)}
-    return {**votes, **{n: row for n, row in still.items() if Rotten(row.lsn, row.checksum) in votes.values()}}
+    intact = {name: vote for name, vote in older.items() if isinstance(vote, Row)}
+    confirmed = {name: row for name, row in intact.items() if DamagedRow(row.lsn, row.checksum) in votes.values()}
+    return {**votes, **confirmed}
 
 
 def settle(votes: Mapping[str, Vote]) -> Settlement:
     """Decide by the votes of the replicas (and of the archive, as :data:`ARCHIVE`), all as of the same LSN."""
     replicas = {vote for name, vote in votes.items() if name != ARCHIVE}
-    if len(replicas) <= 1 and not any(isinstance(vote, Rotten) for vote in replicas):
+    if len(replicas) <= 1 and not any(isinstance(vote, DamagedRow) for vote in replicas):
         return _all_alike(votes, replicas)
-    winner = _winner(_voices(votes))
+    winner = _winner(_valid_votes(votes))
     if winner is None:
-        return Settlement(Verdict.UNDECIDED, None, tuple(sorted(n for n, v in votes.items() if isinstance(v, Rotten))))
+        damaged = tuple(sorted(name for name, vote in votes.items() if isinstance(vote, DamagedRow)))
+        return Settlement(Verdict.UNDECIDED, None, damaged)
     wrong = tuple(sorted(name for name, vote in votes.items() if vote != winner))
     if isinstance(winner, Row):
         return Settlement(Verdict.REWRITE, winner, wrong)
     return Settlement(Verdict.ERASE, None, wrong)
 
 
-def _voices(votes: Mapping[str, Vote]) -> dict[str, Vote]:
-    """The votes that count: sound ones, and for the same row those that are rotten and were it once."""
-    written = {Rotten(vote.lsn, vote.checksum): vote for vote in votes.values() if isinstance(vote, Row)}
-    heard = {name: written.get(vote) if isinstance(vote, Rotten) else vote for name, vote in votes.items()}
-    return {name: vote for name, vote in heard.items() if vote is not None}
+def _valid_votes(votes: Mapping[str, Vote]) -> dict[str, Vote]:
+    """Replace each damaged copy by the intact one that it matches, and drop it if there is none."""
+    written = {DamagedRow(vote.lsn, vote.checksum): vote for vote in votes.values() if isinstance(vote, Row)}
+    resolved = {name: written.get(vote) if isinstance(vote, DamagedRow) else vote for name, vote in votes.items()}
+    return {name: vote for name, vote in resolved.items() if vote is not None}
 
 
 def _all_alike(votes: Mapping[str, Vote], replicas: set[Vote]) -> Settlement:
@@ -99,12 +105,12 @@ def _all_alike(votes: Mapping[str, Vote], replicas: set[Vote]) -> Settlement:
     return Settlement(Verdict.AGREED)
 
 
-def _winner(voices: Mapping[str, Vote]) -> Vote | None:
+def _winner(votes: Mapping[str, Vote]) -> Vote | None:
     counts: dict[Vote, int] = {}
-    for vote in voices.values():
+    for vote in votes.values():
         counts[vote] = counts.get(vote, 0) + 1
     for vote, count in counts.items():
-        tie = count * 2 == len(voices) and voices.get(ARCHIVE) == vote
-        if count >= ENOUGH and (count * 2 > len(voices) or tie):
+        wins_tie = count * 2 == len(votes) and votes.get(ARCHIVE) == vote
+        if count >= ENOUGH and (count * 2 > len(votes) or wins_tie):
             return vote
     return None

@@ -181,14 +181,14 @@ class GatedStore(MemoryStore):
         super().__init__()
         self.waiting = []
 
-    async def _turn(self):
+    async def _inject_faults(self):
         gate = asyncio.get_running_loop().create_future()
         self.waiting.append(gate)
         try:
             await gate
         finally:
             self.waiting.remove(gate)
-        await super()._turn()
+        await super()._inject_faults()
 
     def let_through(self, number):
         """Let one of the waiting calls go on."""

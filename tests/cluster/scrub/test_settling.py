@@ -13,7 +13,7 @@ from cluster.replication.messages import Ballot, Entry
 from cluster.scrub.comparison import compare, dissenters, suspicious
 from cluster.scrub.digest import Digester, before, bucket_of, is_sound, print_of
 from cluster.scrub.schedule import GroupScrub, Schedule, ScrubSettings
-from cluster.scrub.settling import ARCHIVE, Rotten, Seen, Verdict, settle, vote_of, with_corroboration
+from cluster.scrub.settling import ARCHIVE, DamagedRow, Seen, Verdict, settle, vote_of, with_corroboration
 from cluster.storage.records import (
     SCRUB_MARKER,
     Change,
@@ -44,7 +44,7 @@ rows = st.dictionaries(st.binary(min_size=1, max_size=3), st.integers(1, 5), max
     lambda found: {pk: row(pk, lsn) for pk, lsn in found.items()}
 )
 ROWS = (row(b"k", 1), row(b"k", 2, b"other"))
-votes = st.sampled_from([*ROWS, Seen.ABSENT, Rotten(9, 9), Rotten(ROWS[0].lsn, ROWS[0].checksum)])
+votes = st.sampled_from([*ROWS, Seen.ABSENT, DamagedRow(9, 9), DamagedRow(ROWS[0].lsn, ROWS[0].checksum)])
 
 
 @st.composite
@@ -106,10 +106,11 @@ def test_a_repair_needs_more_than_one_vote(replicas, archive):
     if settled.verdict in (Verdict.REWRITE, Verdict.ERASE):
         winner = settled.row if settled.verdict is Verdict.REWRITE else Seen.ABSENT
         counted = {
-            name: ROWS[0] if vote == Rotten(ROWS[0].lsn, ROWS[0].checksum) else vote for name, vote in by_voter.items()
+            name: ROWS[0] if vote == DamagedRow(ROWS[0].lsn, ROWS[0].checksum) else vote
+            for name, vote in by_voter.items()
         }
         voters = [name for name, vote in counted.items() if vote == winner]
-        others = [name for name, vote in counted.items() if vote != winner and not isinstance(vote, Rotten)]
+        others = [name for name, vote in counted.items() if vote != winner and not isinstance(vote, DamagedRow)]
         assert len(voters) >= 2
         assert winner in by_voter.values()
         # A witness of a row that nobody has any more may have been counted among the others here.
@@ -117,7 +118,7 @@ def test_a_repair_needs_more_than_one_vote(replicas, archive):
         assert any(vote != winner for name, vote in by_voter.items() if name != ARCHIVE)
     elif settled.verdict is Verdict.AGREED:
         assert len(set(replicas)) == 1
-        assert not isinstance(replicas[0], Rotten)
+        assert not isinstance(replicas[0], DamagedRow)
         assert archive in (None, replicas[0])
     elif settled.verdict is Verdict.ARCHIVE_DIFFERS:
         assert len(set(replicas)) == 1
@@ -151,7 +152,7 @@ def test_the_archive_breaks_a_tie():
     by_voter = {"a": right, "b": Seen.ABSENT, "c": Seen.ABSENT}
     assert settle(by_voter).verdict is Verdict.ERASE
     assert settle({**by_voter, ARCHIVE: right}).row == right
-    assert settle({"a": right, "b": row(b"k", 2), "c": Rotten(9, 9)}).verdict is Verdict.UNDECIDED
+    assert settle({"a": right, "b": row(b"k", 2), "c": DamagedRow(9, 9)}).verdict is Verdict.UNDECIDED
 
 
 def test_what_was_written_after_the_marker_is_not_suspicious():
