@@ -1,4 +1,4 @@
-"""Token buckets: how much a partition may be asked a second (pure).
+"""Token buckets that limit a partition's reads and writes per second (pure).
 
 Units are DynamoDB's: a write unit is 1 KB, a read unit 4 KB read strongly, or 8 KB eventually. A request is admitted while
 there is anything in the bucket and then takes what it cost, which for a read is known only afterwards: so a bucket may be in debt.
@@ -15,7 +15,10 @@ RESERVE_SECONDS = 8.0
 
 @dataclass(slots=True)
 class Bucket:
-    """Refilled at ``rate`` units a second up to ``rate × burst_seconds``."""
+    """A token bucket, refilled at ``rate`` units a second up to ``rate × burst_seconds``.
+
+    ``level`` is its content at the time ``at``. It is None until the first request, which finds the bucket full.
+    """
 
     rate: float
     burst_seconds: float = 1.0
@@ -55,8 +58,10 @@ class ReserveBucket:
         """Return True if a request may begin now."""
         gained = math.inf if self.at is None else (at - self.at) * self.rate
         refill = min(gained, self.rate - self.level)
-        self.reserve = min(RESERVE_SECONDS * self.rate, max(0.0, self.reserve - 2 * refill) + gained - refill)
-        self.level, self.at = self.level + refill, at
+        shrunk_reserve = max(0.0, self.reserve - 2 * refill)
+        self.reserve = min(RESERVE_SECONDS * self.rate, shrunk_reserve + gained - refill)
+        self.level += refill
+        self.at = at
         return self.level + self.reserve > 0
 
     def take(self, units: float) -> None:
@@ -67,11 +72,11 @@ class ReserveBucket:
 
 
 def write_units(size_bytes: int) -> float:
-    """The cost of writing an item of this size (the larger of before and after)."""
+    """Return the cost of writing an item of this size (the larger of before and after)."""
     return math.ceil(size_bytes / WRITE_UNIT_BYTES) or 1
 
 
 def read_units(size_bytes: int, *, strong: bool) -> float:
-    """The cost of reading so much at once."""
+    """Return the cost of reading this many bytes in one request."""
     units = math.ceil(size_bytes / READ_UNIT_BYTES) or 1
     return units if strong else units / 2

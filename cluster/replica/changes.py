@@ -10,9 +10,15 @@ from cluster.storage.records import Change
 
 
 def changes_for(node: Host, group: Group, position: int, key: ItemKey, image: bytes | None) -> Sequence[Change]:
-    """The changes that make ``image`` the item (None: delete it). In a global table the caller holds the key's lock alone."""
-    at, replication = node.wall_clock(), group.table.replication
+    """Return the row changes that set the item to ``image``, its encoded new value, or delete it if that is None.
+
+    ``position`` is the hash of the partition key. In a global table the changes depend on the item's stored replication
+    state, so the caller must hold the key's lock exclusively.
+    """
+    at = node.wall_clock()
+    replication = group.table.replication  # None unless the table is global
     if replication is None:
         return (Change(position, key.partition_key, key.sort_key, image, at),)
     old = rows.load(partial(node.items.get, group.name), key, replication)
-    return rows.changes(key, old, state.written(old, image, replication, at), replication, at)
+    new = state.written(old, image, replication, at)
+    return rows.changes(key, old, new, replication, at)

@@ -1,4 +1,9 @@
-"""Keeps requests from a partition that does not serve yet, or no longer does, because of a split (shell)."""
+"""Hold back or redirect requests while a split moves a partition's items to its children (shell).
+
+The children copy the parent's rows while the parent still serves. The parent then commits a *seal*, which makes its
+rows final. Each child *opens* for requests once it has all its rows. Both steps are recorded in system rows
+(``cluster.storage.split_rows``), so they are replicated and survive restarts.
+"""
 
 import asyncio
 from enum import Enum, auto
@@ -18,32 +23,35 @@ class Stage(Enum):
     """The stage of a partition's life cycle, as far as one replica knows."""
 
     FILLING = auto()
+    """A child that is still copying its parent's rows."""
     SERVING = auto()
     SEALING = auto()
+    """A parent whose seal is proposed, but not committed."""
     SEALED = auto()
+    """A parent that will never serve again."""
     UNKNOWN = auto()
     """The replica was dropped, or its item table is damaged."""
 
 
 class Cutover:
-    """Of one replica. The stage is in the replica's rows, so it survives whatever they survive."""
+    """Tracks the stage of one replica, and decides whether requests may pass."""
 
     def __init__(self, group: Group, node: Host) -> None:
         self._group, self._node = group, node
         self.clear = False
-        """True when it is known to serve: plain requests test only this. A new role and new routes reset it."""
+        """True if it is known to be serving, so that requests can skip the check. A new role or new routes reset it."""
         self.sealing = False
         """The seal is proposed, and not decided yet."""
 
     def stage(self) -> Stage:
-        """Exact on a leader. A follower may be behind."""
+        """Return the current stage, and update ``clear``. The result is exact on a leader; a follower may be behind."""
         if self.clear:
             return Stage.SERVING
         group = self._group
         if lineage.successors(group.table, group.partition.id):
             return Stage.SEALED
         try:
-            stage = Stage.UNKNOWN if group.stopped else self._stored()
+            stage = Stage.UNKNOWN if group.stopped else self._stored_stage()
         except TableDamaged as error:
             self._node.condemn(str(error))
             return Stage.UNKNOWN
@@ -52,28 +60,29 @@ class Cutover:
         self.clear = stage is Stage.SERVING and settled and not lineage.planned(group.table, group.partition.id)
         return stage
 
-    def _stored(self) -> Stage:
-        if self._has(split_rows.SEALED):
+    def _stored_stage(self) -> Stage:
+        if self._has_split_row(split_rows.SEALED):
             return Stage.SEALED
-        if lineage.parent_id(self._group.partition.id) is not None and not self._has(split_rows.OPEN):
+        if lineage.parent_id(self._group.partition.id) is not None and not self._has_split_row(split_rows.OPEN):
             return Stage.FILLING
         return Stage.SEALING if self.sealing else Stage.SERVING
 
-    def _has(self, name: bytes) -> bool:
+    def _has_split_row(self, name: bytes) -> bool:
         position, *key = split_rows.place(self._group.partition.start, name)
         try:
             return self._node.items.get(self._group.name, position, ItemKey(*key)) is not None
         except CorruptItem:
-            return True  # the row's body says nothing
+            return True  # only the row's existence matters, not its content
 
     def is_open(self) -> bool:
         """Return True if requests may pass now."""
         return self.stage() is Stage.SERVING
 
     async def redirect(self, until: float, *, strong: bool) -> NotLeader | Refused | None:
-        """Return a request's redirection, or None if it may pass.
+        """Return the redirect or refusal to send instead of serving a request, or None if the request may pass.
 
-        It waits for a switch up to ``until``, on the loop's clock.
+        While the partition is filling or sealing, wait for that to finish, at most to ``until`` on the event loop's
+        clock.
         """
         group, loop = self._group, asyncio.get_running_loop()
         while (stage := self.stage()) in (Stage.FILLING, Stage.SEALING) and loop.time() < until:
@@ -82,9 +91,12 @@ class Cutover:
             await asyncio.sleep(POLL_SECONDS)
         if stage is Stage.SERVING:
             return None
-        table, own, leader = group.table, group.partition.id, group.replica.leader_hint
-        if stage is Stage.SEALED and (instead := lineage.successors(table, own) or lineage.planned(table, own)):
-            return NotLeader(None, "split", instead)
+        leader = group.replica.leader_hint
+        if stage is Stage.SEALED:
+            table, partition_id = group.table, group.partition.id
+            children = lineage.successors(table, partition_id) or lineage.planned(table, partition_id)
+            if children:
+                return NotLeader(None, "split", children)
         if not strong:
             return Refused(ErrorKind.UNAVAILABLE, "the replica holds no current items")
         return NotLeader(None if leader == self._node.name else leader, "splitting")

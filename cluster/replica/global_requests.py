@@ -1,4 +1,12 @@
-"""A leader's part in a global table: it carries out the regions' steps, and proposes strong reads and writes (shell)."""
+"""Handle the requests that are specific to a global table, on the leader of one of its partitions (shell).
+
+A global table is replicated across regions. There are two kinds of request:
+
+* *Steps* of the protocol between regions (``cluster.contract.regions``), such as merging another region's write. The
+  leader applies them to its own copy of the item.
+* Customers' writes and strong reads, if the table has multi-Region strong consistency. The leader runs a
+  :class:`Proposer`, which gets a majority of the regions to agree.
+"""
 
 import asyncio
 from collections.abc import Callable
@@ -36,7 +44,7 @@ from cluster.replica.participant import Participant
 
 
 class GlobalRequests:
-    """Of one replica. It takes locks and writes the log as ``participant`` does."""
+    """One replica's handler for these requests. It uses ``participant`` to lock keys and to write to the log."""
 
     def __init__(
         self,
@@ -53,18 +61,18 @@ class GlobalRequests:
         self._group, self._replication, self._node, self._participant = group, replication, node, participant
         self._evaluate, self._clock, self._reads, self._writes = evaluate, clock, reads, writes
         self._get = partial(node.items.get, group.name)
-        self._turns = KeyLocks()
+        self._write_locks = KeyLocks()
         """A region's own writes of an item queue here, so they do not conflict with each other."""
 
     def takes(self, body: ItemRequest) -> bool:
-        """False for a request that is served as in any table."""
+        """Return True if the request must be handled here, and False if it is served as in any other table."""
         eventual = isinstance(body, ReadItem | ReadRange | ReadPage | ReadIndex) and not body.strong
         return isinstance(body, GlobalSteps) or (self._replication.strong and not eventual)
 
     async def answer(self, body: ItemRequest, until: float) -> Body:
-        """As :meth:`Participant.answer`."""
+        """Return the response, or raise ``NotLogged`` or :class:`StoreError`. ``until`` is on the event loop's clock."""
         if isinstance(body, GlobalSteps):
-            return await self._carry_out(body)
+            return await self._apply_steps(body)
         if not isinstance(body, ReadItem | WriteItem | Overwrite):
             raise StoreError(
                 ErrorKind.UNSUPPORTED,
@@ -78,16 +86,18 @@ class GlobalRequests:
         except TimeoutError:
             raise StoreError(ErrorKind.TIMEOUT, "the regions did not agree in time") from None
 
-    async def _carry_out(self, body: GlobalSteps) -> GlobalResults:
+    async def _apply_steps(self, body: GlobalSteps) -> GlobalResults:
+        """Apply the steps to the local items, and commit all their changes as one log entry."""
         participant, replication = self._participant, self._replication
-        async with participant.holding((), {step.key for step in body.steps if not isinstance(step, Peek | Compare)}):
+        written_keys = {step.key for step in body.steps if not isinstance(step, Peek | Compare)}
+        async with participant.holding((), written_keys):
             participant.must_lead([key_hash(step.key.partition_key) for step in body.steps])
             at = self._node.wall_clock()
             results: list[Result | None] = []
             changes = []
             for step in body.steps:
                 if isinstance(step, Merge) and participant.rows.locks(step.key):
-                    results.append(None)  # it is shipped again after the transaction
+                    results.append(None)  # a transaction has locked the item; the sender retries later
                     continue
                 old = rows.load(self._get, step.key, replication)
                 new, result = state.apply(old, step, replication, at)
@@ -100,9 +110,11 @@ class GlobalRequests:
         return GlobalResults(tuple(results))
 
     async def _propose(self, body: ReadItem | WriteItem | Overwrite) -> Body:
+        """Read or write one item by consensus among the regions."""
         if self._node.regions is None:
             raise StoreError(ErrorKind.UNAVAILABLE, "the table is global, but cluster.regions is empty")
-        if not (self._reads if isinstance(body, ReadItem) else self._writes).admits(self._clock()):
+        buckets = self._reads if isinstance(body, ReadItem) else self._writes
+        if not buckets.admits(self._clock()):
             raise StoreError(ErrorKind.THROTTLED, "the partition's units are used up")
         proposer = Proposer(
             self._node.regions, self._group.table.name, body.key, self._replication, self._node.wall_clock
@@ -113,17 +125,19 @@ class GlobalRequests:
             return ItemIs(found)
 
         def write(old: bytes | None) -> tuple[bytes | None, tuple[Body, int]]:
-            new, answer = self._evaluated(body, old)
-            return new, (answer, max(len(old or b""), len(new or b"")))
+            new, answer = self._evaluate_write(body, old)
+            charged_bytes = max(len(old or b""), len(new or b""))
+            return new, (answer, charged_bytes)
 
-        async with self._turns.held(body.key):
+        async with self._write_locks.held(body.key):
             self._participant.must_lead(())
             stored = rows.load(self._get, body.key, self._replication).copy
             answer, size = await proposer.change(write, stored.version)
         self._writes.take(write_units(size))
         return answer
 
-    def _evaluated(self, body: WriteItem | Overwrite, old: bytes | None) -> tuple[bytes | None, Body]:
+    def _evaluate_write(self, body: WriteItem | Overwrite, old: bytes | None) -> tuple[bytes | None, Body]:
+        """Return the item as the write would leave it, and the response for the customer."""
         if isinstance(body, Overwrite):
             return body.body, Written(None, None, ())
         try:
@@ -133,4 +147,5 @@ class GlobalRequests:
         except InvalidWrite as invalid:
             return old, WriteInvalid(str(invalid))
         new = None if result.new is None else encode(result.new)
-        return new, Written(old, new, result.updated) if body.request.shows else Written(None, None, ())
+        answer = Written(old, new, result.updated) if body.request.shows else Written(None, None, ())
+        return new, answer

@@ -1,4 +1,8 @@
-"""One replica in its storage node: carries out what the replica decides, reads and writes its items (shell)."""
+"""Connect one replica's Paxos state machine to its storage node's log, item table and network (shell).
+
+The state machine, :class:`Replica`, does no I/O. :meth:`HostedGroup.step` gives it an input, and carries out the
+*effects* that it returns, such as writing to disk or sending a message. An LSN is an entry's position in the log.
+"""
 
 import asyncio
 import itertools
@@ -44,11 +48,11 @@ from cluster.storage.table import TableDamaged
 logger = logging.getLogger("cluster")
 
 WARMING_SECONDS = 5.0
-"""A replica that was opened answers no eventual read until it has caught up, or this has passed without a leader."""
+"""A newly opened replica serves no eventual read until it has caught up, or this much time has passed."""
 
 
 class HostedGroup:
-    """A replication group's replica, its items and its admission."""
+    """This node's replica of one replication group, with its pending proposals and its request handler."""
 
     def __init__(
         self,
@@ -66,16 +70,17 @@ class HostedGroup:
         self._node, self._clock, self._watch = node, clock, watch
         self._opened_at = self._heard_at = clock()
         self.kept = ITEMS
+        """What it stores: the items, only the log (a log replica), or no items until they are fetched again."""
         self._warm = False
         self.stopped = False
         self._heard_committed: int | None = None
-        self._numbers: Iterator[int] = itertools.count(1)
+        self._proposal_numbers: Iterator[int] = itertools.count(1)
         self._proposals: dict[int, Callable[[Decision], None]] = {}
         self._gathered: list[Propose] = []
-        """Proposals that wait for others."""
+        """The proposals for the next batch."""
         self.requests = Requests(self, evaluate=evaluate, node=node, clock=clock)
         self.cutover = self.requests.cutover
-        self._carry: dict[type[Effect], Callable[..., None]] = {
+        self._effect_handlers: dict[type[Effect], Callable[..., None]] = {
             Append: self._append,
             Send: lambda effect: node.send(effect.to, name, effect.message),
             Apply: self._apply,
@@ -104,7 +109,7 @@ class HostedGroup:
             if self._watch is not None:
                 self._watch.stepped(self, event, effects)
             for effect in effects:
-                self._carry[type(effect)](effect)
+                self._effect_handlers[type(effect)](effect)
         except Exception:
             logger.exception(
                 "%s %s is stopped: its replica failed on %s", self._node.name, self.name, type(event).__name__
@@ -123,7 +128,7 @@ class HostedGroup:
 
     def _apply(self, effect: Apply) -> None:
         try:
-            self._keep(effect.entries)
+            self._apply_to_table(effect.entries)
         except TableDamaged as error:
             self._node.condemn(str(error))
             return
@@ -131,20 +136,25 @@ class HostedGroup:
             self._node.members_changed(self.name, self.replica.members)
         self._node.applied(self.name)
 
-    def _keep(self, entries: tuple[Entry, ...]) -> None:
+    def _apply_to_table(self, entries: tuple[Entry, ...]) -> None:
+        """Apply committed entries to the item table.
+
+        A *marker* is an entry at which the scrub compares the replicas' items, so the scrub must see them exactly
+        there.
+        """
         if self.kept is ITEMS:
             for part in split_at_markers(entries):
                 self._node.items.apply(self.name, part)
-                # After a snapshot the items may be ahead of the log: then they are not those of the marker any more.
+                # After a snapshot the items may already be past the marker, and cannot be compared.
                 if is_marker(part[-1].payload) and self._node.items.applied(self.name) == part[-1].lsn:
                     self._node.scrub.marked(self.name, part[-1].lsn)
         elif self.kept is LOG:
             self._node.items.follow(self.name, entries)
 
     def has_items(self) -> None:
-        """The items of a replica that lacked them are there, up to some LSN: what the log has applied since is applied to them now."""
+        """Start keeping items now that a copy has arrived, and apply the entries committed since that copy was made."""
         self.kept = ITEMS
-        self._keep(self.replica.entries(self._node.items.applied(self.name) + 1, self.replica.applied_lsn))
+        self._apply_to_table(self.replica.entries(self._node.items.applied(self.name) + 1, self.replica.applied_lsn))
         self.replica.hold_items(hold=True)
 
     def silent_seconds(self) -> float:
@@ -163,18 +173,18 @@ class HostedGroup:
             self._node.metrics.elections.inc()
 
     def receive(self, sender: str, message: PeerMessage) -> None:
-        """A message from another replica of the group."""
+        """Handle a message from another replica of the group."""
         if type(message) is Heartbeat or type(message) is Committed:
             self._heard_committed, self._heard_at = message.committed, self._clock()
         self.step(Receive(sender, message))
 
     def tick(self, at: float) -> None:
-        """Let the replica know the time, if it wants to."""
+        """Run the replica's timers, if one is due."""
         if self.replica.next_wakeup(at) <= at:
             self.step(Tick())
 
     def view(self) -> GroupView:
-        """Its state, for people and metrics."""
+        """Return a summary of its state, for metrics and ``GET /state``."""
         replica = self.replica
         return GroupView(
             group=self.name,
@@ -194,7 +204,7 @@ class HostedGroup:
         )
 
     def leads(self) -> bool:
-        """Return True if this replica may answer for the group now: it leads, its lease is valid, and no older entry is open."""
+        """Return True if it leads under a valid lease, and has applied everything that earlier leaders committed."""
         return not self.stopped and self.replica.may_serve_strong_read(self._clock())
 
     def serves(self) -> bool:
@@ -219,15 +229,15 @@ class HostedGroup:
     # --- requests -------------------------------------------------------------------------------------------------------
 
     async def answer(self, body: ItemRequest, deadline: float) -> Body:
-        """Answer a router, and count it. ``deadline``: on the loop's clock; after it nobody listens any more."""
+        """Handle a router's request. The router stops waiting at ``deadline``, on the event loop's clock."""
         return await self.requests.answer(body, deadline)
 
     def propose_then(self, payload: bytes, then: Callable[[Decision], None], *, must_serve: bool = True) -> None:
-        """As :meth:`propose`; ``then`` hears the decision.
+        """Propose ``payload`` like :meth:`propose`, and call ``then`` with the decision.
 
-        What is proposed during one turn of the loop, or while the log waits for company, is one input of the replica.
+        Proposals are batched for one iteration of the event loop, or for as long as the log's group commit says.
         """
-        number = next(self._numbers)
+        number = next(self._proposal_numbers)
         if not self.cutover.clear and must_serve and not self.cutover.is_open():
             then(Rejected(number, "splitting"))
             return
@@ -245,21 +255,25 @@ class HostedGroup:
         self.step(ProposeAll(tuple(gathered)))
 
     async def propose(self, payload: bytes, *, must_serve: bool = True) -> Decision:
-        """Put ``payload`` in the log, if this replica :meth:`serves`. For splits and scrubs it need only lead: ``must_serve`` is false."""
+        """Propose ``payload`` for the log, and wait for the decision.
+
+        It is rejected unless this replica :meth:`serves`. Splits and scrubs pass ``must_serve=False``, and need only a
+        leader.
+        """
         future, then = _future()
         self.propose_then(payload, then, must_serve=must_serve)
         return await future
 
     async def change_members(self, members: Members) -> Decision:
-        """Let the group choose ``members``."""
+        """Propose ``members`` as the group's new membership, and wait for the decision."""
         future, then = _future()
-        number = next(self._numbers)
+        number = next(self._proposal_numbers)
         self._proposals[number] = then
         self.step(ChangeMembers(number, members))
         return await future
 
 
 def _future() -> "tuple[asyncio.Future[Decision], Callable[[Decision], None]]":
-    """A decision to wait for, and what is to hear it."""
+    """Return a future for a decision, and the callback that resolves it."""
     future: asyncio.Future[Decision] = asyncio.get_running_loop().create_future()
     return future, lambda decision: None if future.done() else future.set_result(decision)

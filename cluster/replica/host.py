@@ -17,27 +17,27 @@ from cluster.storage.table import CorruptItem, ItemTable
 
 
 class RowRepair(Protocol):
-    """The scrub's interface for a replica that finds damaged rows."""
+    """The interface to the *scrub*, which compares the rows of a group's replicas and repairs damaged ones."""
 
     def marked(self, group: str, lsn: int) -> None:
-        """A marker was applied just now."""
+        """Report that the replica has just applied a marker: a log entry at which the replicas compare their rows."""
         ...
 
     def met(self, group: str, error: CorruptItem) -> None:
-        """A damaged row was met here, and is not served: the group's leader is to mend it."""
+        """Report a damaged row, so that the group's leader repairs it."""
         ...
 
     async def repaired(self, group: str, places: Sequence[Position], until: float) -> bool:
-        """Mend rows that a reader waits for; whether it is worth looking again by ``until`` (the loop's clock)."""
+        """Repair the rows at ``places`` by ``until`` (event loop time), and return whether to retry the read."""
         ...
 
     async def repaired_held(self, group: str, place: Position) -> bool:
-        """Mend the row of a key whose lock the caller holds; whether it is sound now."""
+        """Repair a row whose lock the caller already holds, and return whether it is intact now."""
         ...
 
 
 class Host(Protocol):
-    """The node."""
+    """What a replica needs from the storage node that hosts it."""
 
     name: str
     items: ItemTable
@@ -56,7 +56,7 @@ class Host(Protocol):
         ...
 
     def applied(self, group: str) -> None:
-        """Items of ``group`` have changed."""
+        """Report that ``group`` has applied more log entries."""
         ...
 
     def fetch(self, group: str, need: NeedSnapshot) -> None:
@@ -64,19 +64,19 @@ class Host(Protocol):
         ...
 
     def members_changed(self, group: str, members: Members) -> None:
-        """A change of members of ``group`` was committed."""
+        """Report that ``group`` has committed a membership change."""
         ...
 
     def condemn(self, reason: str) -> None:
-        """The item table is damaged: the node is to be opened anew, with another one."""
+        """Report that the item table is damaged, so that the node reopens with a new one."""
         ...
 
     def sheds_writes(self) -> bool:
-        """Return True if the log's budget is nearly spent, because the log cannot be archived."""
+        """Return True if writes must be refused, because the unarchived log has nearly used up its disk budget."""
         ...
 
     def wall_clock(self) -> float:
-        """UTC epoch seconds as the node believes."""
+        """Return the node's time in UTC epoch seconds."""
         ...
 
 
@@ -91,7 +91,7 @@ class Group(Protocol):
     stopped: bool
 
     def leads(self) -> bool:
-        """Return True if it may answer for the group now."""
+        """Return True if it is the leader, and may serve writes and strong reads now."""
         ...
 
     def is_warm(self) -> bool:
@@ -103,5 +103,5 @@ class Group(Protocol):
         ...
 
     def propose_then(self, payload: bytes, then: Callable[[Accepted | Rejected], None]) -> None:
-        """As :meth:`propose`; ``then`` hears the decision."""
+        """Propose ``payload`` like :meth:`propose`, and call ``then`` with the decision."""
         ...

@@ -11,13 +11,14 @@ class KeyLocks:
 
     def __init__(self) -> None:
         self._waiting: dict[Hashable, deque[asyncio.Future[None]] | None] = {}
-        """By key that is held: those who want it next; None as long as nobody does, which is nearly always."""
+        """The queue of waiters for each locked key. It is None until somebody waits, which is rare."""
         self._sharers: dict[Hashable, int] = {}
+        """The number of holders of each lock that is shared."""
 
     def share_now(self, key: Hashable) -> bool:
-        """Share the lock of ``key`` until :meth:`release`, unless somebody holds it alone or waits for it.
+        """Try to take the lock in shared mode. Return False if it is held exclusively, or somebody waits for it.
 
-        Only for writes whose log entry does not depend on the stored item: the log alone puts those in order.
+        Use this only for writes whose log entry does not depend on the stored item. The log alone puts those in order.
         """
         sharers = self._sharers.get(key, 0)
         if key in self._waiting and (not sharers or self._waiting[key]):
@@ -26,14 +27,14 @@ class KeyLocks:
         return True
 
     def hold_now(self, key: Hashable) -> bool:
-        """Hold the lock of ``key`` until :meth:`release`, if it is free."""
+        """Try to take the lock exclusively, and return whether it was free."""
         if key in self._waiting:
             return False
         self._waiting[key] = None
         return True
 
     async def hold(self, key: Hashable) -> None:
-        """Hold the lock of ``key`` until :meth:`release`; a lock that is free is held without a pause."""
+        """Wait for the lock, and take it exclusively. A free lock is taken without yielding to the event loop."""
         if self.hold_now(key):
             return
         waiting = self._waiting[key]
@@ -45,12 +46,13 @@ class KeyLocks:
             await turn
         except asyncio.CancelledError:
             if not turn.cancelled():
-                self.release(key)  # it was our turn already
+                self.release(key)  # the lock had already passed to us, so pass it on
             raise
 
     def release(self, key: Hashable) -> None:
-        """Let the next one hold it."""
-        if others := self._sharers.pop(key, 1) - 1:
+        """Release the lock. Once its last holder has done so, it passes to the first waiter."""
+        others = self._sharers.pop(key, 1) - 1
+        if others:
             self._sharers[key] = others
             return
         waiting = self._waiting[key]
@@ -71,5 +73,5 @@ class KeyLocks:
             self.release(key)
 
     def __len__(self) -> int:
-        """Keys that are held or wanted."""
+        """Return the number of locked keys."""
         return len(self._waiting)

@@ -1,6 +1,6 @@
 """The metrics of a storage node. Their names are defined only here (shell).
 
-Gauges are read from the groups when the page is asked for, so that an idle node spends nothing on them.
+Gauges are read from the groups when the metrics are scraped, so that an idle node spends nothing on them.
 """
 
 from collections import Counter as Tally
@@ -22,8 +22,10 @@ _FSYNC_BUCKETS = (0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.
 class GroupView:
     """One replica, as shown in metrics and in ``GET /state``.
 
-    ``lag``: committed by the leader as far as heard, not yet applied here;
-    ``kept``: items, log (a log replica) or nothing (they are being fetched); ``members`` as of what is committed here.
+    * ``committed``, ``applied`` and ``last`` are positions in its log.
+    * ``lag`` counts the entries that the leader has reported as committed, but that are not applied here.
+    * ``kept`` is ``items``, ``log`` (a log replica) or ``nothing`` (the items are being fetched).
+    * ``members`` is the latest membership committed here.
     """
 
     group: str
@@ -54,10 +56,10 @@ class _Groups(Collector):
         states = GaugeMetricFamily("store_groups", "replicas by role", labels=["role"])
         roles: Tally[str] = Tally(follower=0, candidate=0, leader=0)
         for view in self._views():
-            place = [view.table, view.partition]
-            leader.add_metric(place, float(view.serving))
-            applied.add_metric(place, view.applied)
-            lag.add_metric(place, view.lag)
+            label_values = [view.table, view.partition]
+            leader.add_metric(label_values, float(view.serving))
+            applied.add_metric(label_values, view.applied)
+            lag.add_metric(label_values, view.lag)
             roles[view.role] += 1
         for role, count in roles.items():
             states.add_metric([role], count)
@@ -69,7 +71,7 @@ class _Archive(Collector):
         self._views, self._spent = views, spent
 
     def describe(self) -> Iterator[Metric]:
-        """The names, so that a page may be asked for some of them only."""
+        """Tell the registry the metrics' names, so that a scrape can filter by name."""
         return self.collect()
 
     def collect(self) -> Iterator[Metric]:
@@ -84,10 +86,10 @@ class _Archive(Collector):
             "store_archive_stopped", "1 while the archive and this replica differ: no truncation", labels=labels
         )
         for view in self._views():
-            place = [view.table, view.partition]
-            age.add_metric(place, round(view.oldest_age_seconds, 3))
-            size.add_metric(place, view.unarchived_bytes)
-            stopped.add_metric(place, float(view.stopped))
+            label_values = [view.table, view.partition]
+            age.add_metric(label_values, round(view.oldest_age_seconds, 3))
+            size.add_metric(label_values, view.unarchived_bytes)
+            stopped.add_metric(label_values, float(view.stopped))
         budget = GaugeMetricFamily(
             "store_wal_budget_ratio", "share of the write-ahead log's budget that is spent; writes are shed at 0.95"
         )
@@ -154,7 +156,7 @@ class NodeMetrics:
         ProcessCollector(registry=self.registry)
 
     def show_archive(self, views: Callable[[], Iterable[ArchiveView]], spent: Callable[[], float]) -> None:
-        """Show the archive's gauges as well; ``spent``: the share of the log's budget."""
+        """Register the archive's gauges. ``spent`` returns the used fraction of the write-ahead log's disk budget."""
         self.registry.register(_Archive(views, spent))
 
     def forget(self, table: str, partition: str) -> None:

@@ -1,7 +1,8 @@
-"""Share a storage node's capacity among its partitions (pure).
+"""Share a storage node's capacity among its partitions, with token buckets (pure).
 
-Only a short burst exceeds a partition's ceiling. Up to its allocation it is always served. Beyond that it needs
-tokens of the node. So busy neighbours cannot take a partition's allocation.
+A partition has two limits, in capacity units a second. Its *allocation* is its share of the table's throughput, and is
+served however busy its neighbours are. Beyond that it *bursts*, which needs spare tokens in the node's bucket. Its
+*ceiling* is the most that one partition may use, and can be exceeded only briefly.
 """
 
 from collections.abc import Callable, Collection
@@ -22,12 +23,15 @@ def is_reserved(table: Table, configured: Collection[str]) -> bool:
 
 
 class PartitionBuckets:
-    """The reads or writes of one replica. ``allocation`` gives its current units a second; None: the whole ceiling."""
+    """Admission control for either the reads or the writes of one replica.
+
+    ``allocation`` returns its current allocation. If it is None, the whole ceiling is allocated.
+    """
 
     def __init__(self, ceiling: float, allocation: Callable[[], float] | None, node: Bucket) -> None:
         self._ceiling, self._allocated = ReserveBucket(ceiling), Bucket(ceiling)
         self._allocation, self._node = allocation, node
-        self._bursts = True
+        self._is_bursting = True
 
     def admits(self, at: float) -> bool:
         """Return True if a request may begin now."""
@@ -36,17 +40,18 @@ class PartitionBuckets:
         if self._allocation is None:
             return True
         self._allocated.rate = self._allocation()
-        self._bursts = not self._allocated.admits(at)
-        spare = self._node.admits(at)
-        # Allocations may overdraw the node without end. That debt must not outlast them.
+        self._is_bursting = not self._allocated.admits(at)
+        node_has_spare = self._node.admits(at)
+        # Allocated requests are served even when the node's bucket is empty. Limit its debt to one second, or it would
+        # block bursts long after the load has gone.
         self._node.level = max(self._node.level or 0.0, -self._node.rate)
-        return spare or not self._bursts
+        return node_has_spare or not self._is_bursting
 
     def take(self, units: float) -> None:
         """Charge the cost of an admitted request."""
         self._ceiling.take(units)
         self._node.take(units)
-        if not self._bursts:
+        if not self._is_bursting:
             self._allocated.take(units)
 
 
@@ -58,13 +63,13 @@ class NodeCapacity:
         self._configured = configured
 
     def buckets(self, table: Callable[[], Table], *, writes: bool) -> PartitionBuckets:
-        """For a replica of a ``table``, whose definition may change."""
+        """Create a replica's read or write buckets. ``table`` returns the table's definition, which may change."""
         ceiling = table().write_units_per_partition if writes else table().read_units_per_partition
 
         def allocation() -> float:
-            now = table()
-            provisioned = now.write_units if writes else now.read_units
-            return provisioned / len(now.partitions) if provisioned else ON_DEMAND_PART * ceiling
+            current = table()
+            provisioned = current.write_units if writes else current.read_units
+            return provisioned / len(current.partitions) if provisioned else ON_DEMAND_PART * ceiling
 
         reserved = is_reserved(table(), self._configured)
         return PartitionBuckets(ceiling, None if reserved else allocation, self._writes if writes else self._reads)

@@ -1,4 +1,15 @@
-"""A leader's part in transactions: it prepares and finishes intents, keeps records, and reads items together (shell)."""
+"""A partition leader's side of the two-phase commit of transactions (shell).
+
+The coordinator (``cluster.routing.coordinator``) sends four requests for a write transaction:
+
+1. *Begin* creates the transaction's *record*, the one row that says whether it has committed.
+2. *Prepare* checks the conditions, and stores an *intent* for each item: a pending write that locks the item.
+3. *Decide* writes the outcome to the record.
+4. *Finish* deletes the intents, and applies their writes if the transaction has committed.
+
+Records and intents are system rows, which are replicated like items. A row's *place* is the tuple (position on the hash
+ring, partition key, sort key). As in DynamoDB, transactions cost double capacity units.
+"""
 
 import asyncio
 from collections.abc import AsyncIterator, Callable, Iterable, Sequence
@@ -49,7 +60,7 @@ class NotLogged(Exception):
 
 
 class Participant:
-    """Of one replica, whose locks and buckets it shares with plain requests."""
+    """One replica's handler for transactions. It shares its locks and token buckets with plain requests."""
 
     def __init__(
         self,
@@ -67,7 +78,10 @@ class Participant:
         self.rows = TransactionRows(group.name, node, clock)
 
     async def answer(self, body: TransactionRequest, until: float) -> Body:
-        """Raises :class:`NotLogged` and :class:`StoreError`. A read waits for intents ``until`` then, on the loop's clock."""
+        """Return the response, or raise :class:`NotLogged` or :class:`StoreError`.
+
+        A read waits for locked items at most to ``until``, on the event loop's clock.
+        """
         if isinstance(body, ReadTogether):
             return await self._read(body, until)
         if isinstance(body, FinishIntents):
@@ -112,9 +126,12 @@ class Participant:
     # --- intents --------------------------------------------------------------------------------------------------------
 
     async def _prepare(self, body: PrepareIntents) -> Body:
+        """Evaluate the actions, and store an intent for each, or for none if any of them fails."""
         if not self._writes.admits(self._clock()):
             return Cancelled((THROTTLED,) * len(body.actions))
-        stamp, at, stored_bytes = self._stamp(), self._node.wall_clock(), 0
+        stamp = self._stamp()
+        at = self._node.wall_clock()
+        stored_bytes = 0
         results, changes, shown = [], [], []
         for key, request in body.actions:
             place = beside(intents.KIND, key)
@@ -124,7 +141,8 @@ class Participant:
             if held is not None and self.rows.conflicts(key):
                 results.append(Evaluated(CONFLICT))
                 continue
-            stored = self._node.items.get(self._group.name, place[0], key)
+            position, _, _ = place
+            stored = self._node.items.get(self._group.name, position, key)
             result = intents.evaluate_action(self._evaluate, request, self._group.table, stored)
             stored_bytes += max(len(stored or b""), len(result.image or b""))
             if stored_bytes > intents.MAX_STORED_BYTES:
@@ -132,7 +150,11 @@ class Participant:
             intent = Intent(body.attempt, stamp, request.operation != CONDITION_CHECK, result.image)
             results.append(result)
             changes.append(Change(*place, encode(intent), at))
-            shown.append((stored, result.image if intent.writes else stored) if request.shows else (None, None))
+            if request.shows:  # the caller wants the item before and after
+                after = result.image if intent.writes else stored
+                shown.append((stored, after))
+            else:
+                shown.append((None, None))
         self._writes.take(2 * sum(write_units(result.size) for result in results))
         if any(result.reason != NO_REASON for result in results):
             return Cancelled(tuple(result.reason for result in results))
@@ -141,31 +163,43 @@ class Participant:
 
     async def _finish(self, body: FinishIntents) -> Body:
         self.must_lead(body.positions)
-        places = [place for place in self.rows.places() if place[0] in body.positions and self._own(place, body)]
+        places = []
+        for place in self.rows.places():
+            position, _, _ = place
+            if position in body.positions and self._intent_to_finish(place, body):
+                places.append(place)
         async with self.holding(places, map(item_beside, places)):
             changes, at = [], self._node.wall_clock()
             for place in places:
-                if (intent := self._own(place, body)) is not None:
+                # Read it again: another request may have finished it while we waited for the locks.
+                if (intent := self._intent_to_finish(place, body)) is not None:
                     changes.append(Change(*place, None, at))
                     if intents.applies(intent, body.committed):
-                        changes += changes_for(self._node, self._group, place[0], item_beside(place), intent.image)
+                        position, _, _ = place
+                        changes += changes_for(self._node, self._group, position, item_beside(place), intent.image)
             if changes:
                 await self.log(changes)
         return Written(None, None, ())
 
-    def _own(self, place: Position, body: FinishIntents) -> Intent | None:
+    def _intent_to_finish(self, place: Position, body: FinishIntents) -> Intent | None:
+        """Return the intent at ``place``, if it belongs to the attempt that is being finished."""
         intent = self.rows.read(place, Intent)
         return intent if intent is not None and intent.attempt == body.attempt else None
 
     # --- reads ----------------------------------------------------------------------------------------------------------
 
     async def _read(self, body: ReadTogether, until: float) -> Body:
+        """Serve one round of a read transaction.
+
+        The first round returns the items and the log position. A second round passes that position as
+        ``unchanged_since``, and only checks that the items have not changed.
+        """
         positions = [key_hash(key.partition_key) for key in body.keys]
         self.must_lead(positions)
         if body.unchanged_since is None:
             await self.rows.wait_for([beside(intents.KIND, key) for key in body.keys], until)
             self.must_lead(positions)
-        changed = self._changed(body)
+        changed = self._changed_keys(body)
         reasons = tuple(CONFLICT if key in changed or self.rows.conflicts(key) else NO_REASON for key in body.keys)
         if CONFLICT in reasons:
             return Cancelled(reasons)
@@ -180,24 +214,32 @@ class Participant:
         self._reads.take(2 * sum(read_units(size, strong=True) for size in sizes))
         return ItemsTogether(tuple(found), self._group.replica.applied_lsn)
 
-    def _changed(self, body: ReadTogether) -> set[ItemKey]:
-        """Keys that may have been written since the first read. Only the log shows an item that came and went."""
+    def _changed_keys(self, body: ReadTogether) -> set[ItemKey]:
+        """Return the keys that may have been written since the first round.
+
+        This reads the log, because comparing values would miss an item that was created and deleted again.
+        """
         replica, since = self._group.replica, body.unchanged_since
         if since is None or since == replica.applied_lsn:
             return set()
         if since + 1 < replica.first_lsn:
             return set(body.keys)
         entries = replica.entries(since + 1, replica.applied_lsn)
-        return {ItemKey(c.partition_key, c.sort_key) for entry in entries for c in changes_of(entry.payload)}
+        return {
+            ItemKey(change.partition_key, change.sort_key) for entry in entries for change in changes_of(entry.payload)
+        }
 
     # --- the log --------------------------------------------------------------------------------------------------------
 
     def _stamp(self) -> str:
-        """Differs between any two writes of one row, because each holds the row's lock until it is applied. Never an address."""
+        """Return an identifier for a write. It is only compared, never used to find the group.
+
+        It differs between any two writes of one row, because each holds the row's lock until it is applied.
+        """
         return f"{self._group.name}@{self._group.replica.applied_lsn}"
 
     def must_lead(self, positions: Iterable[int]) -> None:
-        """Raise unless this replica answers for these ring positions."""
+        """Raise unless this replica is the leader, and its partition holds all these ring positions."""
         group = self._group
         if not group.leads():
             raise NotLogged
@@ -206,13 +248,16 @@ class Participant:
 
     @asynccontextmanager
     async def holding(self, places: Sequence[Position], items: Iterable[ItemKey] = ()) -> AsyncIterator[None]:
-        """Lead, with the locks of system rows and items. All take them in one order, so there is no deadlock."""
-        keys = [*(ItemKey(b"", place[2]) for place in places), *items]
+        """Lock the system rows and items for the block, and check that this replica still leads.
+
+        Locks are always taken in key order, so there is no deadlock.
+        """
+        keys = [*(ItemKey(b"", sort_key) for _, _, sort_key in places), *items]
         with ExitStack() as stack:
             for key in sorted(keys, key=lambda key: (key.partition_key, key.sort_key)):
                 await self._locks.hold(key)
                 stack.callback(self._locks.release, key)
-            self.must_lead(place[0] for place in places)
+            self.must_lead(position for position, _, _ in places)
             yield
 
     async def log(self, changes: Sequence[Change]) -> None:

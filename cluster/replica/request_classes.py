@@ -24,12 +24,12 @@ from cluster.contract.store import ErrorKind
 from cluster.contract.transactions import THROTTLED
 
 UNCOUNTED = BeginTransaction | DecideTransaction | FinishIntents | GlobalSteps
-"""The bookkeeping of transactions and global tables."""
+"""The internal requests of transactions and global tables, which the metrics leave out."""
 WRITING = WriteItem | Overwrite | PrepareIntents | UNCOUNTED
 
 
 def operation_of(body: ItemRequest) -> str:
-    """``write``, ``strong_read``, ``eventual_read``, ``transaction`` or ``query``."""
+    """Return ``write``, ``strong_read``, ``eventual_read``, ``transaction`` or ``query``."""
     if isinstance(body, WriteItem | Overwrite):
         return "write"
     if isinstance(body, ReadItem):
@@ -38,7 +38,10 @@ def operation_of(body: ItemRequest) -> str:
 
 
 def positions_of(body: ItemRequest) -> list[int]:
-    """The ring positions of the keys that a request names. A scan or a read of an index has none: a split would not relieve it."""
+    """Return the hashes of a request's partition keys, which are used to choose where to split a hot partition.
+
+    A scan or a read of an index has none, because a split would not relieve that load.
+    """
     if isinstance(body, ReadItem | WriteItem | Overwrite):
         return [key_hash(body.key.partition_key)]
     if isinstance(body, ReadTogether):
@@ -60,7 +63,7 @@ _FAULT_OF = {
 
 
 def outcome_of(answer: Body) -> str:
-    """``success``, ``throttled``, ``customer_fault`` or ``server_fault``."""
+    """Return ``success``, ``throttled``, ``customer_fault`` or ``server_fault``."""
     if isinstance(answer, Refused):
         return _FAULT_OF.get(answer.kind, "server_fault")
     if isinstance(answer, Cancelled):

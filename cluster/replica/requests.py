@@ -1,4 +1,12 @@
-"""A replica answers requests: reads under its lease or as they come, writes through its group's log, each admitted and counted (shell)."""
+"""Serve the reads and writes that request routers send to one replica (shell).
+
+Any replica with current items serves eventual reads. Only the leader, under its lease, serves strong reads and writes.
+A write locks its key, is evaluated against the stored item, and is acknowledged once the group has committed it.
+:meth:`Requests.answer` handles every request; ``answer_at_once`` and ``begin`` are fast paths for the simplest ones.
+
+An *intent* is a transaction's pending write, which locks its item (see ``participant``). ``cutover.clear`` is True when
+no split is in the way (see ``cutover``). The *scrub* repairs damaged rows. Deadlines are on the event loop's clock.
+"""
 
 import asyncio
 from collections.abc import Callable
@@ -52,18 +60,18 @@ from cluster.storage.table import CorruptItem, Page, TableDamaged
 
 Writes = WriteItem | Overwrite
 ANSWER_SECONDS = 0.1
-"""So long before nobody waits any more, a read that waits for a damaged item gives up."""
-MENDED_ROWS = 100
-"""A read of many items has as many rows looked at, and mended, at once."""
+"""A request stops waiting this long before its deadline, so that the response still reaches the router."""
+REPAIR_BATCH_ROWS = 100
+"""When a read of many items finds a damaged row, this many rows after it are checked and repaired too."""
 
 
 class Requests:
-    """Of one hosted replica."""
+    """One replica's request handler, with its key locks, token buckets and counters."""
 
     def __init__(self, group: Group, *, evaluate: Evaluate, node: Host, clock: Callable[[], float]) -> None:
         self._group, self._evaluate, self._node, self._clock = group, evaluate, node, clock
         self.locks = KeyLocks()
-        """Held by whoever writes a key, or mends it."""
+        """Held by whoever writes a key, or repairs it."""
         self._counts: dict[tuple[str, str], Count] = {}
         self._reads = node.capacity.buckets(lambda: group.table, writes=False)
         self._writes = node.capacity.buckets(lambda: group.table, writes=True)
@@ -72,12 +80,21 @@ class Requests:
         )
         self._intents = self.participant.rows
         replication = group.table.replication
-        self._global = None if replication is None else GlobalRequests(
-            group, replication, node=node, participant=self.participant, evaluate=evaluate, clock=clock,
-            reads=self._reads, writes=self._writes,
-        )  # fmt: skip
+        self._global: GlobalRequests | None = None
+        if replication is not None:
+            self._global = GlobalRequests(
+                group,
+                replication,
+                node=node,
+                participant=self.participant,
+                evaluate=evaluate,
+                clock=clock,
+                reads=self._reads,
+                writes=self._writes,
+            )
         self.cutover = Cutover(group, node)
         self.read_heat, self.write_heat = Heat(), Heat()
+        """Track throttling and the keys in use, to decide whether and where to split the partition."""
 
     def forget(self, *, split: bool = False) -> None:
         """Drop what is cached of the system rows, because the role has changed or a ``split`` moves them."""
@@ -85,19 +102,21 @@ class Requests:
         self._intents.forget(split=split)
 
     async def answer(self, body: ItemRequest, deadline: float) -> Body:
-        """Answer a router, and count it. ``deadline``: on the loop's clock; after it nobody listens any more."""
+        """Handle a router's request, and count it in the metrics. The router stops waiting at ``deadline``."""
         answer = None if self.cutover.clear else await self._redirect(body, deadline)
         if answer is None:
             answer = await self._answer(body, deadline)
-            if not self.cutover.clear and _did_nothing(body, answer):  # a seal may have overtaken it
+            # A split may have ended this partition's service meanwhile, so that what the request read is stale.
+            if not self.cutover.clear and _wrote_nothing(body, answer):
                 answer = await self._redirect(body, deadline) or answer
-        self._note(body, answer)
+        self._record(body, answer)
         return answer
 
     async def _redirect(self, body: ItemRequest, deadline: float) -> Body | None:
         return await self.cutover.redirect(deadline - ANSWER_SECONDS, strong=getattr(body, "strong", True))
 
     async def _answer(self, body: ItemRequest, deadline: float) -> Body:
+        """Dispatch a request by its type, and turn exceptions into responses."""
         try:
             try:
                 if self._global is not None and self._global.takes(body):
@@ -109,11 +128,12 @@ class Requests:
                 elif isinstance(body, TransactionRequest):
                     answer = await self.participant.answer(body, deadline - ANSWER_SECONDS)
                 else:
+                    # An intent's transaction may already have committed, so a strong read waits for the outcome.
                     if body.strong and not self._intents.empty and self._group.leads():
                         await self._intents.wait_for(self._intents.met_by(body), deadline - ANSWER_SECONDS)
                     answer = self._read(body)
             except CorruptItem as error:
-                answer = await self._despite(error, body, deadline)
+                answer = await self._handle_corrupt_item(error, body, deadline)
         except TableDamaged as error:
             self._node.metrics.corrupt.inc()
             self._node.condemn(str(error))
@@ -125,7 +145,7 @@ class Requests:
         return answer
 
     def answer_at_once(self, body: ReadItem) -> Body | None:
-        """As :meth:`answer`, for a read of one item, which waits for nothing; None when it has to, because it is damaged or locked."""
+        """Serve a read of one item without waiting, or return None if it needs :meth:`answer`."""
         if self._global is not None and self._global.takes(body):
             return None
         if not self.cutover.clear:
@@ -139,14 +159,17 @@ class Requests:
         if type(answer) is ItemIs and not self.read_heat.hot:
             self._count("strong_read" if body.strong else "eventual_read", "success")
         else:
-            self._note(body, answer)
+            self._record(body, answer)
         return answer
 
-    def _note(self, body: ItemRequest, answer: Body) -> None:
+    def _record(self, body: ItemRequest, answer: Body) -> None:
+        """Update the metrics, and the load statistics for splits."""
         if isinstance(answer, NotLeader):
             self._node.metrics.redirects.inc()
         elif not isinstance(body, UNCOUNTED):
-            self._count(operation_of(body), outcome := outcome_of(answer))
+            operation = operation_of(body)
+            outcome = outcome_of(answer)
+            self._count(operation, outcome)
             heat = self.write_heat if isinstance(body, WRITING) else self.read_heat
             if outcome == "throttled" and positions_of(body):
                 heat.throttled(self._clock())
@@ -161,9 +184,9 @@ class Requests:
         count.value += 1
 
     def refuse(self, body: ItemRequest) -> Refused:
-        """An injected failure of the storage, counted as one."""
+        """Return the response for an injected storage failure, and count it like a real one."""
         refused = Refused(ErrorKind.INTERNAL, "storage failure")
-        self._note(body, refused)
+        self._record(body, refused)
         return refused
 
     def _not_leader(self, reason: str = "not_leader") -> NotLeader:
@@ -171,6 +194,8 @@ class Requests:
         return NotLeader(None if leader == self._node.name else leader, reason)
 
     def _read(self, body: ReadItem | ReadRange | ReadPage | ReadIndex) -> Body:
+        # This check prevents stale reads (see ``cluster.replication.lease``). Nothing is awaited between it and the
+        # read.
         if body.strong and not self._group.leads():
             return self._not_leader()
         if self._group.kept is not ITEMS:
@@ -179,12 +204,16 @@ class Requests:
             return Refused(ErrorKind.UNAVAILABLE, "the replica is catching up")
         if not self._reads.admits(self._clock()):
             return Refused(ErrorKind.THROTTLED, "the partition's read units are used up")
-        answer, size = self._look(body)
+        answer, size = self._read_table(body)
         self._reads.take(read_units(size, strong=body.strong))
         return answer
 
-    async def _despite(self, error: CorruptItem, body: ItemRequest, deadline: float) -> Body:
-        """A damaged item was met: never served. The leader mends it, and reads again; a follower lets it be mended."""
+    async def _handle_corrupt_item(self, error: CorruptItem, body: ItemRequest, deadline: float) -> Body:
+        """Handle a request that found a damaged item, which is never served.
+
+        For a plain read, the leader repairs the item and reads again. Otherwise the damage is reported and the request
+        refused.
+        """
         group, items = self._group, self._node.items
         while True:
             self._node.metrics.corrupt.inc()
@@ -192,8 +221,8 @@ class Requests:
             if isinstance(body, Writes | TransactionRequest | GlobalSteps) or not group.leads():
                 self._node.scrub.met(group.name, error)
                 return refused
-            near = 1 if isinstance(body, ReadItem) else MENDED_ROWS
-            places = items.damaged_from(group.name, error.place, near)
+            row_limit = 1 if isinstance(body, ReadItem) else REPAIR_BATCH_ROWS
+            places = items.damaged_from(group.name, error.place, row_limit)
             until = deadline - ANSWER_SECONDS
             if (
                 not await self._node.scrub.repaired(group.name, places, until)
@@ -205,7 +234,8 @@ class Requests:
             except CorruptItem as another:
                 error = another
 
-    def _look(self, body: ReadItem | ReadRange | ReadPage | ReadIndex) -> tuple[Body, int]:
+    def _read_table(self, body: ReadItem | ReadRange | ReadPage | ReadIndex) -> tuple[Body, int]:
+        """Read from the item table, and return the response and the number of bytes to charge for."""
         items = self._node.items
         if isinstance(body, ReadItem):
             position = key_hash(body.key.partition_key) if body.position is None else body.position
@@ -231,13 +261,20 @@ class Requests:
         return _items(page)
 
     def begin(self, body: Overwrite, reply: Callable[[Body], None]) -> bool:
-        """As :meth:`answer`, without a task; False when something is in the way: nothing was done, and :meth:`answer` knows what to do."""
+        """Start an unconditional write without creating a task, and call ``reply`` when it is decided.
+
+        Return False, with nothing written, if the write needs :meth:`answer`.
+        """
         group, node = self._group, self._node
-        free = group.leads() and not node.log.full and not node.sheds_writes() and self._writes.admits(self._clock())
-        if not free or self._global is not None or not self.cutover.clear or not self.locks.share_now(body.key):
+        may_write = (
+            group.leads() and not node.log.full and not node.sheds_writes() and self._writes.admits(self._clock())
+        )
+        if not may_write or self._global is not None or not self.cutover.clear:
+            return False
+        if not self.locks.share_now(body.key):
             return False
         try:
-            payload = self._overwriting(body)
+            payload = self._prepare_overwrite(body)
         except (CorruptItem, TableDamaged, StoreError):
             self.locks.release(body.key)
             return False
@@ -252,14 +289,14 @@ class Requests:
                 return
             assert isinstance(decision, Rejected)
             answer = self._rejected(decision)
-            self._note(body, answer)
+            self._record(body, answer)
             reply(answer)
 
         group.propose_then(payload, decided)
         return True
 
-    def _overwriting(self, body: Overwrite) -> bytes:
-        """The log's entry that makes it so; its cost is taken."""
+    def _prepare_overwrite(self, body: Overwrite) -> bytes:
+        """Charge for an unconditional write, and return the payload of its log entry."""
         if not self._intents.empty:
             self._intents.must_be_free(body.key)
         position = body.position
@@ -295,8 +332,9 @@ class Requests:
             self.locks.release(body.key)
 
     async def _replicate(self, body: WriteItem | Overwrite) -> Body:
+        """Evaluate a write, and commit the result through the log. The caller holds the key's lock."""
         if isinstance(body, Overwrite):
-            decision = await self._group.propose(self._overwriting(body))
+            decision = await self._group.propose(self._prepare_overwrite(body))
             return _WRITTEN if isinstance(decision, Accepted) else self._rejected(decision)
         if not self._intents.empty:
             self._intents.must_be_free(body.key)
@@ -330,7 +368,7 @@ _WRITTEN = Written(None, None, ())
 _encode = msgspec.msgpack.Encoder().encode
 
 
-def _did_nothing(body: ItemRequest, answer: Body) -> bool:
+def _wrote_nothing(body: ItemRequest, answer: Body) -> bool:
     return not isinstance(body, WRITING) or isinstance(answer, NotLeader | ConditionFalse)
 
 

@@ -1,4 +1,10 @@
-"""The intents and records that a leader holds: which there are, how old they are, and who waits for them (shell)."""
+"""A leader's index in memory of its transaction rows: which exist, how old they are, and who waits for them (shell).
+
+An *intent* is a transaction's pending write, which locks its item. It is *overdue* after ``intents.OVERDUE_SECONDS``. A
+*record* says whether a transaction has committed. Both are system rows in the item table. A row's *place* is the tuple
+(position on the hash ring, partition key, sort key); a system row has an empty partition key, and its sort key starts
+with its kind.
+"""
 
 import asyncio
 from collections.abc import Callable, Iterable, Sequence
@@ -15,31 +21,36 @@ from cluster.storage.system_rows import beside, item_beside
 from cluster.transactions import intents, records
 
 T = TypeVar("T")
+_SORT_KEY = 2
+"""The index of the sort key in a place."""
 _UNRESOLVED = "the outcome of a transaction on the item is not known yet"
 
 
 class TransactionRows:
-    """Valid only while the replica leads. Ages are on the leader's monotonic clock, and begin anew when it takes office."""
+    """The index, valid only while the replica leads. Ages are on its monotonic clock, and are reset by an election."""
 
     def __init__(self, group: str, node: Host, clock: Callable[[], float]) -> None:
         self._group, self._node, self._clock = group, node, clock
         self.empty = False
-        """True when it is known that there are none: plain requests test only this."""
+        """True if it is known that there are no such rows, so that plain requests can skip all other checks."""
         self._since: dict[Position, float] | None = None
+        """The time from which each row's age counts. None until it is loaded from the item table."""
         self._gone: dict[Position, asyncio.Event] = {}
+        """For each row that a read waits for, the event that is set when the row is deleted."""
         self._role_changes = 0
         self._inherited_age = intents.OVERDUE_SECONDS
 
     def forget(self, *, split: bool = False) -> None:
-        """The replica's role has changed, or a ``split`` moves the rows."""
+        """Drop the index and wake all waiting reads, because the role has changed or a ``split`` moves the rows."""
         self._inherited_age = 0.0 if split else intents.OVERDUE_SECONDS
         self.empty, self._since = False, None
         self._role_changes += 1
         while self._gone:
-            self._gone.popitem()[1].set()
+            _, event = self._gone.popitem()
+            event.set()
 
     def places(self) -> dict[Position, float]:
-        """Each row's place and time, oldest first."""
+        """Return each row's place and the time from which its age counts, oldest first."""
         if self._since is None:
             listed, now = self._node.items.system_places, self._clock()
             # An intent that has outlived its leader is overdue at once. One that a split has moved is not.
@@ -49,7 +60,7 @@ class TransactionRows:
         return self._since
 
     def applied(self, changes: Iterable[Change]) -> None:
-        """The leader has applied these."""
+        """Update the index with changes that the leader has just applied."""
         if self._since is None:
             return
         for change in changes:
@@ -69,19 +80,20 @@ class TransactionRows:
             self._since[place] = self._clock()
 
     def read(self, place: Position, kind: type[T]) -> T | None:
-        """The row's value; raises :class:`CorruptItem`."""
+        """Return the row decoded as ``kind``, or None if there is none. Raise :class:`CorruptItem` if it is damaged."""
         if place not in self.places():
             return None
-        body = self._node.items.get(self._group, place[0], ItemKey(b"", place[2]))
+        position, _, sort_key = place
+        body = self._node.items.get(self._group, position, ItemKey(b"", sort_key))
         return None if body is None else msgspec.msgpack.decode(body, type=kind)
 
     def age(self, place: Position) -> float:
-        """In seconds; 0 when there is no such row."""
+        """Return the row's age in seconds, or 0 if there is no such row."""
         since = self.places().get(place)
         return 0.0 if since is None else self._clock() - since
 
     def older_than(self, seconds: float) -> list[Position]:
-        """Oldest first."""
+        """Return the places of the rows that are at least this old, oldest first."""
         return list(takewhile(lambda place: self.age(place) >= seconds, self.places()))
 
     def locks(self, key: ItemKey) -> bool:
@@ -89,30 +101,31 @@ class TransactionRows:
         return beside(intents.KIND, key) in self.places()
 
     def conflicts(self, key: ItemKey) -> bool:
-        """As :meth:`locks`, but raises :class:`StoreError` when the intent is overdue."""
+        """Return True if the item has an intent. Raise :class:`StoreError` if it is overdue: that is the store's fault."""
         if self.age(beside(intents.KIND, key)) >= intents.OVERDUE_SECONDS:
             raise StoreError(ErrorKind.UNAVAILABLE, _UNRESOLVED)
         return self.locks(key)
 
     def must_be_free(self, key: ItemKey) -> None:
-        """Raise :class:`StoreError` when a plain write meets an intent."""
+        """Raise :class:`StoreError` if the item has an intent, which blocks a plain write."""
         if self.conflicts(key):
             raise StoreError(ErrorKind.CONFLICT)
 
     def met_by(self, read: ReadItem | ReadRange | ReadPage | ReadIndex) -> list[Position]:
-        """The places of the intents that could change what a read finds."""
+        """Return the places of the intents that could change what a read finds."""
         if isinstance(read, ReadItem):
             return [beside(intents.KIND, read.key)]
-        places = [place for place in self.places() if place[2].startswith(intents.KIND)]
+        places = [place for place in self.places() if place[_SORT_KEY].startswith(intents.KIND)]
         if isinstance(read, ReadPage):
             return places
         wanted = read.partition_key if isinstance(read, ReadRange) else read.wanted.partition_key
         return [place for place in places if wanted in (None, item_beside(place).partition_key)]
 
     async def wait_for(self, places: Sequence[Position], until: float) -> None:
-        """Wait until the intents that are at ``places`` now are gone; raises :class:`StoreError` at ``until`` (the loop's clock).
+        """Wait until the intents now at ``places`` are gone.
 
-        Later intents do not hold a read up: their transactions commit after it began.
+        Later intents do not delay the read, because their transactions commit after it began. Raise :class:`StoreError`
+        at ``until`` (event loop time), or if the index is dropped meanwhile.
         """
         before = self._role_changes
         events = [self._gone.setdefault(place, asyncio.Event()) for place in places if place in self.places()]

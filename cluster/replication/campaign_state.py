@@ -1,4 +1,7 @@
-"""The state of a follower that suspects its leader, and of a candidate (pure)."""
+"""The state of an election, and the rule by which its winner chooses the entries to propose again (pure).
+
+The steps of an election are in ``campaigning``. An LSN (log sequence number) is an entry's position in the log.
+"""
 
 from dataclasses import dataclass, field
 
@@ -7,37 +10,44 @@ from cluster.replication.messages import Ballot, Entry, Promise
 
 @dataclass(slots=True)
 class Canvass:
-    """A round of questions to the peers before anybody raises a ballot (DynamoDB, ATC 2022, §5: gray failures)."""
+    """A poll of the peers on whether they still hear the leader, like Raft's pre-vote.
+
+    It keeps a follower with a bad link from deposing a healthy leader (DynamoDB, ATC 2022, §5: gray failures).
+    """
 
     asked_at: float
     deadline: float
     unhealthy: set[str] = field(default_factory=set)
+    """The peers that replied that they hear no leader."""
     empty: set[str] = field(default_factory=set)
     """Those of them that have never stored anything."""
 
 
 @dataclass(slots=True)
 class Campaign:
-    """A candidacy. ``ballot`` is None while the candidate waits for the lease that it has itself granted."""
+    """A candidate's state. ``ballot`` is None while it waits for the lease that it granted to expire."""
 
     reason: str
     begins_at: float
     ends_at: float
     founding: bool = False
-    """No member has ever stored anything; so every one of them must vote, and one without a past may."""
+    """True in a new group, where no member has ever stored an entry. Replicas without saved state may then vote."""
     ballot: Ballot | None = None
     token: int = 0
-    """The own promise is on disk when this Append is."""
+    """The token of the Append that writes the candidate's own promise to disk."""
     voted: bool = False
+    """True once that promise is on disk, and so counts as a vote."""
     promises: dict[str, Promise] = field(default_factory=dict)
     ask_at: dict[str, float] = field(default_factory=dict)
-    """When each peer that has not promised is asked (again)."""
+    """When to send the next Prepare to each peer that has not promised."""
 
 
 def choose(own: tuple[Entry, ...], promises: list[Promise], ballot: Ballot, committed: int) -> tuple[Entry, ...]:
-    """Phase 2a's values above ``committed``: for every LSN the one of the highest ballot that any voter has accepted.
+    """Return the entries above ``committed`` that a new leader must propose again, under its own ``ballot``.
 
-    They are under ``ballot`` from now on; a hole becomes b"" (Lamport, "Paxos Made Simple", §2.2 and §3).
+    For each LSN, take the value that any voter accepted under the highest ballot. If a value was chosen there, it is
+    that one, because the quorum that stored it shares a member with the voters. A hole is filled with an empty entry
+    (Lamport, "Paxos Made Simple", §2.2 and §3).
     """
     best: dict[int, Entry] = {entry.lsn: entry for entry in own}
     for promise in promises:

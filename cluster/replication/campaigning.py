@@ -1,6 +1,12 @@
-"""A replica's steps towards leading: suspicion, canvass, lease wait, phase 1, victory (pure).
+"""Leader election: how a follower becomes a candidate, and then the leader (pure).
 
-Lamport, "Paxos Made Simple", §3 (one phase 1 for all instances); DynamoDB, ATC 2022, §5 (ask the peers before failing over).
+1. A follower that stops hearing its leader polls its peers, in a *canvass*. If one of them still hears the leader,
+   there is no election (DynamoDB, ATC 2022, §5).
+2. Otherwise it becomes a candidate, and waits until the lease that it granted to the old leader has expired.
+3. It sends Prepare with a higher ballot: one phase 1 for the whole log (Lamport, "Paxos Made Simple", §3).
+4. With promises from a quorum it leads, and proposes again every entry that may have been chosen.
+
+A *founding* election is that of a new group. Only there may replicas without saved state vote.
 """
 
 from cluster.replication.campaign_state import Campaign, Canvass, choose
@@ -20,172 +26,193 @@ from cluster.replication.roles import CANDIDATE, FOLLOWER, LEADER, SOUND
 from cluster.replication.state import State
 
 CAMPAIGN_HEARTBEATS = 6
-"""A candidate that has no quorum after so many heartbeats goes back to asking."""
+"""A candidate that has no quorum after this many heartbeat intervals becomes a follower again."""
 
 
-def suspect(s: State, at: float) -> None:
-    """Follower's timer. Silence for long enough: ask the peers; the answers, or their absence, decide (``on_answer``)."""
-    if at < s.suspect_at or not s.may_lead:
+def tick_follower(state: State, at: float) -> None:
+    """Run a follower's timer: poll the peers if the leader has been silent for too long."""
+    if at < state.suspect_at or not state.may_lead:
         return
-    if s.leader == s.node and s.ballot <= s.released:
-        campaign(s, "handed_over_to", at)
-    elif s.canvass is None or at >= s.canvass.deadline:
-        _ask_peers(s, at)
+    if state.leader == state.node and state.ballot <= state.released:
+        # The leader resigned and named this replica as its successor, so no poll is needed.
+        _start_campaign(state, "handed_over_to", at)
+    elif state.canvass is None or at >= state.canvass.deadline:
+        _campaign_or_poll(state, at)
 
 
-def _ask_peers(s: State, at: float) -> None:
-    """With a quorum of answers, none of them healthy, the last round decides; else there is another."""
-    if s.canvass is not None and _none_has_a_past(s):
-        campaign(s, "fresh_group", at, founding=True)
+def _campaign_or_poll(state: State, at: float) -> None:
+    """Start a campaign if the last poll showed that a quorum hears no leader. Otherwise start a new poll."""
+    if state.canvass is not None and _is_new_group(state):
+        _start_campaign(state, "fresh_group", at, founding=True)
         return
-    if s.canvass is not None and s.past is SOUND and len(s.canvass.unhealthy) + 1 >= majority(len(s.members)):
-        campaign(s, "leader_resigned" if s.ballot <= s.released else "leader_silent", at)
+    if (
+        state.canvass is not None
+        and state.past is SOUND
+        and len(state.canvass.unhealthy) + 1 >= majority(len(state.members))
+    ):
+        _start_campaign(state, "leader_resigned" if state.ballot <= state.released else "leader_silent", at)
         return
-    s.canvass = Canvass(at, at + s.timing.query_seconds)
-    for peer in s.peers:
-        s.send(peer, PeerQuery(at))
-    if not s.peers:
-        campaign(s, "leader_silent", at)
+    state.canvass = Canvass(at, at + state.timing.query_seconds)
+    for peer in state.peers:
+        state.send(peer, PeerQuery(at))
+    if not state.peers:
+        _start_campaign(state, "leader_silent", at)
 
 
-def _none_has_a_past(s: State) -> bool:
+def _is_new_group(state: State) -> bool:
     """Return True if every member reports that it has never stored anything. Only then may a group be founded.
 
     A member with a new disk looks like one that has never run; but another member that has stored something says so.
     """
-    return s.empty and s.canvass is not None and s.canvass.empty >= set(s.peers)
+    return state.empty and state.canvass is not None and state.canvass.empty >= set(state.peers)
 
 
-def on_answer(s: State, sender: str, m: PeerAnswer, at: float) -> None:
-    """One healthy answer is enough to stay a follower: the leader is there, only this replica does not hear it."""
-    if s.canvass is None or m.asked_at != s.canvass.asked_at:
+def on_answer(state: State, sender: str, message: PeerAnswer, at: float) -> None:
+    """Count a reply to the poll. If even one peer still hears the leader, remain a follower."""
+    if state.canvass is None or message.asked_at != state.canvass.asked_at:
         return
-    if m.healthy:
-        s.watch(at, s.timing.silence_seconds)
+    if message.healthy:
+        state.reset_election_timer(at, state.timing.silence_seconds)
         return
-    s.canvass.unhealthy.add(sender)
-    if m.empty:
-        s.canvass.empty.add(sender)
-    if s.empty:
-        # A group that may have to be founded hears everybody out; the deadline decides otherwise.
-        if _none_has_a_past(s):
-            _ask_peers(s, at)
+    state.canvass.unhealthy.add(sender)
+    if message.empty:
+        state.canvass.empty.add(sender)
+    if state.empty:
+        # The group may be new, which only the replies of all peers can prove. Wait for them until the deadline.
+        if _is_new_group(state):
+            _campaign_or_poll(state, at)
         return
-    others = sum(peer != s.leader for peer in s.peers)
-    if len(s.canvass.unhealthy) >= max(others, majority(len(s.members)) - 1):
-        _ask_peers(s, at)
+    # End the poll early once enough peers have replied. Do not wait for the suspected leader.
+    others = sum(peer != state.leader for peer in state.peers)
+    if len(state.canvass.unhealthy) >= max(others, majority(len(state.members)) - 1):
+        _campaign_or_poll(state, at)
 
 
-def campaign(s: State, reason: str, at: float, *, founding: bool = False) -> None:
-    """Become a candidate; phase 1 begins when the own grant has run out (``drive``)."""
-    s.become(CANDIDATE, reason)
-    begins_at = at + s.grant.remaining(at, s.released)
+def _start_campaign(state: State, reason: str, at: float, *, founding: bool = False) -> None:
+    """Become a candidate. Phase 1 begins once the lease that this replica granted has expired."""
+    state.become(CANDIDATE, reason)
+    # The candidate votes for itself, so it must respect its grant like any voter: the old leader may still serve reads.
+    begins_at = at + state.grant.remaining(at, state.released)
     if begins_at > at:
-        begins_at += s.timing.stagger_seconds * s.rank
-    ends_at = begins_at + CAMPAIGN_HEARTBEATS * s.timing.heartbeat_seconds
-    s.campaign = Campaign(reason, begins_at, ends_at, founding)
-    drive(s, at)
+        begins_at += state.timing.stagger_seconds * state.rank
+    ends_at = begins_at + CAMPAIGN_HEARTBEATS * state.timing.heartbeat_seconds
+    state.campaign = Campaign(reason, begins_at, ends_at, founding)
+    tick_candidate(state, at)
 
 
-def drive(s: State, at: float) -> None:
-    """Candidate's timer: raise the ballot when free to, ask who has not promised, give up in the end."""
-    c = s.campaign
-    assert c is not None
-    if at >= c.ends_at:
-        _count(s, c, at)
-        if s.campaign is c:
-            stand_down(s, "no_quorum", at, 0.0)
+def tick_candidate(state: State, at: float) -> None:
+    """Run a candidate's timer: raise the ballot when allowed, send or repeat Prepare, and give up at the deadline."""
+    campaign = state.campaign
+    assert campaign is not None
+    if at >= campaign.ends_at:
+        _count_votes(state, campaign, at)
+        if state.campaign is campaign:
+            stand_down(state, "no_quorum", at, 0.0)
         return
-    if at < c.begins_at:
+    if at < campaign.begins_at:
         return
-    if c.ballot is None:
-        _raise_ballot(s, c)
-    for peer in s.peers:
-        if c.ballot is not None and peer not in c.promises and at >= c.ask_at.get(peer, at):
-            c.ask_at[peer] = at + s.timing.retry_seconds
-            # Only when the own promise is on disk: after a crash the same ballot could be raised again, with less behind it.
-            s.send_when_promised(peer, Prepare(c.ballot, s.committed, s.log.last, s.released, c.founding, s.config_lsn))
+    if campaign.ballot is None:
+        _raise_ballot(state, campaign)
+    for peer in state.peers:
+        if campaign.ballot is not None and peer not in campaign.promises and at >= campaign.ask_at.get(peer, at):
+            campaign.ask_at[peer] = at + state.timing.retry_seconds
+            # The candidate's own promise must be on disk first. Otherwise it could crash, and use the same ballot again
+            # with a different log.
+            state.send_when_promised(
+                peer,
+                Prepare(
+                    campaign.ballot,
+                    state.committed,
+                    state.log.last,
+                    state.released,
+                    campaign.founding,
+                    state.config_lsn,
+                ),
+            )
 
 
-def _raise_ballot(s: State, c: Campaign) -> None:
-    c.ballot = Ballot(max(s.number, s.promised.number) + 1, s.node)
-    s.leader = None
-    s.enter(c.ballot)
-    s.promise(c.ballot)
-    c.token = s.token
+def _raise_ballot(state: State, campaign: Campaign) -> None:
+    campaign.ballot = Ballot(max(state.number, state.promised.number) + 1, state.node)
+    state.leader = None
+    state.enter(campaign.ballot)
+    state.promise(campaign.ballot)
+    campaign.token = state.token
 
 
-def stand_down(s: State, reason: str, at: float, delay: float) -> None:
-    """Back to follower; the next suspicion comes in ``delay`` seconds."""
-    s.become(FOLLOWER, reason)
-    s.watch(at, delay)
+def stand_down(state: State, reason: str, at: float, delay: float) -> None:
+    """Become a follower again, and wait ``delay`` seconds before the next poll."""
+    state.become(FOLLOWER, reason)
+    state.reset_election_timer(at, delay)
 
 
-def after_own_vote(s: State, token: int, at: float) -> None:
-    """The own promise is on disk: it counts."""
-    c = s.campaign
-    if c is not None and c.ballot is not None and c.token <= token:
-        c.voted = True
-        _count(s, c, at)
+def after_own_vote(state: State, token: int, at: float) -> None:
+    """Count the candidate's own vote, if its promise is now on disk."""
+    campaign = state.campaign
+    if campaign is not None and campaign.ballot is not None and campaign.token <= token:
+        campaign.voted = True
+        _count_votes(state, campaign, at)
 
 
-def on_promise(s: State, sender: str, m: Promise, at: float) -> None:
-    """A vote."""
-    c = s.campaign
-    if c is not None and m.ballot == c.ballot:
-        c.promises[sender] = m
-        _count(s, c, at)
+def on_promise(state: State, sender: str, message: Promise, at: float) -> None:
+    """Count a peer's vote, if it is for the current ballot."""
+    campaign = state.campaign
+    if campaign is not None and message.ballot == campaign.ballot:
+        campaign.promises[sender] = message
+        _count_votes(state, campaign, at)
 
 
-def on_refusal(s: State, sender: str, m: Refusal, at: float) -> None:
-    """No vote yet (the lease), or none at all."""
-    s.number = max(s.number, m.promised.number)
-    c = s.campaign
-    if c is None or m.ballot != c.ballot:
+def on_refusal(state: State, sender: str, message: Refusal, at: float) -> None:
+    """Handle a refused Prepare: retry later if the refusal is temporary, and otherwise give up the campaign."""
+    state.number = max(state.number, message.promised.number)
+    campaign = state.campaign
+    if campaign is None or message.ballot != campaign.ballot:
         return
-    if m.healthy:
-        stand_down(s, "peer_hears_leader", at, s.timing.silence_seconds)
-    elif m.reason == "lease":
-        c.ask_at[sender] = at + m.lease_remaining
-        c.ends_at = max(c.ends_at, at + m.lease_remaining + CAMPAIGN_HEARTBEATS * s.timing.heartbeat_seconds)
-    elif m.reason == "log_gone":
-        # A log replica knows more than this candidate, but cannot lead in its place: it teaches, and others may vote meanwhile.
-        c.ask_at[sender] = at + s.timing.retry_seconds
-    elif m.reason == "behind":
-        stand_down(s, "behind", at, 2 * s.timing.silence_seconds)
+    if message.healthy:
+        stand_down(state, "peer_hears_leader", at, state.timing.silence_seconds)
+    elif message.reason == "lease":
+        campaign.ask_at[sender] = at + message.lease_remaining
+        campaign.ends_at = max(
+            campaign.ends_at, at + message.lease_remaining + CAMPAIGN_HEARTBEATS * state.timing.heartbeat_seconds
+        )
+    elif message.reason == "log_gone":
+        # The voter is ahead of this candidate, but has no items and cannot lead instead. It sends the missing entries
+        # if it has them, and the others may vote meanwhile.
+        campaign.ask_at[sender] = at + state.timing.retry_seconds
+    elif message.reason == "behind":
+        stand_down(state, "behind", at, 2 * state.timing.silence_seconds)
     else:
-        stand_down(s, "higher_ballot", at, s.timing.heartbeat_seconds)
+        stand_down(state, "higher_ballot", at, state.timing.heartbeat_seconds)
 
 
-def _count(s: State, c: Campaign, at: float) -> None:
-    """A quorum of promises makes a leader, which re-proposes whatever may have been chosen.
-
-    First the candidate learns what is known to be chosen. If the group has changed meanwhile, these promises are of the wrong group.
-    """
-    # A founder waits for everybody while it can: whoever has not voted has no past, and would have to be replaced.
-    needed = len(s.members) if c.founding and at < c.ends_at else majority(len(s.members))
-    if not c.voted or len(c.promises) + 1 < needed:
+def _count_votes(state: State, campaign: Campaign, at: float) -> None:
+    """Become the leader if a quorum has promised, and propose again every entry that may have been chosen."""
+    # In a founding election, wait for all members until the deadline. One that misses it has no saved state, looks as
+    # if it had lost its disk, and would have to be replaced.
+    needed = len(state.members) if campaign.founding and at < campaign.ends_at else majority(len(state.members))
+    if not campaign.voted or len(campaign.promises) + 1 < needed:
         return
-    assert c.ballot is not None
-    before = s.config_lsn
-    for promise in c.promises.values():
-        learn_chosen(s, tuple(entry for entry in promise.entries if entry.lsn <= promise.committed))
-    if s.config_lsn != before:
-        stand_down(s, "members_changed", at, 0.0)
+    assert campaign.ballot is not None
+    old_config_lsn = state.config_lsn
+    for promise in campaign.promises.values():
+        learn_chosen(state, tuple(entry for entry in promise.entries if entry.lsn <= promise.committed))
+    if state.config_lsn != old_config_lsn:
+        # The entries just learned changed the membership, so these voters may no longer be a quorum.
+        stand_down(state, "members_changed", at, 0.0)
         return
-    own = s.log.between(s.committed + 1, s.log.last)
-    entries = choose(own, list(c.promises.values()), c.ballot, s.committed)
-    behind = {peer: promise.committed for peer, promise in c.promises.items()}
-    settled, change = _up_to_a_change(entries)
-    s.become(LEADER, "elected")
-    begin(s, settled, behind, at, provisional=change)
+    own = state.log.between(state.committed + 1, state.log.last)
+    entries = choose(own, list(campaign.promises.values()), campaign.ballot, state.committed)
+    committed_by_peer = {peer: promise.committed for peer, promise in campaign.promises.items()}
+    reproposed, has_change = _up_to_a_change(entries)
+    state.become(LEADER, "elected")
+    begin(state, reproposed, committed_by_peer, at, provisional=has_change)
 
 
 def _up_to_a_change(entries: tuple[Entry, ...]) -> tuple[tuple[Entry, ...], bool]:
-    """Entries up to the first change of members, and whether there is one.
+    """Return the entries up to and including the first membership change, and whether there is one.
 
-    Nothing above it can be chosen as far as these voters know: whoever proposes above a change has told its acceptors that the
-    change is committed, and then the candidate has just learned so.
+    The rest can be dropped. A leader that proposes beyond a change also tells its followers that the change is
+    committed. If any of these voters had accepted such a proposal, the candidate would just have learned of that
+    commit.
     """
     for index, entry in enumerate(entries):
         if entry.members is not None:

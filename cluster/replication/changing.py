@@ -1,6 +1,7 @@
-"""Change a group's members: the leader brings a newcomer up to date, and then the members vote (pure).
+"""Membership changes: the leader brings a new replica up to date, and then proposes the new list of members (pure).
 
-A change is an entry of the log; see ``membership`` for when it takes effect.
+To *teach* a node is to make it a *learner*, which receives the log but does not vote. The change itself is a log entry,
+and takes effect when it is committed (see ``membership``).
 """
 
 from collections import Counter
@@ -12,48 +13,58 @@ from cluster.replication.messages import ChangeMembers, Entry, Rejected, StopTea
 from cluster.replication.state import State
 
 
-def teach(s: State, m: Teach, at: float) -> None:
-    """Send the log to a node that is no member; its copies do not count (but for its zone), its lease grants wait until it votes."""
-    lead = s.lead
-    node = m.member.node
-    if lead is None or node in s.members or node in lead.learners:
-        return
-    lead.learners[node] = m.member
-    p = lead.progress[node] = Progress(1, 0, heard_at=at, born=m.born)
-    leading.ask_for_lease(s, node, at)
-    leading.send_entries(s, lead, node, p, at)
+def teach(state: State, request: Teach, at: float) -> None:
+    """Add a learner, and start sending it the log.
 
-
-def stop_teaching(s: State, m: StopTeaching) -> None:
-    """Forget a learner."""
-    if s.lead is not None and s.lead.learners.pop(m.node, None) is not None and m.node not in s.peers:
-        del s.lead.progress[m.node]
-
-
-def change(s: State, m: ChangeMembers, at: float) -> None:
-    """Propose the new members, or say why not."""
-    lead = s.lead
-    reason = leading.refusal(s, lead, at) or _refusal(s, lead, m, at)
-    if lead is None or reason:
-        s.effects.append(Rejected(m.proposal, reason, s.leader))
-        return
-    lsn = lead.change_lsn = s.log.last + 1
-    leading.add(s, lead, m.proposal, Entry(lsn, s.ballot, b"", m.members))
-    leading.flush(s, lead, at)
-
-
-def _refusal(s: State, lead: Leadership | None, m: ChangeMembers, at: float) -> str:
-    """Return the reason why the change cannot be proposed now, or "". A leader hands over instead of removing itself.
-
-    With members of whom no quorum has granted it a lease it would be out of office as soon as the change is committed.
+    Its copies count towards the two zones that a commit needs, but not towards the majority. Its lease grants count
+    only once it is a member.
     """
-    if lead is not None and lead.change_lsn > s.committed:
+    lead = state.lead
+    node = request.member.node
+    if lead is None or node in state.members or node in lead.learners:
+        return
+    lead.learners[node] = request.member
+    progress = lead.progress[node] = Progress(next=1, acked=0, heard_at=at, born=request.born)
+    leading.send_heartbeat(state, node, at)
+    leading.send_entries(state, lead, node, progress, at)
+
+
+def stop_teaching(state: State, request: StopTeaching) -> None:
+    """Forget a learner."""
+    if (
+        state.lead is not None
+        and state.lead.learners.pop(request.node, None) is not None
+        and request.node not in state.peers
+    ):
+        del state.lead.progress[request.node]
+
+
+def change(state: State, request: ChangeMembers, at: float) -> None:
+    """Propose a membership change, or reject it with a reason."""
+    lead = state.lead
+    reason = leading.refusal(state, lead, at) or _refusal(state, lead, request, at)
+    if lead is None or reason:
+        state.effects.append(Rejected(request.proposal, reason, state.leader))
+        return
+    lsn = lead.change_lsn = state.log.last + 1
+    leading.add(state, lead, request.proposal, Entry(lsn, state.ballot, b"", request.members))
+    leading.flush(state, lead, at)
+
+
+def _refusal(state: State, lead: Leadership | None, request: ChangeMembers, at: float) -> str:
+    """Return the reason why the change cannot be proposed now, or "" if it can."""
+    if lead is not None and lead.change_lsn > state.committed:
         return "change_pending"
-    # Another order changes who is preferred as the leader, and no quorum.
-    reordered = m.members != s.membership and Counter(m.members) == Counter(s.membership)
-    if not (reordered or differ_by_one(s.membership, m.members)) or s.node not in names(m.members):
+    # Reordering the members changes the preferred leader, but no quorum.
+    reordered = request.members != state.membership and Counter(request.members) == Counter(state.membership)
+    # Only one member changes at a time, so that every old quorum overlaps every new one.
+    if not (reordered or differ_by_one(state.membership, request.members)):
         return "invalid_change"
-    peers = tuple(node for node in names(m.members) if node != s.node)
-    if lead is not None and lead.lease.end_among(peers) <= at + s.timing.heartbeat_seconds:
+    # A leader never removes itself. It must hand over first.
+    if state.node not in names(request.members):
+        return "invalid_change"
+    # Without a lease from a quorum of the new members, the leader would have to step down once the change commits.
+    peers = tuple(node for node in names(request.members) if node != state.node)
+    if lead is not None and lead.lease.end_among(peers) <= at + state.timing.heartbeat_seconds:
         return "not_granted_yet"
     return ""

@@ -1,7 +1,9 @@
-"""A replica's handling of others' ballots: promise, accept, grant leases, apply, catch up (pure).
+"""A follower's work: vote, accept entries, grant leases, commit, and catch up (pure).
 
-An acceptor in the words of Lamport, "Paxos Made Simple", §2: it promises only to higher ballots (P1a) and answers only when that is on
-its disk. On top of it lies the lease: no promise while a grant binds (``lease``).
+This is the acceptor of Lamport's "Paxos Made Simple", §2. After promising a ballot it accepts nothing under a lower one
+(P1a), and it replies only when the promise is on disk. Leases add one rule: while its *grant* of a lease to one leader
+lasts, it votes for no other (see ``lease``). ``state`` explains the log positions ``received``, ``stored`` and
+``committed``.
 """
 
 from cluster.replication.leadership import BATCH_BYTES, BATCH_ENTRIES
@@ -37,220 +39,251 @@ SNAPSHOT_PATIENCE_SECONDS = 10.0
 """A snapshot that has not been installed by then is asked for again."""
 
 
-def on_prepare(s: State, sender: str, m: Prepare, at: float) -> None:
-    """Phase 1: promise, or say why not and until when."""
-    s.number = max(s.number, m.ballot.number)
-    s.released = max(s.released, m.released)
-    if (m.ballot == s.ballot and s.leader == sender) or not (s.becomes_member() or m.config_lsn > s.config_lsn):
+def on_prepare(state: State, sender: str, message: Prepare, at: float) -> None:
+    """Handle phase 1 of Paxos: promise the candidate's ballot, or refuse with a reason."""
+    state.number = max(state.number, message.ballot.number)
+    state.released = max(state.released, message.released)
+    if message.ballot == state.ballot and state.leader == sender:
+        return  # a late message from an election that the sender has already won
+    # Only members vote. A candidate with a newer membership knows better whether this replica is one.
+    if not (state.becomes_member() or message.config_lsn > state.config_lsn):
         return
-    if s.past is LOST or (s.past is NO_PAST and not m.founding):
-        s.send(sender, Lost(m.ballot))
+    if state.past is LOST or (state.past is NO_PAST and not message.founding):
+        # This replica may have forgotten promises and entries, so its vote could elect a leader that lacks committed
+        # writes.
+        state.send(sender, Lost(message.ballot))
         return
-    remaining = s.grant.remaining(at, s.released)
-    healthy = s.hears_leader(at) and s.ballot > s.released
-    if remaining > 0 and s.grant.ballot != m.ballot:
-        s.send(sender, Refusal(m.ballot, s.promised, "lease", remaining, healthy))
-    elif m.ballot < s.promised:
-        s.send(sender, Refusal(m.ballot, s.promised, "higher_ballot"))
-    elif s.committed - m.committed > BEHIND_ENTRIES or m.committed < s.log.first - 1:
-        s.send(sender, Refusal(m.ballot, s.promised, "behind" if s.may_lead else "log_gone"))
-        if not s.may_lead:
-            _teach(s, sender, m)
-        elif s.role is FOLLOWER:
-            s.suspect_at = at
+    remaining = state.grant.remaining(at, state.released)
+    healthy = state.hears_leader(at) and state.ballot > state.released
+    if remaining > 0 and state.grant.ballot != message.ballot:
+        # The old leader may still serve strong reads. A new leader's writes would make those reads stale.
+        state.send(sender, Refusal(message.ballot, state.promised, "lease", remaining, healthy))
+    elif message.ballot < state.promised:
+        state.send(sender, Refusal(message.ballot, state.promised, "higher_ballot"))
+    elif state.committed - message.committed > BEHIND_ENTRIES or message.committed < state.log.first - 1:
+        # A promise must carry every entry that the candidate lacks, but they are too many or already truncated.
+        state.send(sender, Refusal(message.ballot, state.promised, "behind" if state.may_lead else "log_gone"))
+        if not state.may_lead:
+            _send_chosen(state, sender, message)
+        elif state.role is FOLLOWER:
+            state.suspect_at = at  # this replica is the better candidate
     else:
-        _promise(s, sender, m, at)
+        _promise(state, sender, message, at)
 
 
-def _teach(s: State, sender: str, m: Prepare) -> None:
-    """A log replica (or one without items) cannot lead in the place of a candidate that knows less: it tells it what is committed."""
-    entries = s.log.batch(m.committed + 1, s.committed, BATCH_ENTRIES, BATCH_BYTES)
-    if entries and entries[0].lsn == m.committed + 1:
-        s.send(sender, Chosen(entries))
+def _send_chosen(state: State, sender: str, message: Prepare) -> None:
+    """Send committed entries to a candidate that is behind, because this replica cannot lead instead of it."""
+    entries = state.log.batch(message.committed + 1, state.committed, BATCH_ENTRIES, BATCH_BYTES)
+    if entries and entries[0].lsn == message.committed + 1:
+        state.send(sender, Chosen(entries))
 
 
-def _promise(s: State, sender: str, m: Prepare, at: float) -> None:
-    chosen = s.chosen
-    if s.role is not FOLLOWER:
-        s.become(FOLLOWER, "voted_for_another")
-    if m.ballot > s.promised:
-        s.promise(m.ballot)
-    s.leader = None
-    s.last_heard = NEVER
-    s.watch(at, s.timing.silence_seconds)
-    s.send_when_stored(sender, Promise(m.ballot, chosen, s.log.between(m.committed + 1, s.log.last)))
+def _promise(state: State, sender: str, message: Prepare, at: float) -> None:
+    chosen = state.chosen
+    if state.role is not FOLLOWER:
+        state.become(FOLLOWER, "voted_for_another")
+    if message.ballot > state.promised:
+        state.promise(message.ballot)
+    state.leader = None
+    state.last_heard = NEVER
+    state.reset_election_timer(at, state.timing.silence_seconds)
+    # The promise must survive a crash. It carries the accepted entries, so that the new leader loses none that was
+    # chosen.
+    state.send_when_stored(
+        sender, Promise(message.ballot, chosen, state.log.between(message.committed + 1, state.log.last))
+    )
 
 
-def obeys(s: State, sender: str, ballot: Ballot, at: float) -> bool:
+def _accept_leader(state: State, sender: str, ballot: Ballot, at: float) -> bool:
     """Return True, and follow ``sender``, if this replica accepts it as the leader.
 
-    An elected leader needs no vote here: its quorum of promises proves that no earlier lease is valid any more.
+    This replica need not have voted for it, and its grant to an earlier leader is no obstacle: the sender's quorum of
+    promises proves that no earlier lease is still valid.
     """
-    if s.past is not SOUND:
-        s.send(sender, Lost(ballot))
+    if state.past is not SOUND:
+        state.send(sender, Lost(ballot))
         return False
-    if ballot < s.promised:
-        s.send(sender, Outdated(ballot, s.promised))
+    if ballot < state.promised:
+        # The candidate that has our promise relies on us to accept nothing more under lower ballots.
+        state.send(sender, Outdated(ballot, state.promised))
         return False
-    if ballot <= s.released or sender == s.node:
+    if ballot <= state.released or sender == state.node:
         return False
-    s.leader = sender
-    if ballot > s.ballot:
-        s.enter(ballot)
-    if s.role is not FOLLOWER:
-        s.become(FOLLOWER, "superseded" if s.role is LEADER else "leader_heard")
-    if ballot > s.promised:
-        s.promise(ballot)
-    s.last_heard = at
-    s.canvass = None
-    s.suspect_at = at + s.timing.silence_seconds
+    state.leader = sender
+    if ballot > state.ballot:
+        state.enter(ballot)
+    if state.role is not FOLLOWER:
+        state.become(FOLLOWER, "superseded" if state.role is LEADER else "leader_heard")
+    if ballot > state.promised:
+        state.promise(ballot)
+    state.last_heard = at
+    state.canvass = None
+    state.suspect_at = at + state.timing.silence_seconds
     return True
 
 
-def on_heartbeat(s: State, sender: str, m: Heartbeat, at: float) -> None:
-    """Grant the lease; the promise to this ballot must be on disk before the leader may rely on the grant."""
-    if not obeys(s, sender, m.ballot, at):
+def on_heartbeat(state: State, sender: str, message: Heartbeat, at: float) -> None:
+    """Grant or renew the leader's lease."""
+    if not _accept_leader(state, sender, message.ballot, at):
         return
-    s.grant = Grant(m.ballot, at + s.timing.grant_seconds)
-    learn(s, m.committed)
-    s.send_when_promised(sender, HeartbeatReply(m.ballot, m.sent_at, s.received, s.stored, not s.log_only, s.born))
+    state.grant = Grant(message.ballot, at + state.timing.grant_seconds)
+    learn(state, message.committed)
+    # Grants are not written to disk. A restart restores the grant from the promised ballot, so that must be on disk
+    # first.
+    state.send_when_promised(
+        sender,
+        HeartbeatReply(message.ballot, message.sent_at, state.received, state.stored, not state.log_only, state.born),
+    )
 
 
-def on_committed(s: State, sender: str, m: Committed, at: float) -> None:  # noqa: ARG001 (it is no sign of life)
-    """The leader that this replica follows has committed more; from anybody else, or before the promise, it is nothing."""
-    if s.leader == sender and m.ballot == s.ballot == s.promised:
-        learn(s, m.committed)
+def on_committed(state: State, sender: str, message: Committed, at: float) -> None:  # noqa: ARG001 (resets no timer)
+    """Advance the commit position, if the message is from the leader that this replica follows and has promised."""
+    if state.leader == sender and message.ballot == state.ballot == state.promised:
+        learn(state, message.committed)
 
 
-def on_accept(s: State, sender: str, m: Accept, at: float) -> None:
-    """Phase 2: accept consecutive entries; what is held already is not written again."""
-    if not obeys(s, sender, m.ballot, at):
+def on_accept(state: State, sender: str, message: Accept, at: float) -> None:
+    """Handle phase 2 of Paxos: store the leader's entries, and acknowledge them once they are on disk."""
+    if not _accept_leader(state, sender, message.ballot, at):
         return
-    s.leader_committed = max(s.leader_committed, m.committed)
-    if m.entries and m.first - 1 == s.received == s.log.last:  # nearly always: the log only grows
-        s.log.replace(m.entries)
-        s.received = s.log.last
-        s.append(m.entries, to=sender)
-        learn(s, m.committed)
+    state.leader_committed = max(state.leader_committed, message.committed)
+    if message.entries and message.first - 1 == state.received == state.log.last:  # nearly always: the log only grows
+        state.log.replace(message.entries)
+        state.received = state.log.last
+        state.append(message.entries, to=sender)
+        learn(state, message.committed)
         return
-    if m.first > s.received + 1:
-        s.send(sender, AcceptReply(m.ballot, s.received, s.stored, gap=True, born=s.born))
+    if message.first > state.received + 1:
+        # An earlier Accept is missing. The log must have no holes, so the leader has to send again.
+        state.send(sender, AcceptReply(message.ballot, state.received, state.stored, gap=True, born=state.born))
         return
-    new = _not_held(s, m.entries)
+    new = _not_held(state, message.entries)
     if new:
-        entries = new + _surviving_tail(s, m, new[-1].lsn)
-        s.log.replace(entries)
-    s.received = max(s.received, m.first + len(m.entries) - 1)
+        entries = new + _surviving_tail(state, message, new[-1].lsn)
+        state.log.replace(entries)
+    state.received = max(state.received, message.first + len(message.entries) - 1)
     if new:
-        s.append(entries, to=sender)
+        state.append(entries, to=sender)
     else:
-        s.send_when_promised(sender, AcceptReply(m.ballot, s.received, s.stored, born=s.born))
-    learn(s, m.committed)
+        state.send_when_promised(sender, AcceptReply(message.ballot, state.received, state.stored, born=state.born))
+    learn(state, message.committed)
 
 
-def _not_held(s: State, entries: tuple[Entry, ...]) -> tuple[Entry, ...]:
-    """Without the leading entries that are committed here, or accepted under the same ballot (hence equal)."""
+def _not_held(state: State, entries: tuple[Entry, ...]) -> tuple[Entry, ...]:
+    """Return ``entries`` without the prefix that is committed here, or held under the same ballot and so equal."""
     for index, entry in enumerate(entries):
-        if entry.lsn > s.committed:
-            held = s.log.get(entry.lsn)
+        if entry.lsn > state.committed:
+            held = state.log.get(entry.lsn)
             if held is None or held.ballot != entry.ballot:
                 return entries[index:]
     return ()
 
 
-def _surviving_tail(s: State, m: Accept, end: int) -> tuple[Entry, ...]:
-    """Entries above ``end`` that an earlier leader may have had chosen: they stay until the new leader's own arrive.
+def _surviving_tail(state: State, message: Accept, end: int) -> tuple[Entry, ...]:
+    """Return the entries above ``end`` that must be kept, because an earlier leader may have committed them.
 
-    Above ``reproposed_to`` the new leader's quorum knew of none, so none was chosen, and they are dropped.
+    They stay until the new leader's copies arrive. Above ``reproposed_to`` the new leader's quorum knew of no entry, so
+    none was chosen there, and those are dropped.
     """
-    return s.log.between(end + 1, min(m.reproposed_to, s.log.last))
+    return state.log.between(end + 1, min(message.reproposed_to, state.log.last))
 
 
-def learn(s: State, committed: int) -> None:
-    """The leader has committed up to ``committed``: so is, here, what of it equals the leader's log and is on disk."""
-    s.leader_committed = max(s.leader_committed, committed)
-    if s.leader_committed > s.committed:
-        s.commit(min(s.leader_committed, s.stored))
+def learn(state: State, committed: int) -> None:
+    """Note the leader's commit position, and commit as far as the local log matches the leader's and is on disk."""
+    state.leader_committed = max(state.leader_committed, committed)
+    if state.leader_committed > state.committed:
+        state.commit(min(state.leader_committed, state.stored))
 
 
-def on_resign(s: State, _sender: str, m: Resign, at: float) -> None:
-    """The leader gave up its lease: nobody is bound by it any more."""
-    s.number = max(s.number, m.ballot.number)
-    s.released = max(s.released, m.ballot)
-    if m.ballot < s.ballot or s.role is LEADER:
+def on_resign(state: State, _sender: str, message: Resign, at: float) -> None:
+    """Handle a leader's resignation. It has released its lease, so an election need not wait for it to expire."""
+    state.number = max(state.number, message.ballot.number)
+    state.released = max(state.released, message.ballot)
+    if message.ballot < state.ballot or state.role is LEADER:
         return
-    s.last_heard = NEVER
-    if s.role is FOLLOWER:
-        s.leader = m.successor
-        s.watch(at, 0.0 if m.successor is None else NEVER if m.successor == s.node else s.timing.silence_seconds)
-    elif s.campaign is not None and s.campaign.ballot is None:
-        s.campaign.begins_at = at + s.timing.stagger_seconds * s.rank
+    state.last_heard = NEVER
+    if state.role is FOLLOWER:
+        state.leader = message.successor
+        if message.successor is None:
+            delay = 0.0
+        elif message.successor == state.node:
+            delay = NEVER  # minus infinity: campaign in this same step
+        else:
+            delay = state.timing.silence_seconds  # give the successor time to win
+        state.reset_election_timer(at, delay)
+    elif state.campaign is not None and state.campaign.ballot is None:
+        state.campaign.begins_at = at + state.timing.stagger_seconds * state.rank
 
 
-def on_log_gone(s: State, sender: str, m: LogGone, at: float) -> None:
-    """This replica needs a snapshot; the shell is told once, and again when nothing came of it or another leads.
+def on_log_gone(state: State, sender: str, message: LogGone, at: float) -> None:
+    """Request a snapshot, because the leader no longer has the entries that this replica needs.
 
-    Unless it has all that the leader's log lacks. An entry of the same ballot as the one that the leader has applied is that one, and so is
-    everything below it the leader's (a ballot's entries are stored in order). Then only these logs may still have it, for the archive: a leader
-    may have applied what others stored, and lost its power before its own disk had it.
+    The request is repeated only after a timeout, or for a different leader.
     """
-    if m.ballot != s.ballot or m.committed <= s.committed:
+    if message.ballot != state.ballot or message.committed <= state.committed:
         return
-    held = s.log.get(m.first - 1)
-    if held is not None and held.ballot == m.below:
-        s.received = max(s.received, held.lsn)
-        learn(s, held.lsn)
+    # No snapshot is needed if this replica holds the entry just before the leader's log, under the same ballot. It is
+    # then the same entry, and all earlier ones match too, because a ballot's entries are stored in order. The archive
+    # may need these copies: a leader can apply what its followers stored, and lose power before its own disk has it.
+    held = state.log.get(message.first - 1)
+    if held is not None and held.ballot == message.below:
+        state.received = max(state.received, held.lsn)
+        learn(state, held.lsn)
         return
-    if sender == s.snapshot_source and at < s.snapshot_asked_at + SNAPSHOT_PATIENCE_SECONDS:
+    if sender == state.snapshot_source and at < state.snapshot_asked_at + SNAPSHOT_PATIENCE_SECONDS:
         return
-    s.snapshot_asked_at, s.snapshot_source = at, sender
-    if s.log_only:
-        s.effects.append(NeedSnapshot(sender, m.first - 1, m.members))
+    state.snapshot_asked_at, state.snapshot_source = at, sender
+    if state.log_only:
+        state.effects.append(NeedSnapshot(sender, message.first - 1, message.members))
     else:
-        s.effects.append(NeedSnapshot(sender, m.committed))
+        state.effects.append(NeedSnapshot(sender, message.committed))
 
 
-def on_chosen(s: State, _sender: str, m: Chosen, at: float) -> None:
+def on_chosen(state: State, _sender: str, message: Chosen, at: float) -> None:
     """Adopt what others know to be committed. A candidate that was behind may then try again."""
-    if s.role is not LEADER and s.past is SOUND and learn_chosen(s, m.entries):
-        s.suspect_at = min(s.suspect_at, at)
+    if state.role is not LEADER and state.past is SOUND and learn_chosen(state, message.entries):
+        state.suspect_at = min(state.suspect_at, at)
 
 
-def learn_chosen(s: State, entries: tuple[Entry, ...]) -> bool:
-    """Take committed ``entries`` into the log; what is stored above them stays: it may be chosen as well. Whether any was new."""
-    new = tuple(entry for entry in entries if entry.lsn > s.committed)
-    if not new or new[0].lsn != s.committed + 1:
+def learn_chosen(state: State, entries: tuple[Entry, ...]) -> bool:
+    """Store and commit ``entries``, which are known to be chosen, and return whether any was added.
+
+    The entries above them are kept, because those may have been chosen too.
+    """
+    new = tuple(entry for entry in entries if entry.lsn > state.committed)
+    if not new or new[0].lsn != state.committed + 1:
         return False
-    tail = s.log.between(new[-1].lsn + 1, s.log.last)
-    s.log.replace(new + tail)
-    s.received = max(s.received, new[-1].lsn)
-    s.append(new + tail)
-    s.commit(new[-1].lsn)
+    tail = state.log.between(new[-1].lsn + 1, state.log.last)
+    state.log.replace(new + tail)
+    state.received = max(state.received, new[-1].lsn)
+    state.append(new + tail)
+    state.commit(new[-1].lsn)
     return True
 
 
-def on_snapshot(s: State, m: SnapshotInstalled) -> None:
-    """The table is at ``lsn`` now. Accepted entries above it stay: an acceptor forgets nothing."""
-    s.snapshot_asked_at = NEVER
-    if m.members and m.lsn >= s.config_lsn:
-        # Also when the log is ahead of the table: one that was set aside took with it who the members are.
-        s.adopt(m.members, m.lsn)
-    if m.lsn <= s.applied:
+def on_snapshot(state: State, message: SnapshotInstalled) -> None:
+    """Continue from an installed snapshot. Accepted entries above it are kept, because they may have been chosen."""
+    state.snapshot_asked_at = NEVER
+    if message.members and message.lsn >= state.config_lsn:
+        # Do this even if the log is ahead of the snapshot: a damaged item table that was discarded also held the
+        # membership.
+        state.adopt(message.members, message.lsn)
+    if message.lsn <= state.applied:
         return
-    s.log.truncate(m.lsn)
-    s.applied = m.lsn
-    s.committed = max(s.committed, m.lsn)
-    s.received = max(s.received, m.lsn)
-    s.commit(s.committed)
+    state.log.truncate(message.lsn)
+    state.applied = message.lsn
+    state.committed = max(state.committed, message.lsn)
+    state.received = max(state.received, message.lsn)
+    state.commit(state.committed)
 
 
-def on_query(s: State, sender: str, m: PeerQuery, at: float) -> None:
-    """Say whether this replica hears (or is) a healthy leader, and whether it has a past at all."""
-    s.send(sender, PeerAnswer(m.asked_at, s.hears_leader(at), s.empty))
+def on_query(state: State, sender: str, message: PeerQuery, at: float) -> None:
+    """Tell a peer whether this replica hears (or is) a healthy leader, and whether it has ever stored an entry."""
+    state.send(sender, PeerAnswer(message.asked_at, state.hears_leader(at), state.empty))
 
 
-def after_stored(s: State, to: str) -> None:
-    """Entries from the leader ``to`` reached the disk: say so, and apply what is committed of them."""
-    if s.role is FOLLOWER and s.leader == to and s.ballot == s.promised != NO_BALLOT:
-        s.send(to, AcceptReply(s.ballot, s.received, s.stored, born=s.born))
-    learn(s, 0)
+def after_stored(state: State, to: str) -> None:
+    """Acknowledge to the leader ``to`` that its entries are on disk, and apply those that are committed."""
+    if state.role is FOLLOWER and state.leader == to and state.ballot == state.promised != NO_BALLOT:
+        state.send(to, AcceptReply(state.ballot, state.received, state.stored, born=state.born))
+    learn(state, 0)  # no news from the leader, but ``stored`` has advanced

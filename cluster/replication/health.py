@@ -11,18 +11,22 @@ class PeerHealth:
     """One other replica."""
 
     silent_seconds: float
-    """It was not heard for so long."""
+    """The time since its last reply, or since the election if it has not replied."""
     lost: bool
-    """It says that it has lost its past, and does not vote."""
+    """True if it reports that it has lost its saved state, and so does not vote."""
     holds_items: bool
-    """It could lead: no log replica, and its items are not being rebuilt."""
+    """True if it could lead: it is not a log replica, and its items are not being rebuilt."""
     lag: int
     """Committed entries that are not known to be stored there."""
 
 
 @dataclass(frozen=True, slots=True)
 class Health:
-    """A group under its leader: the members, how each other member and learner is, and whether a change of members is open."""
+    """A group's members, and the health of each replica that receives the leader's log.
+
+    ``peers`` includes the ``learners``, which do not vote yet. ``change_open`` is True while a membership change is
+    proposed but not committed.
+    """
 
     members: Members
     peers: Mapping[str, PeerHealth]

@@ -1,4 +1,7 @@
-"""The state that only a leader has: its lease, its followers' progress, and the proposals in flight (pure)."""
+"""The state that only a leader has: its lease, its followers' progress, and the proposals in flight (pure).
+
+An LSN (log sequence number) is an entry's position in the log. The code that uses this state is in ``leading``.
+"""
 
 from collections import deque
 from dataclasses import dataclass, field
@@ -10,9 +13,9 @@ from cluster.replication.messages import Propose
 BATCH_ENTRIES = 128
 BATCH_BYTES = 256 * 1024
 WINDOW_ENTRIES = 512
-"""Entries sent to a follower and not yet fsynced there; more wait."""
+"""The leader stops sending to a follower that has this many entries not yet acknowledged as on disk."""
 APPENDS_IN_FLIGHT = 4
-"""Own Appends outstanding; further proposals gather for the next one (group commit)."""
+"""The limit on the leader's unfinished disk writes. Further proposals are batched into the next (group commit)."""
 UNCOMMITTED_ENTRIES = 4096
 """Uncommitted entries at the leader; more proposals are refused as ``overloaded``."""
 
@@ -22,10 +25,11 @@ class Progress:
     """One follower, seen from the leader."""
 
     next: int
+    """The LSN of the next entry to send."""
     acked: int
     """Where the flow-control window starts."""
     match: int = 0
-    """fsynced there under this ballot, as far as is known."""
+    """The highest LSN that it has reported as on disk under this ballot."""
     heard_at: float = NEVER
     sent_at: float = NEVER
     """When the last Accept was sent."""
@@ -33,11 +37,14 @@ class Progress:
     offered_at: float = NEVER
     """When it was last told to fetch a snapshot."""
     holds_items: bool = False
-    """It has said that it could lead."""
+    """True if it reports that it has the items, and so could lead."""
     born: int | None = None
-    """Only answers of this life count; None: it was there before this term of office, and so were all its answers."""
+    """The incarnation whose replies count: a replica that is removed and added again is a new incarnation.
+
+    None if it was a member before this leader was elected. All its replies then count.
+    """
     lost: bool = False
-    """It says that it has lost its past: it does not vote."""
+    """True if it reports that it has lost its saved state, and so does not vote."""
 
     def rewind(self, received: int, at: float) -> None:
         """Send again from after ``received``."""
@@ -56,18 +63,20 @@ class Handover:
 
 @dataclass(slots=True)
 class Leadership:
-    """The state of one term of office."""
+    """A leader's state, from its election until it steps down."""
 
     lease: Lease
     elected_at: float
     reproposed_to: int
+    """The last LSN inherited from earlier leaders. No strong read or write is served until it is applied."""
     progress: dict[str, Progress]
-    """Of the other voters and of those that are taught."""
+    """The progress of each follower and learner, by node."""
     flushed: int
-    """Up to here entries were handed to the WAL and may be sent."""
+    """The last LSN passed to the write-ahead log. Entries up to it may be sent to followers."""
     appends: int = 0
+    """The number of the leader's disk writes in flight."""
     pending: deque[tuple[int, int]] = field(default_factory=deque)
-    """(LSN, proposal) in order of LSN."""
+    """The uncommitted proposals as (LSN, proposal number), in order of LSN."""
     next_heartbeat: float = NEVER
     handover: Handover | None = None
     learners: dict[str, Member] = field(default_factory=dict)
@@ -77,13 +86,13 @@ class Leadership:
     deferred: deque[Propose] = field(default_factory=deque)
     """Proposals that wait for a change of members to be committed."""
     provisional: bool = False
-    """It leads only to settle a change of members that it found open; then another ballot is needed (``campaigning``)."""
+    """True if it leads only to commit an inherited membership change. The new members then hold another election."""
     preferred_since: float | None = None
     """Since when the preferred leader has been healthy and caught up."""
 
     def zones(self, members: Members) -> dict[str, str]:
-        """The zone of each voter and learner."""
-        return {m.node: m.zone for m in (*members, *self.learners.values())}
+        """Return the zone of each voter and learner."""
+        return {member.node: member.zone for member in (*members, *self.learners.values())}
 
     @property
     def deadline(self) -> float:

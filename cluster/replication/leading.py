@@ -1,7 +1,10 @@
-"""A leader's work: lease, log, commit, catch-up of its followers, and handover (pure).
+"""A leader's work: renew the lease, replicate and commit entries, and hand over leadership (pure).
 
-Phase 2 of Multi-Paxos (Lamport, "Paxos Made Simple", §3), pipelined; leases as in ``lease``; a planned hand-over releases the lease so
-that the successor need not wait (DynamoDB, ATC 2022, §6 deployments).
+This is phase 2 of Multi-Paxos (Lamport, "Paxos Made Simple", §3), pipelined. A new leader serves nothing until it is
+:func:`established`. A planned handover releases the lease, so that the successor need not wait for it to expire
+(DynamoDB, ATC 2022, §6 deployments).
+
+An LSN is an entry's position in the log. ``lead`` is the state that only a leader has (see ``leadership``).
 """
 
 from collections import deque
@@ -38,339 +41,375 @@ from cluster.replication.roles import CANDIDATE, FOLLOWER
 from cluster.replication.state import State
 
 COPIES = 2
-"""Fewer are no quorum, unless the group has but one member: the usual case is decided without counting further."""
+"""Fewer copies are never a quorum, except in a group of one. Testing this first usually avoids the full count."""
 
 
 def begin(
-    s: State, entries: tuple[Entry, ...], committed: dict[str, int], at: float, *, provisional: bool = False
+    state: State, entries: tuple[Entry, ...], committed: dict[str, int], at: float, *, provisional: bool = False
 ) -> None:
-    """Take office: re-propose ``entries`` to all, ask for the lease. ``committed``: how far each voter is.
+    """Start leading: propose the inherited ``entries`` again, and request a lease.
 
-    ``provisional``: the last of them is a change of members; when it is committed, the office ends (and begins anew, by the new
-    members' votes). Until then there is no lease: a quorum of the old members may not meet one of the new.
+    ``committed`` is each voter's commit position. ``provisional`` means that the last entry is a membership change. The
+    leader then only commits it and resigns, so that the new members hold an election. It gets no lease meanwhile,
+    because a quorum of the old members may not overlap a quorum of later ones.
     """
     if entries:
-        s.log.replace(entries)
-    s.received = s.log.last
-    s.leader = s.node
-    s.grant = Grant(s.ballot, at + s.timing.grant_seconds)
-    starts = {peer: min(committed.get(peer, s.committed), s.committed) for peer in s.peers}
-    progress = {peer: Progress(start + 1, start) for peer, start in starts.items()}
-    lease = Lease(s.timing, s.peers)
-    s.lead = Leadership(lease, at, s.log.last, progress, s.log.last, provisional=provisional)
-    s.lead.change_lsn = s.log.last if provisional else 0
+        state.log.replace(entries)
+    state.received = state.log.last
+    state.leader = state.node
+    state.grant = Grant(state.ballot, at + state.timing.grant_seconds)
+    starts = {peer: min(committed.get(peer, state.committed), state.committed) for peer in state.peers}
+    followers = {peer: Progress(next=start + 1, acked=start) for peer, start in starts.items()}
+    lease = Lease(state.timing, state.peers)
+    state.lead = Leadership(
+        lease,
+        elected_at=at,
+        reproposed_to=state.log.last,
+        progress=followers,
+        flushed=state.log.last,
+        provisional=provisional,
+    )
+    state.lead.change_lsn = state.log.last if provisional else 0
     if entries:
-        s.lead.appends += 1
-        s.append(entries, to=s.node)
-    if not s.peers:
+        state.lead.appends += 1
+        state.append(entries, to=state.node)
+    if not state.peers:
         lease.until = FOREVER
-    _heartbeat(s, s.lead, at)
-    for peer, p in progress.items():
-        send_entries(s, s.lead, peer, p, at)
+    _heartbeat(state, state.lead, at)
+    for peer, progress in followers.items():
+        send_entries(state, state.lead, peer, progress, at)
 
 
 # --- time ----------------------------------------------------------------------------------------------------------------
 
 
-def keep_office(s: State, at: float) -> None:
-    """Before anything else: no lease, no office."""
-    lead = s.lead
+def resign_if_lease_expired(state: State, at: float) -> None:
+    """Resign if the lease has expired, or was not granted in time: another leader may now be elected."""
+    lead = state.lead
     if lead is not None and at >= lead.deadline:
-        resign(s, "lease_expired" if lead.lease.until != NEVER else "not_established", None, at)
+        resign(state, "lease_expired" if lead.lease.until != NEVER else "not_established", None, at)
 
 
-def lead_on(s: State, at: float) -> None:
-    """Leader's timer."""
-    lead = s.lead
+def tick_leader(state: State, at: float) -> None:
+    """Run a leader's timer: send heartbeats, and end a handover that has timed out."""
+    lead = state.lead
     if lead is None:
         return
     if at >= lead.next_heartbeat:
-        _heartbeat(s, lead, at)
-        _consider_return(s, lead, at)
+        _heartbeat(state, lead, at)
+        _return_to_preferred_leader(state, lead, at)
     if lead.handover is not None and at >= lead.handover.deadline:
-        if lead.handover.successor == s.node:
-            # Without those that obey a higher ballot nothing may ever commit, in two zones: do not wait for it.
-            resign(s, "ballot_outdated", s.node, at)
+        if lead.handover.successor == state.node:
+            # Stop waiting for the pending entries (see ``on_outdated``). Without the followers that promised a
+            # higher ballot, they may never be stored in the two zones that a commit needs.
+            resign(state, "ballot_outdated", state.node, at)
         else:
             lead.handover = None
 
 
-def _heartbeat(s: State, lead: Leadership, at: float) -> None:
-    # All leaders of a node (and of a machine) beat together, so that their heartbeats and the answers share messages.
-    lead.next_heartbeat = at + s.timing.heartbeat_seconds - at % s.timing.heartbeat_seconds
+def _heartbeat(state: State, lead: Leadership, at: float) -> None:
+    # Align heartbeats to the clock, so that all leaders on a machine send together, and can share network messages.
+    lead.next_heartbeat = at + state.timing.heartbeat_seconds - at % state.timing.heartbeat_seconds
     for peer in lead.progress:
-        ask_for_lease(s, peer, at)
+        send_heartbeat(state, peer, at)
 
 
-def ask_for_lease(s: State, peer: str, at: float) -> None:
-    """A heartbeat to one."""
-    s.send(peer, Heartbeat(s.ballot, at, s.committed, s.log.last))
+def send_heartbeat(state: State, peer: str, at: float) -> None:
+    """Send a heartbeat to ``peer``, which is also a request to renew the lease."""
+    state.send(peer, Heartbeat(state.ballot, at, state.committed, state.log.last))
 
 
-def on_heartbeat_reply(s: State, sender: str, m: HeartbeatReply, at: float) -> None:
-    """A renewal granted; and, since the network keeps order mostly, a hint at Accepts that were lost."""
-    lead = s.lead
-    if lead is None or m.ballot != s.ballot:
+def on_heartbeat_reply(state: State, sender: str, message: HeartbeatReply, at: float) -> None:
+    """Count a follower's renewal of the lease, and resend any entries that it has missed."""
+    lead = state.lead
+    if lead is None or message.ballot != state.ballot:
         return
-    p = lead.progress[sender]
-    if p.born is not None and m.born != p.born:
-        return
-    p.heard_at, p.lost, p.holds_items = at, False, m.holds_items
+    progress = lead.progress[sender]
+    if progress.born is not None and message.born != progress.born:
+        return  # from an earlier incarnation of the replica, whose data is gone
+    progress.heard_at = at
+    progress.lost = False
+    progress.holds_items = message.holds_items
     if not lead.provisional:
-        lead.lease.acknowledged(sender, m.sent_at)
-    s.grant = Grant(s.ballot, at + s.timing.grant_seconds)
-    lost = m.received < p.next - 1 and p.sent_at < m.sent_at
-    if lost or m.received >= p.next:
-        p.rewind(m.received, at)
-    _stored(s, sender, p, m.stored, at)
+        lead.lease.acknowledged(sender, message.sent_at)
+    # The leader is part of its own lease quorum, so it too must vote for nobody else.
+    state.grant = Grant(state.ballot, at + state.timing.grant_seconds)
+    # Messages mostly arrive in order, so an Accept that was sent before this heartbeat and has not arrived is probably
+    # lost.
+    accept_was_lost = message.received < progress.next - 1 and progress.sent_at < message.sent_at
+    if accept_was_lost or message.received >= progress.next:
+        progress.rewind(message.received, at)
+    _on_follower_stored(state, sender, progress, message.stored, at)
 
 
 # --- entries -------------------------------------------------------------------------------------------------------------
 
 
-def propose_all(s: State, m: ProposeAll, at: float) -> None:
-    """Take them in order, then hand them on together."""
-    lead = s.lead
-    fit = m.proposals and s.log.last - s.committed + len(m.proposals) <= UNCOMMITTED_ENTRIES
-    if fit and lead is not None and lead.change_lsn <= s.committed and not refusal(s, lead, at):
-        first = s.log.last + 1
-        s.log.replace([Entry(lsn, s.ballot, each.payload) for lsn, each in enumerate(m.proposals, first)])
-        lead.pending.extend(enumerate([each.proposal for each in m.proposals], first))
-        s.received = s.log.last
+def propose_all(state: State, message: ProposeAll, at: float) -> None:
+    """Append a batch of proposals in order, and then write and send them together."""
+    lead = state.lead
+    has_room = message.proposals and state.log.last - state.committed + len(message.proposals) <= UNCOMMITTED_ENTRIES
+    if has_room and lead is not None and lead.change_lsn <= state.committed and not refusal(state, lead, at):
+        # The fast path: no proposal has to be rejected or deferred.
+        first = state.log.last + 1
+        state.log.replace([Entry(lsn, state.ballot, each.payload) for lsn, each in enumerate(message.proposals, first)])
+        lead.pending.extend(enumerate([each.proposal for each in message.proposals], first))
+        state.received = state.log.last
     else:
-        for proposal in m.proposals:
-            _take(s, proposal, at)
-    if s.lead is not None:
-        flush(s, s.lead, at)
+        for proposal in message.proposals:
+            _admit_proposal(state, proposal, at)
+    if state.lead is not None:
+        flush(state, state.lead, at)
 
 
-def propose(s: State, m: Propose, at: float) -> None:
-    """Take one proposal."""
-    _take(s, m, at)
-    if s.lead is not None:
-        flush(s, s.lead, at)
+def propose(state: State, message: Propose, at: float) -> None:
+    """Append one proposal, and then write and send it."""
+    _admit_proposal(state, message, at)
+    if state.lead is not None:
+        flush(state, state.lead, at)
 
 
-def _take(s: State, m: Propose, at: float) -> None:
-    """Give the payload the next LSN, or say why not; while a change of members is open, it waits."""
-    lead = s.lead
-    reason = refusal(s, lead, at)
+def _admit_proposal(state: State, message: Propose, at: float) -> None:
+    """Append a proposal to the log, reject it, or defer it until a membership change is committed."""
+    lead = state.lead
+    reason = refusal(state, lead, at)
     if lead is None or reason:
-        s.effects.append(Rejected(m.proposal, reason, s.leader))
-    elif lead.change_lsn > s.committed:
-        lead.deferred.append(m)
+        state.effects.append(Rejected(message.proposal, reason, state.leader))
+    elif lead.change_lsn > state.committed:
+        # The change decides which quorum must store the entries after it.
+        lead.deferred.append(message)
     else:
-        add(s, lead, m.proposal, Entry(s.log.last + 1, s.ballot, m.payload))
+        add(state, lead, message.proposal, Entry(state.log.last + 1, state.ballot, message.payload))
 
 
-def add(s: State, lead: Leadership, proposal: int, entry: Entry) -> None:
-    """The next entry of the log, on behalf of ``proposal``; :func:`flush` hands it on."""
-    s.log.append(entry)
-    s.received = entry.lsn
+def add(state: State, lead: Leadership, proposal: int, entry: Entry) -> None:
+    """Append a proposal's entry to the log in memory. :func:`flush` writes and sends it."""
+    state.log.append(entry)
+    state.received = entry.lsn
     lead.pending.append((entry.lsn, proposal))
 
 
-def refusal(s: State, lead: Leadership | None, at: float) -> str:
+def refusal(state: State, lead: Leadership | None, at: float) -> str:
     """Return the reason why no proposal is accepted now, or "" if one is."""
     if lead is None:
-        return "waiting_for_lease" if s.role is CANDIDATE else "not_leader"
-    if not established(s, lead, at):
+        return "waiting_for_lease" if state.role is CANDIDATE else "not_leader"
+    if not established(state, lead, at):
         return "waiting_for_lease"
     if lead.handover is not None:
         return "handing_over"
-    return "overloaded" if s.log.last - s.committed + len(lead.deferred) >= UNCOMMITTED_ENTRIES else ""
+    return "overloaded" if state.log.last - state.committed + len(lead.deferred) >= UNCOMMITTED_ENTRIES else ""
 
 
-def established(s: State, lead: Leadership, at: float) -> bool:
-    """The lease is valid, and whatever earlier leaders may have committed is committed and applied here."""
-    return lead.lease.valid(at) and s.applied >= lead.reproposed_to and not lead.provisional
+def established(state: State, lead: Leadership, at: float) -> bool:
+    """Return whether the leader may serve strong reads and accept writes.
+
+    Each condition prevents a stale read (``lease`` has the whole argument):
+
+    * The lease is valid, so no later leader exists that could have committed a newer write.
+    * The inherited entries are applied, so the items include every write that an earlier leader acknowledged.
+    * The leader is not provisional. If it is, newer members may have committed writes that its voters never saw.
+    """
+    return lead.lease.valid(at) and state.applied >= lead.reproposed_to and not lead.provisional
 
 
-def flush(s: State, lead: Leadership, at: float) -> None:
-    """Hand gathered entries to the WAL and to the followers, unless enough Appends are under way: then they gather."""
-    if lead.flushed >= s.log.last or lead.appends >= APPENDS_IN_FLIGHT:
+def flush(state: State, lead: Leadership, at: float) -> None:
+    """Write the new entries to disk and send them to the followers, unless too many disk writes are in flight."""
+    if lead.flushed >= state.log.last or lead.appends >= APPENDS_IN_FLIGHT:
         return
-    entries = s.log.between(lead.flushed + 1, s.log.last)
-    lead.flushed = s.log.last
+    entries = state.log.between(lead.flushed + 1, state.log.last)
+    lead.flushed = state.log.last
     lead.appends += 1
-    s.append(entries, to=s.node)
-    for peer, p in lead.progress.items():
-        send_entries(s, lead, peer, p, at)
+    state.append(entries, to=state.node)
+    for peer, progress in lead.progress.items():
+        send_entries(state, lead, peer, progress, at)
 
 
-def send_entries(s: State, lead: Leadership, peer: str, p: Progress, at: float) -> None:
-    """Send what the follower's window allows, in bounded batches; from the log only."""
-    while p.next <= lead.flushed and p.next - 1 - p.acked < WINDOW_ENTRIES:
-        if p.next < s.log.first:
-            _offer_snapshot(s, peer, p, at)
+def send_entries(state: State, lead: Leadership, peer: str, progress: Progress, at: float) -> None:
+    """Send a follower as many batches as its window allows. Offer a snapshot if the entries are truncated."""
+    while progress.next <= lead.flushed and progress.next - 1 - progress.acked < WINDOW_ENTRIES:
+        if progress.next < state.log.first:
+            _offer_snapshot(state, peer, progress, at)
             return
-        entries = s.log.batch(p.next, lead.flushed, BATCH_ENTRIES, BATCH_BYTES)
-        s.send(peer, Accept(s.ballot, p.next, entries, s.committed, lead.reproposed_to))
-        p.next += len(entries)
-        p.sent_at = at
+        entries = state.log.batch(progress.next, lead.flushed, BATCH_ENTRIES, BATCH_BYTES)
+        state.send(peer, Accept(state.ballot, progress.next, entries, state.committed, lead.reproposed_to))
+        progress.next += len(entries)
+        progress.sent_at = at
 
 
-def _offer_snapshot(s: State, peer: str, p: Progress, at: float) -> None:
-    if at >= p.offered_at + s.timing.heartbeat_seconds:
-        p.offered_at = at
-        s.send(peer, LogGone(s.ballot, s.committed, s.log.first, s.membership, s.log.below))
+def _offer_snapshot(state: State, peer: str, progress: Progress, at: float) -> None:
+    if at >= progress.offered_at + state.timing.heartbeat_seconds:
+        progress.offered_at = at
+        state.send(peer, LogGone(state.ballot, state.committed, state.log.first, state.membership, state.log.below))
 
 
-def on_accept_reply(s: State, sender: str, m: AcceptReply, at: float) -> None:
-    """A follower has stored more, or misses something."""
-    lead = s.lead
-    if lead is None or m.ballot != s.ballot:
+def on_accept_reply(state: State, sender: str, message: AcceptReply, at: float) -> None:
+    """Record how much a follower has stored, and resend entries if it reports a gap."""
+    lead = state.lead
+    if lead is None or message.ballot != state.ballot:
         return
-    p = lead.progress[sender]
-    if p.born is not None and m.born != p.born:
-        return
-    p.heard_at, p.lost = at, False
-    if (
-        m.gap
-        and m.received < p.next - 1
-        and not (p.acked == m.received and at < p.rewound_at + 0.2 * s.timing.heartbeat_seconds)
-    ):
-        p.rewind(m.received, at)
-    _stored(s, sender, p, m.stored, at)
+    progress = lead.progress[sender]
+    if progress.born is not None and message.born != progress.born:
+        return  # from an earlier incarnation of the replica, whose data is gone
+    progress.heard_at, progress.lost = at, False
+    if message.gap and message.received < progress.next - 1:
+        # Every Accept in flight behind a lost one reports the same gap. Do not resend for each of them.
+        just_resent = (
+            progress.acked == message.received and at < progress.rewound_at + 0.2 * state.timing.heartbeat_seconds
+        )
+        if not just_resent:
+            progress.rewind(message.received, at)
+    _on_follower_stored(state, sender, progress, message.stored, at)
 
 
-def _stored(s: State, peer: str, p: Progress, stored: int, at: float) -> None:
-    lead = s.lead
+def _on_follower_stored(state: State, peer: str, progress: Progress, stored: int, at: float) -> None:
+    lead = state.lead
     assert lead is not None
-    p.acked = max(p.acked, min(stored, p.next - 1))
-    if stored > p.match:
-        p.match = stored
-        if stored > s.committed:
-            advance(s, lead, at)
-    if s.lead is not lead:
-        return
-    if p.next <= lead.flushed:
-        send_entries(s, lead, peer, p, at)
+    progress.acked = max(progress.acked, min(stored, progress.next - 1))
+    if stored > progress.match:
+        progress.match = stored
+        if stored > state.committed:
+            advance(state, lead, at)
+    if state.lead is not lead:
+        return  # a provisional leader resigned in ``advance``
+    if progress.next <= lead.flushed:
+        send_entries(state, lead, peer, progress, at)
     if lead.handover is not None:
-        hand_over_when_ready(s, lead, at)
+        hand_over_when_ready(state, lead, at)
 
 
-def after_own_append(s: State, at: float) -> None:
-    """The leader's own Append is on disk: one vote more, and room for the next."""
-    lead = s.lead
+def after_own_append(state: State, at: float) -> None:
+    """Count the leader's own finished disk write towards the quorum, and start the next write."""
+    lead = state.lead
     if lead is None:
         return
     lead.appends = max(0, lead.appends - 1)
-    advance(s, lead, at)
-    if s.lead is not lead:
-        return
-    flush(s, lead, at)
+    advance(state, lead, at)
+    if state.lead is not lead:
+        return  # a provisional leader resigned in ``advance``
+    flush(state, lead, at)
     if lead.handover is not None:
-        hand_over_when_ready(s, lead, at)
+        hand_over_when_ready(state, lead, at)
 
 
-def advance(s: State, lead: Leadership, at: float) -> None:
-    """Commit what a quorum has stored under this ballot, answer its proposals, and let the followers' readers see it.
+def advance(state: State, lead: Leadership, at: float) -> None:
+    """Commit what a quorum has stored under this ballot, and acknowledge those proposals.
 
-    While more entries are on their way, the next Accept tells the followers how far is committed; after the last, a Committed does.
+    Copies under older ballots do not count, because a later leader could still replace them. Followers need the commit
+    position for eventual reads. They get it with the next Accept, or in a Committed message once the whole log is
+    committed.
     """
-    stored = {s.node: s.stored}
-    copies = int(stored[s.node] > s.committed)
-    for peer, p in lead.progress.items():
-        stored[peer] = p.match
-        copies += p.match > s.committed
-    if copies < COPIES and copies < len(s.membership):
+    stored = {state.node: state.stored}
+    copies = int(stored[state.node] > state.committed)
+    for peer, progress in lead.progress.items():
+        stored[peer] = progress.match
+        copies += progress.match > state.committed
+    if copies < COPIES and copies < len(state.membership):
         return
-    upto = _chosen(s, lead, stored)
-    if upto <= s.committed:
+    upto = _chosen(state, lead, stored)
+    if upto <= state.committed:
         return
-    s.commit(upto)
+    # Apply before acknowledging, so that a read that follows the acknowledgement sees the write.
+    state.commit(upto)
     while lead.pending and lead.pending[0][0] <= upto:
         lsn, proposal = lead.pending.popleft()
-        s.effects.append(Accepted(proposal, lsn))
-    if upto == s.log.last:
-        message = Committed(s.ballot, s.committed)
+        state.effects.append(Accepted(proposal, lsn))
+    if upto == state.log.last:
+        message = Committed(state.ballot, state.committed)
         for peer in lead.progress:
-            s.send(peer, message)
-    if lead.provisional and s.committed >= lead.reproposed_to:
-        resign(s, "members_changed", s.node if s.may_lead else None, at)
-    elif lead.deferred and lead.change_lsn <= s.committed:
+            state.send(peer, message)
+    if lead.provisional and state.committed >= lead.reproposed_to:
+        resign(state, "members_changed", state.node if state.may_lead else None, at)
+    elif lead.deferred and lead.change_lsn <= state.committed:
         waiting, lead.deferred = lead.deferred, deque()
-        for proposal_ in waiting:
-            propose(s, proposal_, at)
+        for deferred in waiting:
+            propose(state, deferred, at)
 
 
-def _chosen(s: State, lead: Leadership, stored: dict[str, int]) -> int:
+def _chosen(state: State, lead: Leadership, stored: dict[str, int]) -> int:
     """Return the committed position.
 
     A removal also needs a quorum of the remaining members, or acknowledged writes could be lost.
     """
-    upto = chosen(stored, s.membership, lead.zones(s.membership))
-    change = s.log.get(lead.change_lsn) if s.committed < lead.change_lsn <= upto else None
-    if change is not None and change.members is not None and len(change.members) < len(s.membership):
-        staying = chosen(stored, change.members, lead.zones(s.membership))
+    upto = chosen(stored, state.membership, lead.zones(state.membership))
+    change = state.log.get(lead.change_lsn) if state.committed < lead.change_lsn <= upto else None
+    if change is not None and change.members is not None and len(change.members) < len(state.membership):
+        staying = chosen(stored, change.members, lead.zones(state.membership))
         return upto if staying >= lead.change_lsn else lead.change_lsn - 1
     return upto
 
 
-# --- leaving office ------------------------------------------------------------------------------------------------------
+# --- stepping down -------------------------------------------------------------------------------------------------------
 
 
-def resign(s: State, reason: str, successor: str | None, at: float) -> None:
-    """Give up office and lease, and tell the others that nobody is bound by it any more."""
-    s.released = max(s.released, s.ballot)
-    s.leader = successor
-    s.last_heard = NEVER
-    s.become(FOLLOWER, reason)
-    s.enter(s.ballot)
-    for peer in s.peers:
-        s.send(peer, Resign(s.ballot, successor))
-    s.watch(at, NEVER if successor == s.node else s.timing.silence_seconds)
+def resign(state: State, reason: str, successor: str | None, at: float) -> None:
+    """Step down and release the lease. That is safe because this replica stops serving before the others are told."""
+    state.released = max(state.released, state.ballot)
+    state.leader = successor
+    state.last_heard = NEVER
+    state.become(FOLLOWER, reason)
+    state.enter(state.ballot)
+    for peer in state.peers:
+        state.send(peer, Resign(state.ballot, successor))
+    # A delay of NEVER (minus infinity) starts the new campaign in this same step.
+    state.reset_election_timer(at, NEVER if successor == state.node else state.timing.silence_seconds)
 
 
-def hand_over(s: State, successor: str, at: float) -> None:
-    """Take no more proposals; go as soon as the successor has stored everything; else stay, after a while."""
-    lead = s.lead
-    if lead is not None and successor in storage(s.membership) and lead.handover is None:
-        lead.handover = Handover(successor, at + s.timing.silence_seconds)
+def hand_over(state: State, successor: str, at: float) -> None:
+    """Begin a handover: refuse proposals until ``successor`` has stored the whole log, or the attempt times out."""
+    lead = state.lead
+    if lead is not None and successor in storage(state.membership) and lead.handover is None:
+        lead.handover = Handover(successor, at + state.timing.silence_seconds)
         lead.preferred_since = None
-        hand_over_when_ready(s, lead, at)
+        hand_over_when_ready(state, lead, at)
 
 
-def hand_over_when_ready(s: State, lead: Leadership, at: float) -> None:
-    """The planned change of leader, once nothing is in flight."""
-    if lead.handover is None or lead.pending or lead.deferred or s.committed < s.log.last:
+def hand_over_when_ready(state: State, lead: Leadership, at: float) -> None:
+    """Complete the handover if everything is committed, and the successor is up to date and responsive."""
+    if lead.handover is None or lead.pending or lead.deferred or state.committed < state.log.last:
         return
-    if lead.handover.successor == s.node:
-        resign(s, "ballot_outdated", s.node, at)
+    if lead.handover.successor == state.node:
+        resign(state, "ballot_outdated", state.node, at)
         return
-    p = lead.progress.get(lead.handover.successor)
-    if p is None or not p.holds_items:
+    progress = lead.progress.get(lead.handover.successor)
+    if progress is None or not progress.holds_items:
         lead.handover = None
-    elif p.match >= s.log.last and at - p.heard_at <= s.timing.fresh_seconds:
-        resign(s, "handed_over", lead.handover.successor, at)
+    elif progress.match >= state.log.last and at - progress.heard_at <= state.timing.fresh_seconds:
+        resign(state, "handed_over", lead.handover.successor, at)
 
 
-def _consider_return(s: State, lead: Leadership, at: float) -> None:
-    """The preferred leader (the first member) gets the office back when it has been well for a while."""
-    preferred = storage(s.membership)[0]
-    if preferred == s.node or lead.change_lsn > s.committed:
+def _return_to_preferred_leader(state: State, lead: Leadership, at: float) -> None:
+    """Hand over to the preferred leader (the first storage replica) once it has been healthy for long enough."""
+    preferred = storage(state.membership)[0]
+    if preferred == state.node or lead.change_lsn > state.committed:
         return
-    p = lead.progress[preferred]
-    if not p.holds_items or at - p.heard_at > 2 * s.timing.heartbeat_seconds or p.match + BATCH_ENTRIES < s.committed:
+    progress = lead.progress[preferred]
+    if (
+        not progress.holds_items
+        or at - progress.heard_at > 2 * state.timing.heartbeat_seconds
+        or progress.match + BATCH_ENTRIES < state.committed
+    ):
         lead.preferred_since = None
     elif lead.preferred_since is None:
         lead.preferred_since = at
-    elif at - lead.preferred_since >= s.timing.return_after_seconds:
-        hand_over(s, preferred, at)
+    elif at - lead.preferred_since >= state.timing.return_after_seconds:
+        hand_over(state, preferred, at)
 
 
-def on_lost(s: State, sender: str, m: Lost, at: float) -> None:
-    """A member that has lost its past answers, but does not vote; whoever heals the group is told by ``Replica.health``."""
-    lead = s.lead
-    if lead is not None and m.ballot == s.ballot:
-        p = lead.progress[sender]
-        p.heard_at, p.lost = at, True
-        p.match = 0  # what it had stored may be gone: it counts again when it says so again
+def on_lost(state: State, sender: str, message: Lost, at: float) -> None:
+    """Record that a follower has lost its saved state. ``Replica.health`` reports this, so that it gets replaced."""
+    lead = state.lead
+    if lead is not None and message.ballot == state.ballot:
+        progress = lead.progress[sender]
+        progress.heard_at, progress.lost = at, True
+        progress.match = 0  # its copies may be gone, so they must not count towards a quorum
 
 
-def on_outdated(s: State, _sender: str, m: Outdated, at: float) -> None:
-    """A member (or a learner that was one) has promised to a higher ballot in vain; a new ballot of this leader's own brings it back."""
-    s.number = max(s.number, m.promised.number)
-    if m.ballot == s.ballot:
-        hand_over(s, s.node, at)
+def on_outdated(state: State, _sender: str, message: Outdated, at: float) -> None:
+    """Seek re-election under a higher ballot, by handing over to this same replica.
+
+    A member, or a learner that was one, has promised a higher ballot, typically to a candidate that lost. It rejects
+    this leader's entries until the leader has a higher ballot still.
+    """
+    state.number = max(state.number, message.promised.number)
+    if message.ballot == state.ballot:
+        hand_over(state, state.node, at)

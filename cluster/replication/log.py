@@ -6,7 +6,10 @@ from cluster.replication.messages import NO_BALLOT, Ballot, Entry
 
 
 class Log:
-    """Entries ``first`` … ``last`` without holes; every access by LSN is O(1). ``below``: the ballot of the one before ``first``, if known."""
+    """The entries with the log sequence numbers (LSNs) ``first`` to ``last``, without holes. Access by LSN is O(1).
+
+    ``below`` is the ballot of the entry before ``first``, or ``NO_BALLOT`` if that is unknown.
+    """
 
     __slots__ = ("_entries", "below", "first", "last")
 
@@ -17,24 +20,25 @@ class Log:
         """The highest LSN held, or ``first - 1`` when empty."""
 
     def get(self, lsn: int) -> Entry | None:
-        """The entry at ``lsn``, if held."""
+        """Return the entry at ``lsn``, or None if the log does not hold it."""
         index = lsn - self.first
         return self._entries[index] if 0 <= index < len(self._entries) else None
 
     def between(self, start: int, end: int) -> tuple[Entry, ...]:
-        """Entries ``start`` … ``end``, both included, as far as held."""
+        """Return the entries from ``start`` to ``end`` inclusive, as far as the log holds them."""
         first = self.first
         if end < first:
             return ()
-        return tuple(self._entries[start - first if start > first else 0 : end - first + 1])
+        offset = start - first if start > first else 0
+        return tuple(self._entries[offset : end - first + 1])
 
-    def batch(self, start: int, end: int, entries: int, size: int) -> tuple[Entry, ...]:
-        """Entries from ``start`` to at most ``end``: no more than ``entries``, about ``size`` bytes, at least one."""
-        found = self.between(start, min(end, start + entries - 1))
+    def batch(self, start: int, end: int, max_entries: int, max_bytes: int) -> tuple[Entry, ...]:
+        """Return the entries from ``start`` to ``end`` that fit the limits. The first may exceed ``max_bytes``."""
+        found = self.between(start, min(end, start + max_entries - 1))
         total = 0
         for count, entry in enumerate(found):
             total += len(entry.payload)
-            if total > size and count:
+            if total > max_bytes and count:
                 return found[:count]
         return found
 
@@ -54,7 +58,8 @@ class Log:
     def truncate(self, upto: int) -> None:
         """Forget everything up to and including ``upto``; a log that ends before ``upto`` becomes empty."""
         if upto >= self.first:
-            # What stood at ``upto`` may be what a snapshot has replaced, and not what was chosen.
+            # The ballot of our entry at ``upto`` cannot be trusted: a snapshot may have replaced an entry that was
+            # never chosen.
             self.below = NO_BALLOT
             del self._entries[: upto - self.first + 1]
             self.first = upto + 1

@@ -1,9 +1,11 @@
 """The members of a replication group, and what a quorum of them has stored (pure).
 
-The members are an entry of the group's own log. It takes effect when it is committed, and the leader proposes nothing above it until
-then (Lamport, "Paxos Made Simple", §3 and "Reconfiguring a State Machine", with alpha = 1); one member is added or removed at a time,
-so that quorums before and after share a member. Log replicas are DynamoDB's (Elhemali et al., USENIX ATC 2022, §3): recent log, a vote,
-no items.
+A membership change is an entry in the group's own log. It takes effect when it is committed, and the leader proposes
+nothing after it until then (Lamport, "Paxos Made Simple", §3 and "Reconfiguring a State Machine", with alpha = 1). One
+member is added or removed at a time, so that the quorums before and after share a member.
+
+A *storage replica* has the log and the items. A *log replica* votes, but has only the recent log (DynamoDB: Elhemali et
+al., USENIX ATC 2022, §3). An LSN is an entry's position in the log.
 """
 
 from collections.abc import Mapping, Sequence
@@ -13,8 +15,10 @@ import msgspec
 from cluster.replication.quorum import reached
 
 ZONES_OF_A_COMMIT = 2
-"""An acknowledged write is on disks in so many zones, when the group spans as many: a majority alone may sit in one zone while
-a log replica stands in for a lost zone."""
+"""The number of zones that must store a write before it is acknowledged, if the group spans that many.
+
+A majority alone is not enough: it may lie in one zone while a log replica stands in for a lost zone.
+"""
 
 
 class Member(msgspec.Struct, frozen=True, array_like=True):
@@ -37,51 +41,57 @@ class Config(msgspec.Struct, frozen=True, array_like=True):
 
 
 def members_in_zones_of_their_own(*nodes: str) -> Members:
-    """Storage members whose zones are named after them (for worlds in which zones do not matter)."""
+    """Return storage replicas whose zones are named after their nodes, for tests in which zones do not matter."""
     return tuple(Member(node, node) for node in nodes)
 
 
 def names(members: Members) -> tuple[str, ...]:
-    """The nodes of all members."""
+    """Return the node names of all members."""
     return tuple(member.node for member in members)
 
 
 def storage(members: Members) -> tuple[str, ...]:
-    """The nodes of those that hold items, and so may lead and serve."""
+    """Return the node names of the storage replicas, which may lead and serve requests."""
     return tuple(member.node for member in members if not member.log_only)
 
 
 def differ_by_one(before: Members, after: Members) -> bool:
     """Return True if exactly one member was added, removed or made a storage replica, and one that can lead remains.
 
-    What a member keeps beside the log makes no difference to quorums.
+    Whether a member has the items makes no difference to quorums.
     """
     old, new = set(before), set(after)
-    other_kind = len(old ^ new) == 2 and set(names(before)) == set(names(after))
-    return (other_kind or len(old ^ new) == 1) and len(set(names(after))) == len(after) and bool(storage(after))
+    one_changed_kind = len(old ^ new) == 2 and set(names(before)) == set(names(after))
+    if not (one_changed_kind or len(old ^ new) == 1):
+        return False
+    nodes_are_distinct = len(set(names(after))) == len(after)
+    return nodes_are_distinct and bool(storage(after))
 
 
 def chosen(stored: Mapping[str, int], members: Members, zone_of: Mapping[str, str]) -> int:
-    """The highest LSN that counts as committed: in a majority of ``members``, and in two zones if the group spans two.
+    """Return the highest LSN that is stored by a majority of ``members``, and in two zones if the group spans two.
 
-    ``stored``: by node, learners included, whose copies count for the zones only; ``zone_of`` the zone of each of those nodes.
+    ``stored`` and ``zone_of`` give each node's last LSN on disk and its zone. They include the learners (future
+    members), whose copies count towards the zones but not towards the majority.
     """
     by_majority = reached([stored.get(member.node, 0) for member in members], len(members))
     spanned = len({member.zone for member in members})
     # With one member in each zone, every majority spans two zones.
     if spanned < ZONES_OF_A_COMMIT or spanned == len(members):
         return by_majority
-    best: dict[str, int] = {}
+    highest_by_zone: dict[str, int] = {}
     for node, lsn in stored.items():
         zone = zone_of.get(node, node)
-        best[zone] = max(best.get(zone, 0), lsn)
-    in_zones = sorted(best.values(), reverse=True)
-    return min(by_majority, in_zones[ZONES_OF_A_COMMIT - 1] if len(in_zones) >= ZONES_OF_A_COMMIT else 0)
+        highest_by_zone[zone] = max(highest_by_zone.get(zone, 0), lsn)
+    in_zones = sorted(highest_by_zone.values(), reverse=True)
+    by_zones = in_zones[ZONES_OF_A_COMMIT - 1] if len(in_zones) >= ZONES_OF_A_COMMIT else 0
+    return min(by_majority, by_zones)
 
 
 def with_member(members: Members, member: Member, zones: Sequence[str]) -> Members:
-    """``members`` and one more, in the order of ``zones`` (the group's own order of preference), storage before log replicas."""
-    return ordered((*(m for m in members if m.node != member.node), member), zones)
+    """Return ``members`` with ``member`` added or replaced, sorted by :func:`ordered`."""
+    others = (other for other in members if other.node != member.node)
+    return ordered((*others, member), zones)
 
 
 def without_member(members: Members, node: str) -> Members:
@@ -90,6 +100,6 @@ def without_member(members: Members, node: str) -> Members:
 
 
 def ordered(members: Members, zones: Sequence[str]) -> Members:
-    """In the order of ``zones``, storage before log replicas; the order of preference of the leader."""
-    place = {zone: index for index, zone in enumerate(zones)}
-    return tuple(sorted(members, key=lambda m: (m.log_only, place.get(m.zone, len(place)), m.node)))
+    """Sort the members by preference as leader: storage replicas first, and then in the order of ``zones``."""
+    rank = {zone: index for index, zone in enumerate(zones)}
+    return tuple(sorted(members, key=lambda member: (member.log_only, rank.get(member.zone, len(rank)), member.node)))

@@ -1,6 +1,8 @@
-"""The messages between a group's replicas, and the work that a replica asks of its shell (pure).
+"""The messages between a group's replicas, and each replica's inputs and effects (pure).
 
-The contract of the core::
+An LSN is an entry's position in the log, and ``committed`` is the highest LSN known to be committed (*chosen*, in
+Paxos). The *shell* is the storage node's code that does a replica's I/O, such as writing the write-ahead log (WAL).
+It calls::
 
     replica.step(input, at) -> list[Effect]
 
@@ -55,7 +57,7 @@ class Heartbeat(Message, frozen=True):
 
 
 class Committed(Message, frozen=True):
-    """Everything up to ``committed`` is chosen: for the followers' readers, as soon as it is so. Nobody answers; it may be late or lost."""
+    """The leader's new commit position, sent at once to keep eventual reads fresh. It has no reply, and may be lost."""
 
     ballot: Ballot
     committed: int
@@ -89,9 +91,9 @@ class Accept(Message, frozen=True):
 
 
 class AcceptReply(Message, frozen=True):
-    """Phase 2b: equal to the leader's log up to ``received``, fsynced up to ``stored``; ``gap``: send again after ``received``.
+    """Phase 2b: the follower's log matches the leader's up to ``received``, and is on disk up to ``stored``.
 
-    ``born``: of which life of the replica this is (:class:`Recovered`).
+    ``gap`` requests the entries after ``received`` again. ``born`` is the sender's incarnation (:class:`Recovered`).
     """
 
     ballot: Ballot
@@ -102,7 +104,7 @@ class AcceptReply(Message, frozen=True):
 
 
 class Outdated(Message, frozen=True):
-    """To a leader: ``ballot`` is not obeyed here, because ``promised`` is higher."""
+    """To a leader: ``ballot`` is rejected, because ``promised`` is higher."""
 
     ballot: Ballot
     promised: Ballot
@@ -122,7 +124,7 @@ class LogGone(Message, frozen=True):
 
 
 class Chosen(Message, frozen=True):
-    """Consecutive entries that are committed, for one that is behind; facts, under whatever ballot."""
+    """Consecutive committed entries for a candidate that is behind. They are final, whatever their ballot."""
 
     entries: tuple[Entry, ...]
 
@@ -134,7 +136,7 @@ class Lost(Message, frozen=True):
 
 
 class PeerQuery(Message, frozen=True):
-    """Do you still hear the leader? ``asked_at`` is the asker's clock and comes back."""
+    """A poll before an election: does the peer still hear the leader? The reply echoes ``asked_at``."""
 
     asked_at: float
 
@@ -148,10 +150,12 @@ class PeerAnswer(Message, frozen=True):
 
 
 class Prepare(Message, frozen=True):
-    """Phase 1a. The candidate knows everything up to ``committed``; leases of ballots up to ``released`` were given up.
+    """Phase 1a: a request for a vote. The candidate has every entry up to ``committed``.
 
-    ``founding``: no member of the group has ever stored anything, so that one without a past may vote. ``config_lsn``: the LSN of the
-    change that made the candidate's members; it asks only members, so that one which has not heard of the change yet may vote.
+    * ``released``: the leases of all ballots up to this one were given up.
+    * ``founding``: no member has ever stored an entry, so a replica without saved state may vote.
+    * ``config_lsn``: the LSN of the candidate's latest membership change. Prepare goes only to members, so a receiver
+      that has not seen that change yet knows that it may vote.
     """
 
     ballot: Ballot
@@ -264,7 +268,10 @@ class SnapshotInstalled(msgspec.Struct, frozen=True, gc=False):
 
 
 class Teach(msgspec.Struct, frozen=True, gc=False):
-    """To a leader: send the log to ``member`` too, which does not vote (yet). ``born``: answers of an earlier life of it do not count."""
+    """To a leader: add ``member`` as a learner, which receives the log but does not vote yet.
+
+    Only replies from the incarnation ``born`` count (:class:`Recovered`).
+    """
 
     member: Member
     born: int = 0
@@ -300,11 +307,14 @@ Input = (
 class Recovered(msgspec.Struct, frozen=True, gc=False):
     """The state that a restarted node found on its disk.
 
-    ``promised`` and ``committed`` are those of the last Append in the WAL; ``entries`` are consecutive and begin at ``first_lsn``
-    (or there are none), at ``applied`` + 1 or earlier, and then they are known to be what was applied; ``applied`` is the LSN that the item table has durably reached, and ``members`` those as of it (empty:
-    the group's first ones), chosen at ``config_lsn``. ``born``: that LSN when the replica was made (0: with its group); a node that was a
-    member before, was removed and is taught anew is another one in its next life. ``below``: the ballot of the entry before
-    ``first_lsn``, if known.
+    * ``promised`` and ``committed`` are those of the last Append in the WAL.
+    * ``entries``, if any, are consecutive from ``first_lsn``, which is at most ``applied`` + 1. Those up to ``applied``
+      are known to be the ones that were applied.
+    * ``applied`` is the LSN that the item table has durably reached.
+    * ``members`` is the membership at that point, committed at ``config_lsn``. Empty means the group's first members.
+    * ``born`` identifies the replica's *incarnation*: it is the ``config_lsn`` when the replica was created, or 0 if it
+      was created with its group. A node that is removed and added again is a new incarnation.
+    * ``below`` is the ballot of the entry before ``first_lsn``, if known.
     """
 
     promised: Ballot
@@ -322,7 +332,10 @@ class Recovered(msgspec.Struct, frozen=True, gc=False):
 
 
 class Append(msgspec.Struct, frozen=True, gc=False):
-    """Write to the WAL and fsync: log entries (replacing any of the same or a higher LSN) and/or the promised ballot, and how far is chosen."""
+    """Write the promised ballot, the commit position and any ``entries`` to the WAL, and fsync.
+
+    The entries replace all stored ones with the same or a higher LSN.
+    """
 
     token: int
     promised: Ballot

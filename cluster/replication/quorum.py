@@ -10,13 +10,14 @@ T = TypeVar("T", int, float)
 
 
 def majority(members: int) -> int:
-    """The size of the smallest quorum among ``members``."""
+    """Return the size of the smallest quorum in a group with this many members."""
     return members // 2 + 1
 
 
 def reached(values: Iterable[T], members: int) -> T:
-    """The highest value that a quorum has reached, given one value for each of ``members``.
+    """Return the highest value that a quorum has reached, given one value for each member.
 
-    LSNs stored: everything up to the result is chosen. Send times of acknowledged renewals: the lease counts from the result.
+    If three members have stored the log up to 9, 7 and 4, a quorum has it up to 7. Likewise, given the send time of the
+    last heartbeat that each acknowledged, the result is the time from which the leader's lease counts.
     """
     return sorted(values, reverse=True)[majority(members) - 1]

@@ -3,6 +3,8 @@
 Multi-Paxos (Lamport, "Paxos Made Simple"; Chandra et al., "Paxos Made Live") with leader leases (Gray & Cheriton 1989), as DynamoDB
 does it (Elhemali et al., USENIX ATC 2022, §3, §5). This file only dispatches: what followers, candidates and leaders do is in
 ``following``, ``campaigning`` and ``leading``.
+
+The caller does all I/O; ``messages`` defines the inputs and effects. An LSN is an entry's position in the log.
 """
 
 from collections.abc import Callable
@@ -58,28 +60,32 @@ _HANDLERS: dict[type, Callable[[State, str, Any, float], None]] = {
     LogGone: following.on_log_gone,
     Chosen: following.on_chosen,
 }
-"""From anybody: an acceptor obeys whoever has the higher ballot, and may be the last to learn who belongs to the group."""
-_OF_MEMBERS: dict[type, Callable[[State, str, Any, float], None]] = {
+"""Messages accepted from any node: a follower goes by the ballot, and may be the last to learn of a new member."""
+_ELECTION_HANDLERS: dict[type, Callable[[State, str, Any, float], None]] = {
     PeerAnswer: campaigning.on_answer,
     Promise: campaigning.on_promise,
     Refusal: campaigning.on_refusal,
 }
-"""Only from those that vote."""
-_OF_FOLLOWERS: dict[type, Callable[[State, str, Any, float], None]] = {
+"""Messages accepted only from voting members."""
+_LEADER_HANDLERS: dict[type, Callable[[State, str, Any, float], None]] = {
     HeartbeatReply: leading.on_heartbeat_reply,
     AcceptReply: leading.on_accept_reply,
     Outdated: leading.on_outdated,
     Lost: leading.on_lost,
 }
-"""Only from those that the leader sends its log to."""
+"""Messages accepted only by a leader, from its followers and learners."""
 
 
 class Replica:
-    """See the module. ``members`` are in order of preference: the first campaigns at once in a fresh group and gets the office back.
+    """The Paxos state machine of one replica.
 
-    ``recovered`` is None for a replica that has never run here: it votes only when nobody of the group has ever stored anything (it may
-    be a disk that was lost). A learner begins with a :class:`Recovered` that names the members, itself not among them. ``log_only``: it is, or is to be, a log replica.
-    ``lost``: the disk has lost something that the replica promised or stored: it does not vote at all.
+    * ``members`` are in order of preference. The first campaigns at once in a new group, and leadership returns to it
+      after a failover.
+    * ``recovered`` is the state found on disk, or None. Since None may be due to a lost disk, such a replica votes only
+      if no member has ever stored an entry. A learner, which gets the log but does not vote yet, starts with a
+      :class:`Recovered` whose members do not include it.
+    * ``log_only`` means that it is, or will be, a log replica: a voter without items.
+    * ``lost`` means that the disk has lost a promise or an entry, so the replica must not vote.
     """
 
     def __init__(  # noqa: PLR0917 - three names, then what they start from
@@ -101,98 +107,107 @@ class Replica:
 
     def step(self, event: Input, at: float) -> list[Effect]:
         """Take one input at monotonic time ``at`` (never less than before); the effects are to be carried out in order."""
-        s = self._s
-        s.effects = []
-        if s.lead is not None and at >= s.lead.lease.until:
-            leading.keep_office(s, at)
-        if s.applied < s.committed:
-            s.commit(s.committed)
+        state = self._s
+        state.effects = []
+        # Check the lease first: the process may have been paused, and must not handle this input as an expired leader.
+        if state.lead is not None and at >= state.lead.lease.until:
+            leading.resign_if_lease_expired(state, at)
+        # After a restart, the log may hold committed entries that the item table lacks.
+        if state.applied < state.committed:
+            state.commit(state.committed)
         if type(event) is Receive:
             self._receive(event, at)
         elif type(event) is Persisted:
             self._persisted(event.token, at)
         elif type(event) is ProposeAll:
-            leading.propose_all(s, event, at)
+            leading.propose_all(state, event, at)
         else:
             self._local(event, at)
-        if s.suspect_at == NEVER and s.role is FOLLOWER:
-            campaigning.suspect(s, at)
-        return s.effects
+        # A successor named in a handover campaigns at once, without waiting for a Tick.
+        if state.suspect_at == NEVER and state.role is FOLLOWER:
+            campaigning.tick_follower(state, at)
+        return state.effects
 
     def _receive(self, event: Receive, at: float) -> None:
-        s, kind = self._s, type(event.message)
+        state, kind = self._s, type(event.message)
         if kind in _HANDLERS:
             handler = _HANDLERS[kind]
-        elif kind in _OF_MEMBERS and event.sender in s.peers:
-            handler = _OF_MEMBERS[kind]
-        elif kind in _OF_FOLLOWERS and s.lead is not None and event.sender in s.lead.progress:
-            handler = _OF_FOLLOWERS[kind]
+        elif kind in _ELECTION_HANDLERS and event.sender in state.peers:
+            handler = _ELECTION_HANDLERS[kind]
+        elif kind in _LEADER_HANDLERS and state.lead is not None and event.sender in state.lead.progress:
+            handler = _LEADER_HANDLERS[kind]
         else:
             return
-        handler(s, event.sender, event.message, at)
+        handler(state, event.sender, event.message, at)
 
     def _local(self, event: Input, at: float) -> None:
-        s = self._s
+        state = self._s
         match event:
             case Tick():
                 self._tick(at)
             case Propose():
-                leading.propose(s, event, at)
+                leading.propose(state, event, at)
             case HandOver():
-                leading.hand_over(s, event.successor, at)
+                leading.hand_over(state, event.successor, at)
             case SnapshotInstalled():
-                following.on_snapshot(s, event)
+                following.on_snapshot(state, event)
             case Teach():
-                changing.teach(s, event, at)
+                changing.teach(state, event, at)
             case StopTeaching():
-                changing.stop_teaching(s, event)
+                changing.stop_teaching(state, event)
             case ChangeMembers():
-                changing.change(s, event, at)
+                changing.change(state, event, at)
 
     def _tick(self, at: float) -> None:
-        s = self._s
-        if s.role is LEADER:
-            leading.lead_on(s, at)
-        elif s.role is FOLLOWER:
-            campaigning.suspect(s, at)
+        state = self._s
+        if state.role is LEADER:
+            leading.tick_leader(state, at)
+        elif state.role is FOLLOWER:
+            campaigning.tick_follower(state, at)
         else:
-            campaigning.drive(s, at)
+            campaigning.tick_candidate(state, at)
 
     def _persisted(self, token: int, at: float) -> None:
-        s = self._s
-        reporters: list[str] = []
-        while s.waiting and s.waiting[0].token <= token:
-            done = s.waiting.popleft()
+        """Do the work that was waiting for the disk writes up to ``token``."""
+        state = self._s
+        leaders_to_acknowledge: list[str] = []
+        while state.waiting and state.waiting[0].token <= token:
+            done = state.waiting.popleft()
             if done.message is not None:
-                s.send(done.to, done.message)
-            elif done.to == s.node:
-                leading.after_own_append(s, at)
-            elif done.to and done.to not in reporters:
-                reporters.append(done.to)
-        for leader in sorted(reporters):
-            following.after_stored(s, leader)
-        if s.campaign is not None:
-            campaigning.after_own_vote(s, token, at)
+                state.send(done.to, done.message)
+            elif done.to == state.node:
+                leading.after_own_append(state, at)
+            elif done.to and done.to not in leaders_to_acknowledge:
+                leaders_to_acknowledge.append(done.to)
+        for leader in sorted(leaders_to_acknowledge):
+            following.after_stored(state, leader)
+        if state.campaign is not None:
+            campaigning.after_own_vote(state, token, at)
 
     def truncate(self, upto_lsn: int) -> None:
         """Forget log entries up to ``upto_lsn`` (as far as they are applied): the table holds them durably."""
         self._s.log.truncate(min(upto_lsn, self._s.applied))
 
     def next_wakeup(self, at: float) -> float:
-        """The earliest time at which a Tick would do anything, never before ``at``; an input may change it."""
-        s = self._s
-        if s.lead is not None:
-            handover = s.lead.handover.deadline if s.lead.handover else s.lead.deadline
-            return max(at, min(s.lead.next_heartbeat, s.lead.deadline, handover))
-        if s.campaign is not None:
-            asks = [s.campaign.ask_at.get(p, at) for p in s.peers if p not in s.campaign.promises]
-            return max(at, min([s.campaign.ends_at, max(s.campaign.begins_at, min(asks, default=s.campaign.ends_at))]))
-        if not s.may_lead:
+        """Return the earliest time, from ``at`` on, at which a Tick would do anything. Any input may change it."""
+        state = self._s
+        if state.lead is not None:
+            handover = state.lead.handover.deadline if state.lead.handover else state.lead.deadline
+            return max(at, min(state.lead.next_heartbeat, state.lead.deadline, handover))
+        if state.campaign is not None:
+            campaign = state.campaign
+            prepare_times = [campaign.ask_at.get(peer, at) for peer in state.peers if peer not in campaign.promises]
+            next_prepare = max(campaign.begins_at, min(prepare_times, default=campaign.ends_at))
+            return max(at, min(campaign.ends_at, next_prepare))
+        if not state.may_lead:
             return FOREVER
-        return max(at, s.canvass.deadline if s.canvass else s.suspect_at)
+        return max(at, state.canvass.deadline if state.canvass else state.suspect_at)
 
     def may_serve_strong_read(self, at: float) -> bool:
-        """Leader, its lease valid at ``at`` (drift bound included), and everything that earlier leaders committed is applied."""
+        """Return True if it leads under a valid lease, and has applied everything that earlier leaders committed.
+
+        ``lease`` explains why such a read cannot be stale.
+        """
         lead = self._s.lead
         return lead is not None and leading.established(self._s, lead, at)
 
@@ -203,18 +218,21 @@ class Replica:
 
     def health(self, at: float) -> Health | None:
         """Return the health of the nodes that get the leader's log, or None unless this replica may change the members."""
-        s = self._s
-        lead = s.lead
-        if lead is None or not leading.established(s, lead, at):
+        state = self._s
+        lead = state.lead
+        if lead is None or not leading.established(state, lead, at):
             return None
         peers = {
             node: PeerHealth(
-                at - max(p.heard_at, lead.elected_at), p.lost, p.holds_items, max(0, s.committed - p.match)
+                silent_seconds=at - max(progress.heard_at, lead.elected_at),
+                lost=progress.lost,
+                holds_items=progress.holds_items,
+                lag=max(0, state.committed - progress.match),
             )
-            for node, p in lead.progress.items()
+            for node, progress in lead.progress.items()
         }
         learners = {node: peers[node] for node in lead.learners}
-        return Health(s.membership, peers, learners, lead.change_lsn > s.committed)
+        return Health(state.membership, peers, learners, lead.change_lsn > state.committed)
 
     @property
     def teaches(self) -> bool:
@@ -228,12 +246,12 @@ class Replica:
 
     @property
     def config_lsn(self) -> int:
-        """The LSN of the entry that made them so (0: the first members, or those of a snapshot)."""
+        """The LSN of the latest committed membership change (0: the first members, or those of a snapshot)."""
         return self._s.config_lsn
 
     @property
     def born(self) -> int:
-        """Of which life this replica is: :class:`Recovered`."""
+        """The replica's incarnation, which tells it from an earlier replica on this node. See :class:`Recovered`."""
         return self._s.born
 
     @property
@@ -247,15 +265,15 @@ class Replica:
         return self._s.log_only
 
     def hold_items(self, *, hold: bool) -> None:
-        """From now on it has the items (and may lead), or has not."""
+        """Set whether the replica has the items, and so may lead."""
         self._s.log_only = not hold
 
     def entries(self, first: int, last: int) -> tuple[Entry, ...]:
-        """Committed entries ``first`` … ``last`` as far as the log still holds them."""
+        """Return the committed entries from ``first`` to ``last``, as far as the log still holds them."""
         return self._s.log.between(first, min(last, self._s.committed))
 
     def unapplied(self) -> tuple[Entry, ...]:
-        """The entries that the log holds above what is applied."""
+        """Return the entries in the log that are not applied yet."""
         return self._s.log.between(self._s.applied + 1, self._s.log.last)
 
     @property
@@ -280,12 +298,12 @@ class Replica:
 
     @property
     def commit_lsn(self) -> int:
-        """Everything up to here is chosen."""
+        """The highest LSN known to be committed."""
         return self._s.committed
 
     @property
     def applied_lsn(self) -> int:
-        """Everything up to here was in an Apply."""
+        """The highest LSN passed to the caller to apply."""
         return self._s.applied
 
     @property

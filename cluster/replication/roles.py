@@ -1,20 +1,21 @@
-"""A replica's roles and kinds of state, and the only transitions between roles, each with its named reasons (pure)."""
+"""A replica's roles, the allowed transitions between them, and the kinds of data that it may have (pure)."""
 
 from enum import StrEnum
 
 
 class Past(StrEnum):
-    """A replica's memory of what it promised and stored."""
+    """Whether a replica still has its saved state: the promises and entries that Paxos requires it to remember."""
 
     NONE = "none"
-    """It has never run here: it votes only where nobody of the group has ever stored anything."""
+    """It has no saved state. That may be due to a new disk, so it votes only if no member has ever stored an entry."""
     SOUND = "sound"
+    """Its saved state is intact."""
     LOST = "lost"
-    """The disk is another one, or damaged: it does not vote; the leader replaces it."""
+    """Its disk was replaced or damaged. It does not vote, and the leader replaces it."""
 
 
 NO_PAST, SOUND, LOST = Past
-"""By themselves: in Python 3.11 a member of an Enum takes 0.1 µs to find, and each message asks for several."""
+"""Aliases for speed: in Python 3.11, looking up an Enum member takes 0.1 µs, and each message needs several."""
 
 
 class Kept(StrEnum):
@@ -24,7 +25,7 @@ class Kept(StrEnum):
     LOG = "log"
     """It is a log replica."""
     NOTHING = "nothing"
-    """Its items were lost, and are fetched."""
+    """Its items were lost, and are being fetched again."""
 
 
 ITEMS, LOG, NOTHING = Kept
@@ -69,7 +70,7 @@ TRANSITIONS: dict[tuple[Role, Role], frozenset[str]] = {
         }
     ),
 }
-"""Every other change is a bug and raises."""
+"""The allowed reasons for each (old role, new role). Any other transition is a bug."""
 
 
 def check(before: Role, after: Role, reason: str) -> None:

@@ -1,7 +1,13 @@
 """The state of a replica that every role shares, and the few ways to change it (pure).
 
-Invariants: ``applied <= committed``; an entry at or below ``committed`` is chosen and equal everywhere; at or below ``received``
-the log equals that of the leader of ``ballot``; ``promised >= ballot``.
+Positions in the log are LSNs (log sequence numbers):
+
+* Up to ``received``, the log equals that of the leader of ``ballot``.
+* Up to ``stored``, it is also on disk, in the write-ahead log (WAL).
+* Up to ``committed``, the entries are chosen, and so are the same on every replica.
+* Up to ``applied``, they have been passed on to the item table.
+
+Invariants: ``applied <= committed`` and ``promised >= ballot``.
 """
 
 from collections import deque
@@ -33,20 +39,21 @@ from cluster.replication.timing import Timing
 class Waiting(msgspec.Struct, frozen=True, gc=False):
     """The work to do once the Append ``token`` is on disk.
 
-    ``first`` is its lowest LSN, or 0; ``message`` goes to ``to``.
+    ``first`` is the lowest LSN being written, or 0 if there is none. If there is a ``message``, it is sent to ``to``.
+    Otherwise ``to`` is the leader to notify of the write (possibly this node), or "" for nobody.
     """
 
     token: int
+    """The serial number of the latest Append (disk write)."""
     first: int = 0
     to: str = ""
     message: Message | None = None
 
 
 class State:
-    """See the module."""
+    """One replica's Paxos state, and the effects that the current step has produced."""
 
     __slots__ = (
-        "able",
         "applied",
         "ballot",
         "born",
@@ -76,6 +83,7 @@ class State:
         "role",
         "snapshot_asked_at",
         "snapshot_source",
+        "storage_nodes",
         "suspect_at",
         "timing",
         "token",
@@ -88,12 +96,20 @@ class State:
         self.group = group
         self.node = node
         self.log_only = False
+        """True if it has no items, and so votes but never leads."""
         self.lead: Leadership | None = None
+        """None unless this replica is the leader."""
         self.config_lsn = 0
+        """The LSN of the latest committed membership change."""
         self.born = recovered.born if recovered else 0
-        self.adopt((recovered.members if recovered else ()) or members, recovered.config_lsn if recovered else 0)
+        """The replica's incarnation (see :class:`Recovered`)."""
+        if recovered:
+            self.adopt(recovered.members or members, recovered.config_lsn)
+        else:
+            self.adopt(members, 0)
         self.timing = timing
         self.past = NO_PAST if recovered is None and self.votes else SOUND
+        """Whether its saved state is absent, intact or lost."""
         self.role = FOLLOWER
         self.leader: str | None = None
         self.canvass: Canvass | None = None
@@ -101,16 +117,18 @@ class State:
         self.effects: list[Effect] = []
         self.token = 0
         self.promise_token = 0
+        """The token of the Append that wrote the latest promise."""
         self.waiting: deque[Waiting] = deque()
         self.leader_committed = 0
         self.last_heard = NEVER
         self.snapshot_asked_at = NEVER
         self.snapshot_source = ""
         self.released = NO_BALLOT
+        """The highest ballot whose leader is known to have given up its lease."""
         self._restore(recovered or Recovered(NO_BALLOT, 0, ()), at)
 
     def _restore(self, recovered: Recovered, at: float) -> None:
-        """A restarted replica may have granted a lease to the ballot it promised: it is bound for a whole one (Paxos Made Live §5.2)."""
+        """Restore the log, the promise and the timers from what was found on disk."""
         base = max(recovered.applied, recovered.first_lsn - 1)
         entries = recovered.entries
         if not entries or entries[0].lsn > base + 1 or entries[-1].lsn < base:
@@ -119,21 +137,28 @@ class State:
         self.log = Log(entries, first, recovered.below if first == recovered.first_lsn else NO_BALLOT)
         self.promised = recovered.promised
         self.ballot = recovered.promised
+        """The ballot of the leader that it follows, or its own."""
         self.number = recovered.promised.number
+        """The highest ballot number seen. A new campaign must exceed it."""
         self.applied = base
         self.committed = max(base, min(recovered.committed, self.log.last))
         self.received = self.committed
+        # Grants are not saved, and the replica may have granted a lease just before it stopped. So it votes for nobody
+        # else for one whole lease period (Paxos Made Live §5.2).
         self.grant = Grant(self.promised, NEVER if self.past is NO_PAST else at + self.timing.grant_seconds)
         stagger = self.timing.stagger_seconds * self.rank
         fresh = self.past is NO_PAST and self.rank == 0
         self.suspect_at = at if fresh else at + self.timing.silence_seconds + stagger
+        """The election timer: when to poll the peers, unless the leader is heard first."""
 
-    # --- what is where ---------------------------------------------------------------------------------------------------
+    # --- derived values --------------------------------------------------------------------------------------------------
 
     @property
     def rank(self) -> int:
-        """This node's place in the order of campaigning: those that may lead, in order, without the leader that was lost."""
-        ahead = self.able[: self.able.index(self.node)] if self.node in self.able else self.able
+        """The number of storage replicas that campaign before this one, not counting the suspected leader."""
+        ahead = self.storage_nodes
+        if self.node in ahead:
+            ahead = ahead[: ahead.index(self.node)]
         return len(ahead) - (self.leader in ahead)
 
     @property
@@ -144,7 +169,7 @@ class State:
     @property
     def may_lead(self) -> bool:
         """True if it may campaign: as a member with items and intact data, or as a founder of its group."""
-        return not self.log_only and self.past is not LOST and self.node in self.able
+        return not self.log_only and self.past is not LOST and self.node in self.storage_nodes
 
     @property
     def empty(self) -> bool:
@@ -153,14 +178,14 @@ class State:
 
     @property
     def chosen(self) -> int:
-        """Known to be committed, though perhaps not on this disk yet."""
+        """The highest LSN in this log that is known to be committed, though it may not be on this disk yet."""
         if self.leader_committed <= self.committed:
             return self.committed
         return max(self.committed, min(self.leader_committed, self.received))
 
     @property
     def stored(self) -> int:
-        """Up to here the log equals the leader's and is on disk."""
+        """The highest LSN up to which the log equals the leader's and is on disk."""
         upto = self.received
         for waiting in self.waiting:
             if 0 < waiting.first <= upto:
@@ -194,7 +219,7 @@ class State:
             self.send(to, message)
 
     def promise(self, ballot: Ballot) -> None:
-        """Obey no lower ballot from now on, and write that down: a past begins."""
+        """Promise to accept nothing under a lower ballot, and write that to disk so that it survives a crash."""
         self.past = SOUND
         self.promised = ballot
         self.append()
@@ -207,7 +232,7 @@ class State:
         self.waiting.append(Waiting(self.token, entries[0].lsn if entries else 0, to))
 
     def commit(self, upto: int) -> None:
-        """Everything up to ``upto`` is chosen: apply what is new."""
+        """Mark the log as committed up to ``upto``, and apply the new entries, including membership changes."""
         self.committed = max(self.committed, upto)
         if self.committed > self.applied:
             entries = self.log.between(self.applied + 1, self.committed)
@@ -218,20 +243,24 @@ class State:
                     self.adopt(entry.members, entry.lsn)
 
     def adopt(self, members: Members, lsn: int) -> None:
-        """The group consists of ``members`` from now on: the entry at ``lsn`` is committed.
+        """Switch to the membership that was committed at ``lsn``.
 
-        Older changes never count again: a node that was a member once, and is taught anew, must not vote by what it was then.
+        Older changes are ignored from then on. A former member that replays the log as a learner must not vote because
+        an old entry names it.
         """
-        self.membership, self.members, self.config_lsn = members, names(members), lsn
-        self.able = storage(members)
+        self.membership = members
+        self.members = names(members)
+        self.config_lsn = lsn
+        self.storage_nodes = storage(members)
         self.peers = tuple(member for member in self.members if member != self.node)
         if (lead := self.lead) is None:
             return
-        for node in [n for n in lead.progress if n not in self.peers and n not in lead.learners]:
+        removed = [node for node in lead.progress if node not in self.peers and node not in lead.learners]
+        for node in removed:
             del lead.progress[node]
         for node in self.peers:
             lead.learners.pop(node, None)
-            lead.progress.setdefault(node, Progress(self.log.last + 1, 0))
+            lead.progress.setdefault(node, Progress(next=self.log.last + 1, acked=0))
         lead.lease.among(self.peers)
 
     def becomes_member(self) -> bool:
@@ -244,23 +273,27 @@ class State:
     # --- changes of role -------------------------------------------------------------------------------------------------
 
     def become(self, role: Role, reason: str) -> None:
-        """Change the role, and forget what belonged to the old one; a leader's open proposals have an unknown outcome."""
+        """Change the role, and discard the state of the old one."""
         check(self.role, role, reason)
-        lead, self.lead, self.campaign, self.canvass = self.lead, None, None, None
+        lead = self.lead
+        self.lead = None
+        self.campaign = None
+        self.canvass = None
         self.role = role
         self.effects.append(RoleChanged(role.value, self.ballot, reason))
         if lead is not None:
-            self.effects.extend(Rejected(p, "outcome_unknown", self.leader) for _, p in lead.pending)
-            self.effects.extend(Rejected(m.proposal, "not_leader", self.leader) for m in lead.deferred)
+            # The next leader may still commit the pending proposals. The deferred ones never reached the log.
+            self.effects.extend(Rejected(proposal, "outcome_unknown", self.leader) for _, proposal in lead.pending)
+            self.effects.extend(Rejected(deferred.proposal, "not_leader", self.leader) for deferred in lead.deferred)
 
     def enter(self, ballot: Ballot) -> None:
-        """Belong to ``ballot``: of the log, only what is committed is known to be its leader's."""
+        """Switch to ``ballot``. Only the committed part of the log is known to match that of its leader."""
         self.ballot = ballot
         self.received = self.committed
         self.leader_committed = 0
         self.number = max(self.number, ballot.number)
 
-    def watch(self, at: float, delay: float) -> None:
-        """Become suspicious ``delay`` seconds from now unless the leader is heard; the order of the members breaks ties."""
+    def reset_election_timer(self, at: float, delay: float) -> None:
+        """Set the election timer to ``delay`` seconds, staggered by rank so that candidates do not compete."""
         self.canvass = None
         self.suspect_at = at + delay + self.timing.stagger_seconds * self.rank

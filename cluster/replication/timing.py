@@ -15,7 +15,7 @@ class Timing:
 
     @property
     def silence_seconds(self) -> float:
-        """So long a follower waits for its leader before it asks the peers."""
+        """How long a follower waits for its leader before it polls its peers about an election."""
         return self.heartbeat_seconds * self.missed_heartbeats
 
     @property
@@ -30,12 +30,12 @@ class Timing:
 
     @property
     def stagger_seconds(self) -> float:
-        """Candidates campaign this much apart, in the order of the members, so that they do not duel."""
+        """Candidates campaign this much apart, in the order of the members, so that they do not compete."""
         return self.heartbeat_seconds * 0.5
 
     @property
     def retry_seconds(self) -> float:
-        """A candidate repeats its Prepare to those who have not answered."""
+        """How long a candidate waits for a vote before it repeats its Prepare."""
         return self.heartbeat_seconds * 0.5
 
     @property
@@ -45,5 +45,8 @@ class Timing:
 
     @property
     def grant_seconds(self) -> float:
-        """A follower is bound this long after it received the renewal."""
+        """A follower votes for no other leader for this long after it received the renewal.
+
+        This exceeds ``leader_lease_seconds``, so that the old leader stops serving before a new one can be elected.
+        """
         return self.lease_seconds + self.drift_bound_seconds

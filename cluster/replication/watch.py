@@ -1,4 +1,4 @@
-"""Looking on at the replicas of a node: what a checker of the simulation, or a recorder, is shown (pure)."""
+"""The interface through which a simulation's checker, or a recorder, observes the replicas of a node (pure)."""
 
 from typing import Protocol
 
@@ -10,7 +10,7 @@ class Watched(Protocol):
     """A replica in its node."""
 
     name: str
-    """Of the replication group."""
+    """The name of the replication group."""
     replica: Replica
 
     @property
@@ -27,13 +27,13 @@ class Watch(Protocol):
     """An observer that gets each decision before it is carried out, and changes nothing."""
 
     def opened(self, group: Watched, recovered: Recovered | None) -> None:
-        """A replica was opened from what was found on the disk."""
+        """Observe that a replica was opened, with the state found on disk."""
         ...
 
     def dropped(self, group: Watched) -> None:
-        """The replica is no member any more, and its node keeps nothing of it."""
+        """Observe that a replica has left its group, and that its node keeps none of its data."""
         ...
 
     def stepped(self, group: Watched, event: Input, effects: list[Effect]) -> None:
-        """A replica took an input."""
+        """Observe one input of a replica, and the effects that it produced."""
         ...

@@ -36,7 +36,7 @@ def _lease_ignored() -> list[Patch]:
     """Let a leader that once had a lease keep leading and serving reads forever."""
     return [
         (Lease, "valid", lambda self, _at: self.until > NEVER),
-        (leading, "keep_office", lambda _s, _at: None),
+        (leading, "resign_if_lease_expired", lambda _state, _at: None),
     ]
 
 
