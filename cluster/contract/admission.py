@@ -1,4 +1,4 @@
-"""The limits of tables, and the reasons for a throttle (pure).
+"""The throughput limits that admission control enforces, and the reasons for throttling a request (pure).
 
 Source of the reasons: the shape ThrottlingReason in botocore's dynamodb/2012-08-10/service-2.json.
 """
@@ -23,9 +23,10 @@ class Cause(StrEnum):
 
 
 class Limit(msgspec.Struct, frozen=True, array_like=True):
-    """The reads or writes of a table, or of its global ``index``. A changed limit is a new one, with a full burst.
+    """The settings of a token bucket for the reads or writes of a table, or of its global ``index``.
 
-    Its rate in units a second starts at ``initial`` and can grow to ``most``. A throttle at ``most`` has the ``cause``.
+    The rate, in capacity units a second, starts at ``initial`` and can grow to ``most``. A request that is throttled at
+    ``most`` is given ``cause`` as the reason. Changed settings make a new bucket, with a full burst.
     """
 
     table_id: str

@@ -8,7 +8,7 @@ from importlib.metadata import PackageNotFoundError, version
 
 @cache
 def build_version() -> str:
-    """``FIVENINES_VERSION``, or the package's number. It travels in an HTTP header, so it is short and ASCII."""
+    """Return ``FIVENINES_VERSION`` or the package's version, made short and ASCII for an HTTP header."""
     try:
         label = os.environ.get("FIVENINES_VERSION", "").strip() or version("fivenines")
     except PackageNotFoundError:

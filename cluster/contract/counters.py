@@ -1,6 +1,6 @@
-"""Counters and histograms that are written with every request: plain integers, shown to Prometheus when it asks (shell).
+"""Cheap Prometheus counters and histograms for the request path: plain numbers that are read at each scrape (shell).
 
-A metrics library's own take a lock, and walk through the buckets: as much as the signature of a request.
+Those of prometheus_client take a lock and search the buckets linearly, which costs as much as checking a signature.
 """
 
 from bisect import bisect_left
@@ -30,7 +30,7 @@ class Counts(Collector):
         self._series: dict[Labels, Count] = {}
 
     def of(self, *labels: str) -> Count:
-        """The series of these labels: found once, and kept by whoever counts."""
+        """Return the series with these labels, creating it if necessary. Callers keep it, to save the lookup."""
         return self._series.setdefault(labels, Count())
 
     def forget(self, *first: str) -> None:
@@ -39,11 +39,11 @@ class Counts(Collector):
             del self._series[labels]
 
     def describe(self) -> Iterator[Metric]:
-        """Its name, so that a page may be asked for some only."""
+        """Yield the metric's name, so that a scrape can select metrics by name."""
         yield CounterMetricFamily(self._name, self._about)
 
     def collect(self) -> Iterator[Metric]:
-        """As prometheus_client asks for it."""
+        """Yield the current values for a scrape."""
         family = CounterMetricFamily(self._name, self._about, labels=self._labels)
         for labels, count in self._series.items():
             family.add_metric(labels, count.value)
@@ -59,7 +59,7 @@ class Times:
         self.bounds, self.buckets, self.seconds = bounds, [0] * (len(bounds) + 1), 0.0
 
     def note(self, seconds: float) -> None:
-        """One more."""
+        """Record one duration."""
         self.buckets[bisect_left(self.bounds, seconds)] += 1
         self.seconds += seconds
 
@@ -72,15 +72,15 @@ class Durations(Collector):
         self._series: dict[Labels, Times] = {}
 
     def of(self, *labels: str) -> Times:
-        """The series of these labels: found once, and kept by whoever counts."""
+        """Return the series with these labels, creating it if necessary. Callers keep it, to save the lookup."""
         return self._series.setdefault(labels, Times(self._bounds))
 
     def describe(self) -> Iterator[Metric]:
-        """Its name, so that a page may be asked for some only."""
+        """Yield the metric's name, so that a scrape can select metrics by name."""
         yield HistogramMetricFamily(self._name, self._about)
 
     def collect(self) -> Iterator[Metric]:
-        """As prometheus_client asks for it."""
+        """Yield the current values for a scrape."""
         family = HistogramMetricFamily(self._name, self._about, labels=self._labels)
         ends = [*map(str, self._bounds), "+Inf"]
         for labels, times in self._series.items():

@@ -28,7 +28,8 @@ class ZoneBehind(StoreError):
 class Formats:
     """One zone's view of the formats.
 
-    ``mark`` records a newer format durably, and ``announce`` reports it to another zone.
+    ``reads`` is the newest format that this zone can read, and ``writes`` the one that it writes. ``mark`` records a
+    newer format durably, and ``announce`` reports it to another zone.
     """
 
     def __init__(
@@ -46,7 +47,7 @@ class Formats:
         """Zones that ran an older version when they were last connected, or were never connected."""
 
     def met(self, zone: str, reads: int) -> bool:
-        """A zone has connected. False when it could not read the region's data."""
+        """Record that a zone has connected and reads formats up to ``reads``. Return whether it can read our data."""
         if reads < NEWEST:
             self.behind.add(zone)
             return self.writes < NEWEST

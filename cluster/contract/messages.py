@@ -1,7 +1,14 @@
-"""The messages between routers, storage nodes and MemDS nodes (pure).
+"""The messages between request routers, storage nodes and MemDS, the in-memory metadata service (pure).
 
-A *tell* is one-way and may be lost; an *ask* has one answer or a failure of the transport. Items travel as the bytes that
-are stored, so that only the router decodes them.
+A one-way message may be lost. A request gets one response or a transport error; ``WhatX`` requests X, and ``XIs`` or
+``XAre`` returns it. Class names and the order of fields are part of the wire format. Items travel as their stored
+bytes, so that only the router decodes them.
+
+* A ``group`` is the replication group of one partition, and an LSN is a sequence number in its log.
+* The *ring* is the range of the partition keys' hashes.
+* The *catalogue* is the internal table that holds each table's definition and *routes*: its partitions and their nodes.
+* *Autoadmin* is the control plane, which watches the nodes and moves replicas.
+* An *intent* is a transaction's prepared write, which locks its item.
 """
 
 import msgspec
@@ -29,10 +36,10 @@ Position = tuple[int, bytes, bytes]
 
 
 class Payload(msgspec.Struct, frozen=True, tag=True, array_like=True, gc=False):
-    """Base of everything that components say."""
+    """The base class of all messages."""
 
 
-# --- tells --------------------------------------------------------------------------------------------------------------
+# --- one-way messages ---------------------------------------------------------------------------------------------------
 
 
 class Replicate(Payload, frozen=True):
@@ -69,10 +76,10 @@ class NodeReport(Payload, frozen=True):
 
 
 class FleetNow(Payload, frozen=True):
-    """autoadmin to every storage node: who is alive, who is slow: ``(node, zone, alive, slow, groups)``.
+    """From autoadmin to every storage node: the state of all ``nodes``, each as ``(node, zone, alive, slow, groups)``.
 
-    ``catalogue``: the members of the catalogue's own group, as of the change at LSN ``config_lsn``: no route tells of them.
-    ``move``: the replica that is to move now, ``(group, from, to)``.
+    ``catalogue`` lists the members of the catalogue's own group as of ``config_lsn``, because no route names them.
+    ``move`` is the replica to move now, as ``(group, from, to)``.
     """
 
     nodes: tuple[tuple[str, str, bool, bool, int], ...]
@@ -80,7 +87,7 @@ class FleetNow(Payload, frozen=True):
     config_lsn: int = 0
     move: tuple[str, str, str] | None = None
     further_moves: tuple[tuple[str, str, str], ...] = ()
-    """At the same time as ``move``, which is all that an older node reads."""
+    """More moves to make at the same time. A node of an older release reads only ``move``."""
 
 
 class Damaged(Payload, frozen=True):
@@ -99,13 +106,13 @@ class MembersAre(Payload, frozen=True):
     config_lsn: int
 
 
-# --- asks ---------------------------------------------------------------------------------------------------------------
+# --- requests -----------------------------------------------------------------------------------------------------------
 
 
 class ReadItem(Payload, frozen=True):
     """One item; ``strong``: only from the leader under its lease. Answered by :class:`ItemIs`.
 
-    ``position``: the key's place on the ring, if the asker has looked already.
+    ``position``: the key's place on the ring, if the sender has already computed it.
     """
 
     group: str
@@ -115,9 +122,9 @@ class ReadItem(Payload, frozen=True):
 
 
 class Overwrite(Payload, frozen=True):
-    """Whatever is there, the item at ``position`` of the ring is ``body`` from now on (None: there is none).
+    """Unconditionally replace an item by ``body``, or delete it if that is None. ``position`` is the key's hash.
 
-    Answered by :class:`Written`, which shows nothing.
+    Answered by :class:`Written`, without the old and new item.
     """
 
     group: str
@@ -203,9 +210,10 @@ class FetchSnapshot(Payload, frozen=True):
 
 
 class HostReplica(Payload, frozen=True):
-    """A group's leader to a node: keep a replica of ``group``, which will be taught the log and become ``member``.
+    """From a group's leader to a node: create a replica, which will catch up with the log and then become ``member``.
 
-    ``members`` since ``config_lsn`` are those of today. A sound replica that is there already is kept. Answered by :class:`Hosting`.
+    ``members`` are the current members, since ``config_lsn``. An existing undamaged replica is kept. Answered by
+    :class:`Hosting`.
     """
 
     group: str
@@ -216,11 +224,9 @@ class HostReplica(Payload, frozen=True):
 
 
 class WhatDigest(Payload, frozen=True):
-    """A request for the digest of ``group`` at the marker ``lsn``.
+    """A request for the digest of a replica's rows at the scrub marker ``lsn``, to compare it with other replicas.
 
-    With ``anew``, the log ends there and it is taken now.
-
-    Answered by :class:`DigestIs`.
+    With ``anew``, a replica that has applied exactly up to ``lsn`` computes it now. Answered by :class:`DigestIs`.
     """
 
     group: str
@@ -229,7 +235,7 @@ class WhatDigest(Payload, frozen=True):
 
 
 class WhatPrints(Payload, frozen=True):
-    """The rows of one bucket of ``group`` after a position, as they are now. Answered by :class:`PrintsAre`."""
+    """A request for the fingerprints of a bucket's current rows after a position. Answered by :class:`PrintsAre`."""
 
     group: str
     bucket: int
@@ -257,7 +263,7 @@ class CommittedIs(Payload, frozen=True):
 
 
 class WhatRoutes(Payload, frozen=True):
-    """All tables, unless the answerer's version is ``known``. Answered by :class:`Routes`."""
+    """All tables, unless the receiver's version is ``known``. Answered by :class:`Routes`."""
 
     known: int
 
@@ -304,7 +310,7 @@ class WhatTable(Payload, frozen=True):
     name: str
 
 
-# --- answers ------------------------------------------------------------------------------------------------------------
+# --- responses ----------------------------------------------------------------------------------------------------------
 
 
 class ItemIs(Payload, frozen=True):
@@ -342,7 +348,7 @@ class IndexesAre(Payload, frozen=True):
 
 
 class Written(Payload, frozen=True):
-    """The write is committed; the item before and after, if the request shows them."""
+    """The write is committed; the item before and after, if the request asked for them."""
 
     old: bytes | None
     new: bytes | None
@@ -373,7 +379,7 @@ class Row(msgspec.Struct, frozen=True, array_like=True, gc=False):
 
 
 class SnapshotPart(Payload, frozen=True):
-    """Rows as of ``lsn`` or a little later; ``lsn`` and ``config`` are what the *first* part of a snapshot counts for."""
+    """Rows as of ``lsn`` or a little later. The whole snapshot takes the ``lsn`` and ``config`` of its *first* part."""
 
     lsn: int
     rows: tuple[Row, ...]
@@ -426,14 +432,14 @@ class RowIs(Payload, frozen=True):
 
 
 class Routes(Payload, frozen=True):
-    """The catalogue at ``version``; ``tables`` is None when the asker knows this version already."""
+    """The catalogue at ``version``; ``tables`` is None when the sender knows this version already."""
 
     version: int
     tables: tuple[Table, ...] | None
 
 
 class Hosting(Payload, frozen=True):
-    """The replica is there; ``born`` tells its life from earlier ones on the same node."""
+    """The replica exists. ``born`` distinguishes this incarnation from earlier ones on the same node."""
 
     born: int
 
@@ -448,7 +454,7 @@ class NotLeader(Payload, frozen=True):
 
 
 class Refused(Payload, frozen=True):
-    """The node could not or would not."""
+    """The node failed or rejected the request."""
 
     kind: ErrorKind
     message: str = ""
@@ -532,7 +538,7 @@ class PrepareIntents(Payload, frozen=True):
 
 
 class IntentsPrepared(Payload, frozen=True):
-    """For each action the item's size, and the item before and after if the request shows them."""
+    """For each action the item's size, and the item before and after if the request asked for them."""
 
     stamp: str
     sizes: tuple[int, ...]
@@ -573,7 +579,7 @@ class Cancelled(Payload, frozen=True):
 
 
 class StepsForTable(Payload, frozen=True):
-    """From gateway to gateway. Answered by :class:`GlobalResults`."""
+    """Operations on a global table, from one region's gateway to another's. Answered by :class:`GlobalResults`."""
 
     table: str
     steps: tuple[Step, ...]
@@ -594,7 +600,7 @@ class GlobalResults(Payload, frozen=True):
 
 TransactionRequest = BeginTransaction | DecideTransaction | PrepareIntents | FinishIntents | ReadTogether
 ItemRequest = GlobalSteps | TransactionRequest | ReadItem | ReadRange | ReadPage | ReadIndex | WriteItem | Overwrite
-"""What routers ask about items; only the replicas of the item's group can answer."""
+"""The requests about items. Only the replicas of the item's group can answer."""
 
 Body = (
     Replicate

@@ -1,6 +1,9 @@
 """The requests between regions about the items of a global table (pure).
 
-They name a table and keys, never a partition: each region partitions the table by itself.
+A *step* is one operation on one item. An eventually consistent table merges copies, and the last writer wins. A
+strongly consistent (*strong*) table runs Paxos for each item, with :class:`Prepare` and :class:`Accept`.
+
+Requests name a table and keys, never a partition: each region partitions the table by itself.
 """
 
 import zlib
@@ -19,7 +22,7 @@ class Version(msgspec.Struct, frozen=True, order=True, array_like=True):
     region: str = ""
 
     def successor(self, at: float, region: str) -> "Version":
-        """The version of a write at ``at`` (UTC seconds). It is higher than this one even if the clock is behind."""
+        """Return the version of a write at ``at`` (UTC seconds): higher than this one, even if the clock is behind."""
         return Version(max(int(at * 1e6), self.microseconds + 1), region)
 
 
@@ -39,7 +42,7 @@ class Copy(msgspec.Struct, frozen=True, array_like=True):
 
     @classmethod
     def of(cls, version: Version, body: bytes | None, writes: tuple[Version, ...] = ()) -> "Copy":
-        """A new copy."""
+        """Return a copy of ``body``, stamped with ``version`` and its checksum."""
         return cls(Stamp(version, zlib.crc32(body or b""), writes), body)
 
     @property
@@ -58,7 +61,7 @@ class _Step(msgspec.Struct, frozen=True, tag=True, array_like=True):
 
 
 class Merge(_Step, frozen=True):
-    """Keep the copy if it is newer. ``ships``: and send it to the other regions."""
+    """Store the copy if it is newer. With ``ships``, also send it to the other regions."""
 
     copy: Copy
     ships: bool = False
@@ -73,11 +76,11 @@ class Shipped(_Step, frozen=True):
 
 
 class Compare(_Step, frozen=True):
-    """Tell the version of the stored copy, and whether it is sound."""
+    """Return the version of the stored copy, and whether it matches its checksum."""
 
 
 class Peek(_Step, frozen=True):
-    """Show the stored and the accepted copy."""
+    """Return the stored copy and the accepted proposal."""
 
 
 class Prepare(_Step, frozen=True):
@@ -109,12 +112,12 @@ Results = tuple[Result | None, ...]
 
 
 class Regions(Protocol):
-    """The way to every region, the own included."""
+    """The interface for sending steps to any region, including this one."""
 
     async def ask(self, region: str, table: str, steps: Sequence[Step]) -> Results:
-        """Have the steps carried out there. Each names another item."""
+        """Run the steps in ``region``, and return their results. Each step must name a different item."""
         ...
 
     def begin(self, region: str, table: str, step: Step, then: Callable[[Result | None], None]) -> None:
-        """As :meth:`ask`, in the background."""
+        """Run one step in the background, and call ``then`` with its result."""
         ...

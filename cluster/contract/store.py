@@ -1,7 +1,11 @@
-"""The joint between the store's front (HTTP, DynamoDB's API) and its back (routing, replication, storage) (pure).
+"""The interface between the store's front end (DynamoDB's API) and back end (routing, replication, storage) (pure).
 
-The front turns a DynamoDB request into these values and calls a :class:`Store`; the back finds the partition, asks the
-right replica and answers or raises :class:`StoreError`. Items are DynamoDB attribute maps: ``{"pk": {"S": "a"}}``.
+The front end turns a request into these values and calls a :class:`Store`. The back end finds the partition, calls the
+right replica, and returns the result or raises :class:`StoreError`. Items are DynamoDB attribute maps: ``{"pk": {"S":
+"a"}}``.
+
+The *ring* is the 64-bit range of the partition keys' hashes. The *catalogue* is the internal table of table
+definitions.
 """
 
 from collections.abc import Callable, Sequence
@@ -29,8 +33,8 @@ class KeyAttribute(msgspec.Struct, frozen=True):
 class Partition(msgspec.Struct, frozen=True):
     """A contiguous piece ``[start, end)`` of the 64-bit hash ring, and the nodes that hold it, preferred leader first.
 
-    ``log_replicas`` hold its recent log only. ``epoch``: the LSN of the change of members that made it so (0: as it was placed);
-    ``zones``: the order of preference of its leaders' zones.
+    ``log_replicas`` hold only its recent log. ``epoch`` is the log sequence number of the latest membership change, or
+    0 for the initial placement. ``zones`` lists the zones in order of preference for the leader.
     """
 
     id: str
@@ -72,7 +76,7 @@ class Index(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class TableOptions(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
-    """A table's rarer settings; most are only shown. Pairs are read and write units; times are UTC epoch seconds."""
+    """A table's rarer settings; most are only reported back. Pairs are read and write units; times are UTC epoch seconds."""
 
     tags: tuple[tuple[str, str], ...] = ()
     policy: str | None = None
@@ -85,7 +89,7 @@ class TableOptions(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True
     increased_at: float | None = None
     decreased_at: float | None = None
     decreases: int = 0
-    """On the day of ``decreased_at``."""
+    """The number of throughput decreases on the day of ``decreased_at``."""
 
 
 class Replication(msgspec.Struct, frozen=True):
@@ -145,9 +149,10 @@ class ItemKey(msgspec.Struct, frozen=True, array_like=True, gc=False):
 class WriteRequest(msgspec.Struct, frozen=True, kw_only=True, array_like=True, gc=False):
     """A validated PutItem, UpdateItem or DeleteItem.
 
-    ``parameters`` is the request's JSON (Item/Key, expressions, names, values, ReturnValues…); the leader evaluates it
-    against the current item with :class:`Evaluate`. ``blind``: the result is the same whatever is there, and need not be evaluated
-    against it; ``shows``: whoever asks wants to see the item before and after (else the result says that there is none).
+    ``parameters`` is the request's JSON (Item or Key, expressions, ReturnValues and so on), which the leader evaluates
+    against the current item with :class:`Evaluate`. A ``blind`` write does not depend on the current item, and is
+    evaluated without it. ``shows`` is True if the caller needs the old and new item; otherwise the result has None for
+    both.
     """
 
     operation: str
@@ -165,10 +170,10 @@ class WriteResult(msgspec.Struct, frozen=True, kw_only=True, gc=False):
 
 
 class Evaluate(Protocol):
-    """Pure: what a write makes of an item. Raises :class:`ConditionFailed` or :class:`InvalidWrite`."""
+    """A pure function that applies a write to an item. Raises :class:`ConditionFailed` or :class:`InvalidWrite`."""
 
     def __call__(self, request: WriteRequest, table: Table, old: Item | None) -> WriteResult:
-        """The result of ``request`` on ``old``."""
+        """Return the result of ``request`` on ``old``."""
         ...
 
 
@@ -283,7 +288,7 @@ class ErrorKind(StrEnum):
 
 
 class StoreError(Exception):
-    """The back's refusal, with the node that was (last) asked."""
+    """The back end failed or rejected a request. ``via`` names the last node that was tried."""
 
     def __init__(self, kind: ErrorKind, message: str = "", *, via: Via | None = None) -> None:
         super().__init__(message or kind.value)
@@ -295,19 +300,25 @@ class Store(Protocol):
     """The interface that a router offers to the API in front of it."""
 
     async def table(self, name: str) -> Table | None:
-        """The table, or None."""
+        """Return the table, or None."""
         ...
 
     async def tables(self) -> list[str]:
-        """All table names, sorted."""
+        """Return all table names, sorted."""
         ...
 
     async def create_table(self, table: Table) -> Table:
-        """Create it (``partitions`` empty: the back places them) and wait until it can be used; raises TABLE_EXISTS."""
+        """Create the table, and wait until it can be used.
+
+        If ``partitions`` is empty, the back end places them. Raises TABLE_EXISTS.
+        """
         ...
 
     async def definition(self, name: str, *, at: float) -> Table | None:
-        """The table with its latest changes and its status at ``at``; as :meth:`table` while the catalogue does not answer."""
+        """Return the table with its latest changes, and its status at ``at``.
+
+        Falls back to :meth:`table` while the catalogue is unavailable.
+        """
         ...
 
     async def redefine(self, name: str, change: Callable[[Table], Table], *, at: float) -> Table:
@@ -319,7 +330,7 @@ class Store(Protocol):
         ...
 
     async def read(self, table: Table, key: ItemKey, *, strong: bool) -> ReadAnswer:
-        """One item."""
+        """Return one item."""
         ...
 
     async def range(
@@ -333,21 +344,24 @@ class Store(Protocol):
         limit: int | None,
         after: bytes | None,
     ) -> RangeAnswer:
-        """Items of one partition key with sort keys within ``bounds``, after the sort key ``after``, at most ``limit``."""
+        """Return up to ``limit`` items of one partition key, with sort keys within ``bounds`` and after ``after``."""
         ...
 
     async def scan(
         self, table: Table, *, strong: bool, limit: int | None, after: ItemKey | None, segment: Segment = WHOLE_RING
     ) -> RangeAnswer:
-        """Items of ``segment`` in ring order, after ``after``. A node of an older version adds others of its partition."""
+        """Return items of ``segment`` in ring order, after ``after``.
+
+        A node of an older version adds others of its partition.
+        """
         ...
 
     async def sizes(self, table: Table) -> Sizes:
-        """The latest count of a table; empty until one is complete."""
+        """Return the latest count of a table; empty until one is complete."""
         ...
 
     async def read_index(self, table: Table, index: Index, wanted: IndexRange) -> RangeAnswer:
-        """Items in the order of a secondary index; raises UNAVAILABLE while a partition has not built it."""
+        """Return items in the order of a secondary index; raises UNAVAILABLE while a partition has not built it."""
         ...
 
     async def write(self, table: Table, key: ItemKey, request: WriteRequest) -> WriteAnswer:
@@ -359,21 +373,25 @@ class Store(Protocol):
         ...
 
     async def transact_read(self, items: Sequence[tuple[Table, ItemKey]]) -> list[ReadAnswer]:
-        """The items as they all were at one moment; raises as :meth:`transact_write`."""
+        """Return the items as they all were at one moment; raises as :meth:`transact_write`."""
         ...
 
     def known(self, name: str) -> Table | None:
-        """The table, if it is known without asking anybody."""
+        """Return the table if it is cached, without waiting for a lookup."""
         ...
 
     def begin_put(
         self, table: Table, key: ItemKey, item: Item, *, then: "Callable[[Via | StoreError | None], None]"
     ) -> None:
-        """As :meth:`write` of a PutItem without conditions, whose result nobody wants to see; ``then`` as for :meth:`begin_read`."""
+        """Start an unconditional PutItem that returns no item. ``then`` is called as in :meth:`begin_read`."""
         ...
 
     def begin_read(
         self, table: Table, key: ItemKey, *, strong: bool, then: "Callable[[ReadAnswer | StoreError | None], None]"
     ) -> None:
-        """As :meth:`read`, without a task: ``then`` hears what came of it, perhaps at once; None: nothing did, :meth:`read` has to do it."""
+        """Start a read on the fast path, which needs no asyncio task.
+
+        ``then`` is called with the result, possibly at once. If it gets None, the caller must fall back to
+        :meth:`read`.
+        """
         ...

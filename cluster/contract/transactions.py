@@ -1,4 +1,8 @@
-"""The values of transactions, as the front, routers and storage nodes share them (pure)."""
+"""The types that the API, request routers and storage nodes share for transactions (pure).
+
+A transaction uses two-phase commit. Each action is first prepared as an *intent*, a pending write that locks its item.
+A *stamp* is a unique id, and the *token* is the client's idempotency token.
+"""
 
 from collections.abc import Sequence
 
@@ -7,7 +11,7 @@ import msgspec
 CONDITION_CHECK = "ConditionCheck"
 """The operation of a write that only tests its condition."""
 MAX_BYTES = 4 * 1024 * 1024
-"""Of all items of a transaction (API reference, TransactWriteItems and TransactGetItems)."""
+"""The limit on the total size of the items of a transaction (API reference, TransactWriteItems and TransactGetItems)."""
 TOO_LARGE = "Transaction request cannot be larger than 4 MB"
 
 

@@ -1,4 +1,4 @@
-"""Attribute values: what is allowed in them, their one normal form, and the keys made of them (pure).
+"""Validate and normalise DynamoDB attribute values, such as ``{"N": "1.50"}``, and encode keys from them (pure).
 
 Checking a value also brings it to its normal form in place (numbers, base64), so that equal values are equal texts.
 """
@@ -17,7 +17,7 @@ MAX_PARTITION_KEY_BYTES = 2048
 MAX_SORT_KEY_BYTES = 1024
 MAX_NAME_BYTES = 65535
 _SHORT_NAME = MAX_NAME_BYTES // 4
-"""So many characters always fit in UTF-8."""
+"""A name of up to this many characters is within the limit, because UTF-8 needs at most four bytes for each."""
 _INVALID = "One or more parameter values were invalid: "
 _NOT_ONE = "must contain exactly one of the supported datatypes"
 
@@ -46,7 +46,7 @@ def json_kind(value: Any) -> str:
 
 
 def decode_binary(text: str) -> bytes:
-    """The bytes of a base64 text."""
+    """Return the bytes of a base64 text."""
     try:
         return binascii.a2b_base64(text, strict_mode=True)
     except ValueError as error:
@@ -77,7 +77,7 @@ def _check_null(value: Any, depth: int) -> bool:
     return True
 
 
-def _check_room(members: object, depth: int) -> None:
+def _check_nesting(members: object, depth: int) -> None:
     if members and depth + 1 >= MAX_DEPTH:
         raise Invalid("Nesting Levels have exceeded supported limits")
 
@@ -85,7 +85,7 @@ def _check_room(members: object, depth: int) -> None:
 def check_depth(value: dict[str, Any], depth: int = 0) -> None:
     """Raise Invalid when a value that was built of valid parts is nested too deeply."""
     members = value["M"].values() if "M" in value else value.get("L", ())
-    _check_room(members, depth)
+    _check_nesting(members, depth)
     for member in members:
         check_depth(member, depth + 1)
 
@@ -93,7 +93,7 @@ def check_depth(value: dict[str, Any], depth: int = 0) -> None:
 def _check_map(value: Any, depth: int) -> dict[str, Any]:
     if type(value) is not dict:
         raise Unreadable("Unexpected field type")
-    _check_room(value, depth)
+    _check_nesting(value, depth)
     for name, member in value.items():
         if len(name) > _SHORT_NAME:
             check_name(name)
@@ -102,10 +102,10 @@ def _check_map(value: Any, depth: int) -> dict[str, Any]:
 
 
 def _check_list(value: Any, depth: int) -> list[Any]:
-    _check_room(_list(value), depth)
+    _check_nesting(_list(value), depth)
     for member in value:
         check_value(member, depth + 1)
-    return value  # type: ignore[no-any-return]  # _list has seen to it
+    return value  # type: ignore[no-any-return]  # _list has checked the type
 
 
 def _set_of(check: Callable[[Any, int], str], if_empty: str) -> Callable[[Any, int], list[str]]:
@@ -170,19 +170,19 @@ def check_item(item: Any) -> Item:
 
 
 def type_of(value: dict[str, Any]) -> str:
-    """The type word of an attribute value."""
+    """Return the type of an attribute value, such as "S" or "N"."""
     return next(iter(value))
 
 
 def key_bytes(attribute: KeyAttribute, value: dict[str, Any]) -> bytes:
-    """A key attribute's bytes; their order is the values' order."""
+    """Encode a key attribute. The bytes sort as the values do, except for negative numbers (``numbers.sortable``)."""
     inner: str = value[attribute.type]
     if attribute.type == "S":
         return inner.encode()
     return decode_binary(inner) if attribute.type == "B" else numbers.sortable(inner)
 
 
-def _part(attribute: KeyAttribute, value: dict[str, Any], limit: int, *, role: str) -> bytes:
+def _checked_key_bytes(attribute: KeyAttribute, value: dict[str, Any], limit: int, *, role: str) -> bytes:
     encoded = key_bytes(attribute, value)
     if not encoded:
         kind = "string" if attribute.type == "S" else "binary"
@@ -196,24 +196,26 @@ def _part(attribute: KeyAttribute, value: dict[str, Any], limit: int, *, role: s
 
 
 def partition_key_bytes(table: Table, value: dict[str, Any]) -> bytes:
-    """The partition key's bytes, within its limits."""
-    return _part(table.hash_key, value, MAX_PARTITION_KEY_BYTES, role="hashkey")
+    """Encode the partition key; raises Invalid if it is empty or too long."""
+    return _checked_key_bytes(table.hash_key, value, MAX_PARTITION_KEY_BYTES, role="hashkey")
 
 
 def _encoded(table: Table, item: Item) -> ItemKey:
     hash_part = partition_key_bytes(table, item[table.hash_key.name])
     if table.range_key is None:
         return ItemKey(hash_part)
-    return ItemKey(hash_part, _part(table.range_key, item[table.range_key.name], MAX_SORT_KEY_BYTES, role="rangekey"))
+    return ItemKey(
+        hash_part, _checked_key_bytes(table.range_key, item[table.range_key.name], MAX_SORT_KEY_BYTES, role="rangekey")
+    )
 
 
 def key_attributes(table: Table) -> tuple[KeyAttribute, ...]:
-    """The partition key and, if there is one, the sort key."""
+    """Return the partition key and, if there is one, the sort key."""
     return (table.hash_key,) if table.range_key is None else (table.hash_key, table.range_key)
 
 
 def key_of_item(table: Table, item: Item) -> ItemKey:
-    """The key of a checked item that is to be put."""
+    """Return the key of an item that has passed :func:`check_item`, after validating its table and index keys."""
     for attribute in key_attributes(table):
         value = item.get(attribute.name)
         if value is None:
@@ -260,13 +262,13 @@ def index_key_problem(index: Index, item: Item) -> Invalid | None:
 
 
 def key_of(table: Table, key: Item) -> ItemKey:
-    """The key given as exactly the key attributes."""
+    """Encode a request's ``Key``, which must have exactly the table's key attributes."""
     attributes = key_attributes(table)
-    if len(key) != len(attributes) or any(a.type not in key.get(a.name, ()) for a in attributes):
+    if len(key) != len(attributes) or any(part.type not in key.get(part.name, ()) for part in attributes):
         raise Invalid("The provided key element does not match the schema")
     return _encoded(table, key)
 
 
 def key_part(table: Table, item: Item) -> Item:
-    """The key attributes of an item, as a ``LastEvaluatedKey`` shows them."""
+    """Return the key attributes of an item, as a ``LastEvaluatedKey`` shows them."""
     return {attribute.name: item[attribute.name] for attribute in key_attributes(table)}

@@ -1,4 +1,4 @@
-"""One request on its way through an operation: what it may use, and what it leaves behind for headers and metrics (pure)."""
+"""The context of one API request: what its handler needs, and what it records for headers and metrics (pure)."""
 
 from collections.abc import Callable
 from contextlib import AbstractAsyncContextManager
@@ -8,12 +8,16 @@ from cluster.contract.admission import Throttled
 from cluster.contract.store import ErrorKind, Store, StoreError, Table, Via
 from cluster.model.errors import ApiError
 
-_NOBODY = Via()
+_NO_NODE = Via()
 
 
 @dataclass(slots=True, kw_only=True)
 class Call:
-    """``table`` and ``via`` are filled in as the operation learns them; ``gate`` bounds what batches do at once."""
+    """The context of one request.
+
+    The handler fills in ``table``, and ``via``, the node and partition that responded. ``gate`` limits how many
+    operations of batch requests run concurrently.
+    """
 
     store: Store
     region: str
@@ -23,12 +27,12 @@ class Call:
     host: str = ""
     body_bytes: int = 0
     table: str = ""
-    via: Via = _NOBODY
+    via: Via = _NO_NODE
     throttles: tuple[Throttled, ...] = ()
-    """Of single items in a batch or a transaction."""
+    """The throttling errors of individual items in a batch or a transaction."""
 
     async def find(self, name: str) -> Table:
-        """The table, from the cache; raises ResourceNotFound."""
+        """Return the table, from the cache; raises ResourceNotFound."""
         table = await self.store.table(name)
         if table is None:
             raise ApiError("ResourceNotFoundException")
@@ -36,7 +40,7 @@ class Call:
         return table
 
     async def definition(self, name: str) -> Table:
-        """The table with its latest changes and status; raises ResourceNotFound."""
+        """Return the table with its latest changes and status; raises ResourceNotFound."""
         table = await self.store.definition(name, at=self.now())
         if table is None:
             raise ApiError("ResourceNotFoundException", no_such_table(name))
@@ -44,7 +48,7 @@ class Call:
         return table
 
     async def redefine(self, name: str, change: Callable[[Table], Table]) -> Table:
-        """The table after an atomic ``change``; raises ResourceNotFound, and what ``change`` raises."""
+        """Apply ``change`` atomically and return the new table; raises ResourceNotFound, and what ``change`` raises."""
         await self.definition(name)
         try:
             return await self.store.redefine(name, change, at=self.now())
@@ -54,10 +58,10 @@ class Call:
             raise
 
     def arn(self, table: str) -> str:
-        """The table's Amazon resource name."""
+        """Return the table's Amazon resource name."""
         return f"arn:aws:dynamodb:{self.region}:{self.account}:table/{table}"
 
 
 def no_such_table(name: str) -> str:
-    """DynamoDB's words."""
+    """Return DynamoDB's error message for a missing table."""
     return f"Requested resource not found: Table: {name} not found"

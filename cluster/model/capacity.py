@@ -1,6 +1,7 @@
 """Compute the size of an item and the capacity that a request consumes (pure).
 
-Sizes after the developer guide: names and values; a number is 1 + one byte per two digits; a list or map 3 + 1 per element.
+Sizes follow DynamoDB's developer guide. Both names and values count. A number takes one byte, plus one for every two
+digits. A list or map takes three bytes, plus one for each element.
 """
 
 from math import ceil
@@ -27,7 +28,7 @@ def _binary_bytes(text: str) -> int:
 
 
 def value_bytes(value: dict[str, Any]) -> int:
-    """Bytes of one attribute value."""
+    """Return the size of one attribute value."""
     ((kind, inner),) = value.items()
     match kind:
         case "S":
@@ -48,24 +49,24 @@ def value_bytes(value: dict[str, Any]) -> int:
 
 
 def item_bytes(item: Item) -> int:
-    """Bytes of an item, attribute names included."""
+    """Return the size of an item, attribute names included."""
     return sum(_text_bytes(name) + value_bytes(value) for name, value in item.items())
 
 
 def write_units(old: Item | None, new: Item | None) -> float:
-    """Write units of a write: the larger of the item before and after, in KB, rounded up; at least 1."""
+    """Return the units of a write: the larger of the item before and after, in KB, rounded up; at least 1."""
     size = max(item_bytes(old) if old else 0, item_bytes(new) if new else 0)
     return float(max(1, ceil(size / WRITE_UNIT_BYTES)))
 
 
 def read_units(size: int, *, strong: bool) -> float:
-    """Read units of ``size`` bytes read together: per 4 KB rounded up, at least one; half for an eventual read."""
+    """Return the units for reading ``size`` bytes: one per 4 KB, rounded up, at least one; halved unless ``strong``."""
     units = max(1, ceil(size / READ_UNIT_BYTES))
     return float(units) if strong else units / 2
 
 
 def consumed(table: str, units: float, mode: str, indexes: dict[Index, float] | None = None) -> dict[str, Any]:
-    """The ``ConsumedCapacity`` that ``ReturnConsumedCapacity`` = ``mode`` (TOTAL or INDEXES) asks for."""
+    """Return the ``ConsumedCapacity`` that ``ReturnConsumedCapacity`` = ``mode`` (TOTAL or INDEXES) asks for."""
     answer: dict[str, Any] = {"TableName": table, "CapacityUnits": units}
     if mode == "INDEXES":
         answer["Table"] = {"CapacityUnits": units}

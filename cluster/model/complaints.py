@@ -1,7 +1,7 @@
-"""Every constraint that a refused request breaks, in one answer (pure).
+"""List all the constraints that an invalid request violates in one ValidationException, as DynamoDB does (pure).
 
-An operation stops at the first fault. Only then are the other fields examined, so valid requests pay nothing.
-Source: the constraints in DynamoDB's API reference.
+An operation stops at the first fault. Only then are the other fields examined, so valid requests pay nothing. Source:
+the constraints in DynamoDB's API reference.
 """
 
 import re
@@ -21,7 +21,7 @@ _STRUCTURES = {
     "ProvisionedThroughput": ("WriteCapacityUnits", "ReadCapacityUnits"),
     "TimeToLiveSpecification": ("Enabled", "AttributeName"),
 }
-"""With their members, which are all required."""
+"""The nested structures with their members, which are all required."""
 _CHOICES = {
     "AttributeType": ("B", "N", "S"),
     "BillingMode": ("PROVISIONED", "PAY_PER_REQUEST"),
@@ -40,9 +40,10 @@ _MINIMA = {"Limit": 1, "Segment": 0, "TotalSegments": 1, "ReadCapacityUnits": 1,
 
 
 def gathered(first: Invalid, parameters: dict[str, Any], shape: Shape) -> Invalid:
-    """The answer to a request that was refused with ``first``. Broken constraints take precedence over other faults."""
+    """Return the error for a request whose first error was ``first``. Violated constraints take precedence."""
     fields = [field for field in shape if field in _REQUIRED or parameters.get(field) is not None]
-    found = list(islice((c for field in fields for c in _broken(field, parameters.get(field))), _MAX_COMPLAINTS))
+    violations = (violation for field in fields for violation in _violations(field, parameters.get(field)))
+    found = list(islice(violations, _MAX_COMPLAINTS))
     if isinstance(first, BrokenConstraint) and all(first.member != other.member for other in found):
         found.append(first)
     if len(found) < 2:
@@ -50,20 +51,21 @@ def gathered(first: Invalid, parameters: dict[str, Any], shape: Shape) -> Invali
     return Invalid(f"{len(found)} validation errors detected: {'; '.join(broken.complaint for broken in found)}")
 
 
-def _broken(field: str, value: Any, within: str = "") -> Iterator[BrokenConstraint]:
-    place = within + field[0].lower() + field[1:]
-    for rule in _rules(field, value):
-        yield constraint(value, place, f"Member must {rule}")
-    structures = {f"{place}.": value}
+def _violations(field: str, value: Any, within: str = "") -> Iterator[BrokenConstraint]:
+    """Yield the violations of a field and its nested members, with paths such as ``keySchema.1.member.keyType``."""
+    path = within + field[0].lower() + field[1:]
+    for rule in _violated_rules(field, value):
+        yield constraint(value, path, f"Member must {rule}")
+    structures = {f"{path}.": value}
     if type(value) is list:
-        structures = {f"{place}.{number}.member.": each for number, each in enumerate(value[:_MAX_ELEMENTS], 1)}
+        structures = {f"{path}.{number}.member.": each for number, each in enumerate(value[:_MAX_ELEMENTS], 1)}
     for prefix, structure in structures.items():
         if type(structure) is dict:
             for member in _STRUCTURES.get(field, ()):
-                yield from _broken(member, structure.get(member), prefix)
+                yield from _violations(member, structure.get(member), prefix)
 
 
-def _rules(field: str, value: Any) -> Iterator[str]:
+def _violated_rules(field: str, value: Any) -> Iterator[str]:
     if value is None:
         yield "not be null"
     elif field in _CHOICES and value not in _CHOICES[field]:

@@ -1,6 +1,6 @@
 """Every error a customer can be told: its DynamoDB name, HTTP status, whether a retry may help, and whose fault it is (pure).
 
-One table. Sources: the DynamoDB API reference (common errors, errors of each operation) and what long-lived compatible
+Sources: the DynamoDB API reference (common errors, errors of each operation) and what long-lived compatible
 servers recorded of the message texts.
 """
 
@@ -134,7 +134,7 @@ KINDS: dict[ErrorKind, str] = {
     ErrorKind.DISK_FULL: "InternalServerError",
     ErrorKind.INTERNAL: "InternalServerError",
 }
-"""The back's refusals in the customer's words."""
+"""The DynamoDB error that a customer gets for each kind of back-end error."""
 
 
 class ApiError(Exception):
@@ -148,7 +148,7 @@ class ApiError(Exception):
         super().__init__(self.message)
 
     def body(self) -> dict[str, Any]:
-        """The JSON body."""
+        """Return the JSON body."""
         field = "Message" if self.meaning.type.endswith(_CAPITAL_MESSAGE) else "message"
         return {"__type": self.meaning.type, field: self.message, **(self.extra or {})}
 
@@ -172,7 +172,7 @@ class Unreadable(ApiError):
 
 
 def by_status(status: int) -> str:
-    """The name of the error that an injected fault of this HTTP status shows."""
+    """Return the name of the error for an injected fault with this HTTP status."""
     if status == 503:
         return "ServiceUnavailable"
     if status >= 500:

@@ -24,7 +24,7 @@ _ACTIONS: Shape = {"Create": dict, "Update": dict, "Delete": dict}
 
 
 def created(table: Table, parameters: dict[str, Any]) -> Table:
-    """A new table with the indexes of its CreateTable."""
+    """Return a new table with the indexes of its CreateTable."""
     types = key_schemas.defined_types(parameters)
     for field, limit in _MAX_INDEXES.items():
         if parameters.get(field) == []:
@@ -54,7 +54,7 @@ def _index(table: Table, given: dict[str, Any], types: dict[str, str], *, local:
     projection, included = _projection(required(given, "Projection"))
     index = Index(
         name=name,
-        id=f"{name}@{table.version}",  # a deletion raises the version, so no id comes back
+        id=f"{name}@{table.version}",  # a deletion raises the version, so no id is reused
         hash_keys=hash_keys,
         range_keys=range_keys,
         local=local,
@@ -78,7 +78,8 @@ def _index(table: Table, given: dict[str, Any], types: dict[str, str], *, local:
 
 def _projection(given: dict[str, Any]) -> tuple[str, tuple[str, ...]]:
     check_shape(given, {"ProjectionType": str, "NonKeyAttributes": list})
-    kind, names = choice(given, "ProjectionType", ("ALL", "INCLUDE", "KEYS_ONLY"), ""), given.get("NonKeyAttributes")
+    kind = choice(given, "ProjectionType", ("ALL", "INCLUDE", "KEYS_ONLY"), "")
+    names = given.get("NonKeyAttributes")
     if not kind:
         raise Invalid(f"{_INVALID}Unknown ProjectionType: null")
     if (kind == "INCLUDE") == (names is None):
@@ -97,9 +98,10 @@ def _projection(given: dict[str, Any]) -> tuple[str, tuple[str, ...]]:
 
 
 def _with_capacity(table: Table, index: Index, given: dict[str, Any]) -> Index:
-    """A global index with the given units, which must suit the table's billing mode."""
+    """Return a global index with the given units, which must suit the table's billing mode."""
     provisioned = table.billing_mode == "PROVISIONED"
-    if given.get(unsuited := "OnDemandThroughput" if provisioned else "ProvisionedThroughput"):
+    unsuited = "OnDemandThroughput" if provisioned else "ProvisionedThroughput"
+    if given.get(unsuited):
         raise Invalid(
             f"{_INVALID}{unsuited} should not be specified for index: {index.name} when BillingMode is {table.billing_mode}"
         )
@@ -130,7 +132,7 @@ def _added(table: Table, index: Index) -> Table:
 
 
 def updated(table: Table, parameters: dict[str, Any], at: float) -> Table:
-    """The table, which has the other settings of an UpdateTable already, with the changes of its indexes."""
+    """Apply an UpdateTable's index changes to a table that already has the request's other settings."""
     actions = _actions(parameters)
     existing = {index.name for index in table.indexes if not index.local}
     for name, (action, _) in actions.items():
@@ -154,7 +156,7 @@ def updated(table: Table, parameters: dict[str, Any], at: float) -> Table:
 
 
 def _actions(parameters: dict[str, Any]) -> dict[str, tuple[str, dict[str, Any]]]:
-    """By the index's name: the action and its parameters."""
+    """Return the requested action (Create, Update or Delete) and its parameters, by index name."""
     actions = {}
     for update in parameters.get(UPDATES) or ():
         named = [action for action in _ACTIONS if _checked(update, _ACTIONS).get(action) is not None]
@@ -185,7 +187,7 @@ def _with_new_index(table: Table, given: dict[str, Any], types: dict[str, str]) 
 
 
 def definition(index: Index) -> dict[str, Any]:
-    """An index as CreateTable and UpdateTable take it."""
+    """Return an index as CreateTable and UpdateTable take it."""
     included = {"NonKeyAttributes": list(index.included)} if index.included else {}
     units = {
         "ProvisionedThroughput": (index.read_units, index.write_units) if index.read_units else None,
@@ -205,7 +207,7 @@ def _shown(field: str, units: tuple[int, int]) -> dict[str, Any]:
 
 
 def listed(table: Table, show: Callable[[Index], dict[str, Any]] = definition) -> dict[str, Any]:
-    """The table's GlobalSecondaryIndexes and LocalSecondaryIndexes, without an empty list."""
+    """Return the table's GlobalSecondaryIndexes and LocalSecondaryIndexes, without an empty list."""
     lists: dict[str, Any] = {}
     for index in table.indexes:
         lists.setdefault(LOCAL if index.local else GLOBAL, []).append(show(index))
@@ -213,7 +215,7 @@ def listed(table: Table, show: Callable[[Index], dict[str, Any]] = definition) -
 
 
 def described(table: Table, table_arn: str, sizes: Mapping[str, tuple[int, int]]) -> dict[str, Any]:
-    """The indexes' part of a TableDescription. ``sizes``: items and bytes by index id."""
+    """Return the indexes' part of a TableDescription. ``sizes``: items and bytes by index id."""
 
     def show(index: Index) -> dict[str, Any]:
         count, size = sizes.get(index.id, (0, 0))

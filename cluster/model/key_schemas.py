@@ -16,7 +16,7 @@ _TYPES = ("B", "N", "S")
 
 
 def defined_types(parameters: dict[str, Any]) -> dict[str, str]:
-    """The request's AttributeDefinitions: types by name."""
+    """Return the request's AttributeDefinitions: types by name."""
     types = {}
     for definition in required(parameters, "AttributeDefinitions"):
         name, kind = _member(definition, "AttributeName"), _member(definition, "AttributeType")
@@ -33,8 +33,10 @@ def defined_types(parameters: dict[str, Any]) -> dict[str, str]:
 
 
 def parsed(given: dict[str, Any], types: dict[str, str], *, at_most: int = 1) -> tuple[Keys, Keys]:
-    """The attributes of the partition key and of the sort key in a KeySchema, ``at_most`` so many of each."""
-    schema = [(_member(e, "AttributeName"), _member(e, "KeyType")) for e in required(given, "KeySchema")]
+    """Validate a KeySchema, and return the attributes of its partition key and sort key, up to ``at_most`` of each."""
+    schema = [
+        (_member(element, "AttributeName"), _member(element, "KeyType")) for element in required(given, "KeySchema")
+    ]
     names, roles = [name for name, _ in schema], [role for _, role in schema]
     for number, role in enumerate(roles, start=1):
         if role not in ("HASH", "RANGE"):
@@ -67,13 +69,15 @@ def _member(element: Any, field: str) -> str:
 
 
 def used_types(table: Table) -> dict[str, str]:
-    """The types of all attributes that are keys of the table or of its indexes."""
-    return {key.name: key.type for keys in (key_attributes(table), *(i.keys for i in table.indexes)) for key in keys}
+    """Return the types of all attributes that are keys of the table or of its indexes."""
+    schemas = (key_attributes(table), *(index.keys for index in table.indexes))
+    return {key.name: key.type for keys in schemas for key in keys}
 
 
 def refuse_unused(table: Table, types: dict[str, str]) -> None:
     """Raise Invalid when a defined attribute is no key."""
-    if types.keys() <= (used := used_types(table)).keys():
+    used = used_types(table)
+    if types.keys() <= used.keys():
         return
     raise Invalid(
         f"{_INVALID}Some AttributeDefinitions are not used. AttributeDefinitions: [{', '.join(types)}], keys used: [{', '.join(used)}]"
@@ -83,10 +87,13 @@ def refuse_unused(table: Table, types: dict[str, str]) -> None:
 
 
 def attribute_definitions(table: Table) -> list[dict[str, str]]:
-    """The table's AttributeDefinitions."""
+    """Return the table's AttributeDefinitions."""
     return [{"AttributeName": name, "AttributeType": kind} for name, kind in used_types(table).items()]
 
 
 def key_schema(keys: Sequence[KeyAttribute], hashes: int = 1) -> list[dict[str, str]]:
-    """The KeySchema in which the first ``hashes`` attributes are the partition key."""
-    return [{"AttributeName": key.name, "KeyType": "HASH" if n < hashes else "RANGE"} for n, key in enumerate(keys)]
+    """Return the KeySchema in which the first ``hashes`` attributes are the partition key."""
+    return [
+        {"AttributeName": key.name, "KeyType": "HASH" if position < hashes else "RANGE"}
+        for position, key in enumerate(keys)
+    ]

@@ -16,7 +16,7 @@ _EXPONENT_BIAS = 1024
 
 
 def _checked(number: Decimal) -> Decimal:
-    """``number`` without trailing zeros, if DynamoDB can hold it."""
+    """Return ``number`` without trailing zeros, if DynamoDB can hold it."""
     if not number:
         return Decimal(0)
     if number.adjusted() > MAX_EXPONENT:
@@ -33,7 +33,7 @@ def _checked(number: Decimal) -> Decimal:
 
 
 def parse(text: str) -> Decimal:
-    """The number in ``text``; raises :class:`Invalid` in DynamoDB's words."""
+    """Return the number in ``text``; raises :class:`Invalid` in DynamoDB's words."""
     if len(text) > _MAX_TEXT or _NUMBER.match(text) is None:
         shown = text if len(text) <= _MAX_TEXT else text[:_MAX_TEXT] + "…"
         raise Invalid(f"The parameter cannot be converted to a numeric value: {shown}")
@@ -41,29 +41,29 @@ def parse(text: str) -> Decimal:
 
 
 def normal(text: str) -> str:
-    """The one way to write the number in ``text``: no exponent, no needless zeros; equal numbers have equal texts."""
+    """Return the number's normal form, without exponent or needless zeros, so that equal numbers have equal texts."""
     if _PLAIN.match(text):
         return text
     return write(parse(text))
 
 
 def write(number: Decimal) -> str:
-    """``number`` in its normal form."""
+    """Return ``number`` in its normal form."""
     return format(_checked(number), "f")
 
 
 def add(left: str, right: str) -> str:
-    """Their sum, exactly; raises :class:`Invalid` if it has more than 38 digits."""
+    """Return the exact sum; raises :class:`Invalid` if it has more than 38 digits."""
     return write(_EXACT.add(Decimal(left), Decimal(right)))
 
 
 def subtract(left: str, right: str) -> str:
-    """Their difference, exactly; raises :class:`Invalid` if it has more than 38 digits."""
+    """Return the exact difference; raises :class:`Invalid` if it has more than 38 digits."""
     return write(_EXACT.subtract(Decimal(left), Decimal(right)))
 
 
 def sortable(text: str) -> bytes:
-    """A number as a key: sign, biased exponent, digits; all inverted for negative numbers.
+    """Encode a number as a key: sign, biased exponent, digits; all inverted for negative numbers.
 
     Stored data depends on these bytes. Sort them by :func:`cluster.storage.number_order.rank`: their own order is wrong below zero.
     """

@@ -1,4 +1,4 @@
-"""The shape of requests: which field holds what, and the complaints about those that do not (pure)."""
+"""Validate the fields of a request, with DynamoDB's error messages. A *shape* gives each field's JSON type (pure)."""
 
 import json
 import re
@@ -32,7 +32,7 @@ def check_shape(parameters: dict[str, Any], shape: Shape) -> None:
 
 
 class BrokenConstraint(Invalid):
-    """One value breaks a rule of the API's model. ``member``: the last part of its place."""
+    """A value violates a constraint of the API. ``place`` is its dotted path, and ``member`` that path's last part."""
 
     def __init__(self, place: str, complaint: str) -> None:
         super().__init__(f"1 validation error detected: {complaint}")
@@ -40,19 +40,19 @@ class BrokenConstraint(Invalid):
 
 
 def constraint(value: object, field: str, rule: str) -> BrokenConstraint:
-    """DynamoDB's complaint about one value. ``field`` as in the request (``TableName``)."""
+    """Return DynamoDB's error for a value that violates ``rule``. ``field`` is spelled as in the request."""
     said = "null" if value is None else f"'{_shown(value)[:255]}'"
     place = field[0].lower() + field[1:]
     return BrokenConstraint(place, f"Value {said} at '{place}' failed to satisfy constraint: {rule}")
 
 
 def _shown(value: object) -> str:
-    """Lists and maps as the request's JSON has them."""
+    """Format a value for an error message, with lists and maps as JSON."""
     return json.dumps(value, ensure_ascii=False) if type(value) in (list, dict) else str(value)
 
 
 def required(parameters: dict[str, Any], field: str) -> Any:
-    """The value of a field that must be there."""
+    """Return the value of a field that must be there."""
     value = parameters.get(field)
     if value is None:
         raise constraint(None, field, "Member must not be null")
@@ -60,7 +60,7 @@ def required(parameters: dict[str, Any], field: str) -> Any:
 
 
 def choice(parameters: dict[str, Any], field: str, allowed: tuple[str, ...], default: str) -> str:
-    """The value of an enumeration."""
+    """Return a field's value, which must be one of ``allowed``, or ``default`` if it is absent."""
     value = parameters.get(field)
     if value is None:
         return default
@@ -70,7 +70,7 @@ def choice(parameters: dict[str, Any], field: str, allowed: tuple[str, ...], def
 
 
 def at_least_one(parameters: dict[str, Any], field: str, *, at_most: int | None = None) -> int | None:
-    """A positive number, or None."""
+    """Return a field's value, which must be positive, or None if it is absent."""
     value: int | None = parameters.get(field)
     if value is not None and value < 1:
         raise constraint(value, field, "Member must have value greater than or equal to 1")
@@ -80,19 +80,19 @@ def at_least_one(parameters: dict[str, Any], field: str, *, at_most: int | None 
 
 
 def capacity_mode(parameters: dict[str, Any]) -> str:
-    """``ReturnConsumedCapacity``."""
+    """Return ``ReturnConsumedCapacity``."""
     return choice(parameters, "ReturnConsumedCapacity", _CAPACITY_MODES, "NONE")
 
 
 def checked_table_name(given: str | None, field: str = "TableName") -> str:
-    """A table's name, taken out of its ARN if that was given."""
+    """Return a table's name, taken out of its ARN if that was given."""
     if given is None:
         raise constraint(None, field, "Member must not be null")
     return checked_name(_ARN.sub("", given) if given.startswith("arn:") else given, field)
 
 
 def checked_name(name: str, field: str) -> str:
-    """The name of a table or an index."""
+    """Validate and return the name of a table or an index."""
     if _TABLE_NAME.match(name):
         return name
     if not 3 <= len(name) <= 255:
@@ -112,5 +112,5 @@ def refuse_foreign_tables(parameters: dict[str, Any], shape: Shape, region: str,
 
 
 def table_name(parameters: dict[str, Any]) -> str:
-    """The request's ``TableName``."""
+    """Return the request's ``TableName``."""
     return checked_table_name(parameters.get("TableName"))

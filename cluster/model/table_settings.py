@@ -48,7 +48,7 @@ _NOT_SERVED = {
 
 
 def created(table: Table, parameters: dict[str, Any]) -> Table:
-    """A new table with the settings of its CreateTable."""
+    """Return a new table with the settings of its CreateTable."""
     if (parameters.get("StreamSpecification") or {}).get("StreamEnabled"):
         raise Invalid(f"{_INVALID}StreamSpecification: this store has no streams")
     mode = choice(parameters, "BillingMode", _MODES, "PROVISIONED")
@@ -76,7 +76,10 @@ def check_update(parameters: dict[str, Any]) -> None:
 
 
 def updated(table: Table, parameters: dict[str, Any], at: float) -> Table:
-    """The table with the settings of an UpdateTable. Any change but that of deletion protection makes it UPDATING."""
+    """Return the table with the settings of an UpdateTable.
+
+    Any change but that of deletion protection makes it UPDATING.
+    """
     new = _with_options(_with_capacity(table, parameters, at), parameters)
     if parameters.get("OnDemandThroughput") and new.billing_mode == "PROVISIONED":
         raise Invalid(f"{_INVALID}OnDemandThroughput cannot be specified when BillingMode is PROVISIONED")
@@ -89,16 +92,18 @@ def updated(table: Table, parameters: dict[str, Any], at: float) -> Table:
         raise Invalid(f"{_INVALID}Decreasing WarmThroughput is not supported")
     if new.options.table_class != table.options.table_class:
         new = with_option(new, class_changed_at=at)
-    return new if replace(new, deletion_protection=table.deletion_protection) == table else replace(new, updated_at=at)
+    if replace(new, deletion_protection=table.deletion_protection) == table:
+        return new
+    return replace(new, updated_at=at)
 
 
 def with_option(table: Table, **changes: Any) -> Table:
-    """The table with some of its options changed."""
+    """Return the table with some of its options changed."""
     return replace(table, options=replace(table.options, **changes))
 
 
 def throughput(parameters: dict[str, Any], mode: str) -> tuple[int, int]:
-    """The provisioned read and write units, which must suit the billing mode."""
+    """Return the provisioned read and write units, which must suit the billing mode."""
     if mode == "PAY_PER_REQUEST":
         if parameters.get("ProvisionedThroughput"):
             raise Invalid(
@@ -114,8 +119,9 @@ def throughput(parameters: dict[str, Any], mode: str) -> tuple[int, int]:
 
 
 def given_units(parameters: dict[str, Any], field: str, before: tuple[int, int]) -> tuple[int, int]:
-    """The read and write units in ``field``; one that is left out stays as ``before``."""
-    given, (reads, writes) = parameters.get(field) or {}, UNITS[field]
+    """Return the read and write units in ``field``; one that is left out stays as ``before``."""
+    given = parameters.get(field) or {}
+    reads, writes = UNITS[field]
     check_shape(given, {reads: int, writes: int})
     for name in (reads, writes):
         units = given.get(name)
@@ -172,10 +178,12 @@ def _with_options(table: Table, parameters: dict[str, Any]) -> Table:
 
 
 def warm_units(table: Table, index: Index | None = None) -> tuple[int, int]:
-    """The WarmThroughput of the table, or of one of its indexes."""
+    """Return the WarmThroughput of the table, or of one of its indexes."""
     default = _ON_DEMAND_WARM_UNITS if table.billing_mode == "PAY_PER_REQUEST" else (0, 0)
     reads, writes = (index or table.options).warm_units or default
-    return max(reads, default[0], (index or table).read_units), max(writes, default[1], (index or table).write_units)
+    default_reads, default_writes = default
+    provisioned = index or table
+    return max(reads, default_reads, provisioned.read_units), max(writes, default_writes, provisioned.write_units)
 
 
 def _on_demand_since(table: Table) -> float | None:
@@ -187,7 +195,7 @@ def _decreases_today(options: TableOptions, at: float) -> int:
 
 
 def described(call: Call, table: Table) -> dict[str, Any]:
-    """The settings' part of a TableDescription."""
+    """Return the settings' part of a TableDescription."""
     options = table.options
     shown: dict[str, Any] = {"DeletionProtectionEnabled": table.deletion_protection}
     for field, units in (

@@ -20,7 +20,7 @@ _CHARACTERS = "letters, digits, spaces or + - = . _ : / @"
 
 
 def added(tags: Tags, given: list[Any]) -> Tags:
-    """``tags`` with those of a request; raises Invalid."""
+    """Return ``tags`` merged with the ``given`` tags of a request; raises Invalid."""
     new: dict[str, str] = {}
     for tag in given:
         if type(tag) is not dict:
@@ -39,7 +39,7 @@ def added(tags: Tags, given: list[Any]) -> Tags:
 
 
 def removed(tags: Tags, keys: list[Any]) -> Tags:
-    """``tags`` without ``keys``, which need not be there."""
+    """Return ``tags`` without ``keys``, which need not be there."""
     unwanted = set(map(_key, keys))
     return tuple(tag for tag in tags if tag[0] not in unwanted)
 

@@ -1,4 +1,4 @@
-"""A throttle as the customer sees it (pure).
+"""Convert an internal throttling error into the error that DynamoDB would return (pure).
 
 Source: botocore's service-2.json, where only ThrottlingException spells its list of reasons with a small letter.
 """
@@ -18,7 +18,7 @@ _KEY_RANGE = (
 
 
 def throttle_error(throttle: Throttled, table_arn: str) -> ApiError:
-    """The exception with its reason and resource."""
+    """Return the API error, which names the reason and the throttled table or index."""
     resource = f"{table_arn}/index/{throttle.index}" if throttle.index else table_arn
     reasons = [{"reason": throttle.reason, "resource": resource}]
     if throttle.cause is Cause.MAX_ON_DEMAND:

@@ -1,7 +1,10 @@
-"""SQLite's files on a real disk: the checksum layers over the operating system's files, with the installed faults (shell).
+"""Give SQLite real files that have checksums and obey injected disk faults, through a virtual file system (shell).
 
-They are based on SQLite's ``unix-excl`` files: the index of SQLite's log is kept in memory, so that nothing of it is on disk to be
-damaged, connections of one process share it, and no other process can open the same database meanwhile.
+A database has three files: its pages, SQLite's own write-ahead *log*, and our *mark*, which records how much of that
+log was durable at the latest checkpoint. :mod:`cluster.storage.page_checksums` explains the checksums and the mark.
+
+The files are based on SQLite's ``unix-excl`` file system. It keeps the log's index in memory, where the disk cannot
+damage it. The connections of one process share the index, and no other process can open the database meanwhile.
 """
 
 import contextlib
@@ -25,50 +28,51 @@ from cluster.storage.page_checksums import (
 )
 
 BASE = "unix-excl"
+_DATABASE_HEADER_BYTES = 100
 
 
 class DatabaseFiles:
     """The state that the open files of one database share: its log's progress, and the disk's faults."""
 
     def __init__(
-        self, path: Path, blank: bytes, *, refuse_if_full: Callable[[], None], be_slow: Callable[[float], None]
+        self, path: Path, blank: bytes, *, refuse_if_full: Callable[[], None], slow_down: Callable[[float], None]
     ) -> None:
-        self.path, self.header = path, blank[:100]
-        self._refuse_if_full, self.be_slow = refuse_if_full, be_slow
+        self.path, self.header = path, blank[:_DATABASE_HEADER_BYTES]
+        self._refuse_if_full, self.slow_down = refuse_if_full, slow_down
         self._mark = path.with_name(f"{path.name}-mark")
         self.log = path.with_name(f"{path.name}-wal")
-        self.log_named = False
-        """Whether the log's name is known to be durable."""
+        self.is_log_name_durable = False
+        """True once the log's directory entry has been fsynced."""
         mark = _read(self._mark)
         progress = inspect(_read(self.log) or b"", mark)
         if progress is None:
-            # The mark goes first: a mark without a log says that the log has vanished.
+            # The log is obsolete. Remove the mark first, because a mark without a log would look like damage.
             for unneeded in (self._mark, self.log):
                 unneeded.unlink()
                 fsync_directory(path.parent)
         self.progress = progress or LogProgress()
         with contextlib.suppress(OSError):
-            self._make_sound(torn_mark(mark))
+            self._repair_torn_writes(torn_mark(mark))
 
-    def _make_sound(self, torn: bool) -> None:
-        """Cut off what was torn, and write a torn mark again: neither is to be met a second time beside some other trouble."""
+    def _repair_torn_writes(self, is_mark_torn: bool) -> None:
+        """Truncate the log's torn tail and rewrite a torn mark, so that neither can combine with a later fault."""
         if self.log.exists() and self.log.stat().st_size > self.progress.end:
             os.truncate(self.log, self.progress.end)
             fsync_file(self.log)
-        if torn:
+        if is_mark_torn:
             fsync_file(self.log)
             self.progress.durable = self.progress.frames
             self.keep_mark()
 
-    def admit(self) -> None:
-        """Let SQLite write; raises apsw.FullError."""
+    def check_space(self) -> None:
+        """Raise apsw.FullError if a "disk full" fault is injected."""
         try:
             self._refuse_if_full()
         except OSError as error:
             raise apsw.FullError(str(error)) from error
 
     def keep_mark(self, mark: bytes | None = None) -> None:
-        """Write the mark (None: of the log as it is) durably; raises OSError."""
+        """Write ``mark`` durably, or by default the mark for the log's current state. Raises OSError."""
         new = not self._mark.exists()
         descriptor = os.open(self._mark, os.O_WRONLY | os.O_CREAT, 0o600)
         try:
@@ -87,7 +91,9 @@ class DatabaseFiles:
             data = file.read(count * PAGE_BYTES)
             more = bool(file.read(1))
         found = damaged_pages(data, first, log, self.progress)
-        return (found | damaged_frames(log, self.progress) if first == 1 else found), more
+        if first == 1:  # the log is checked once in each pass over the file
+            found |= damaged_frames(log, self.progress)
+        return found, more
 
 
 class Vfs(apsw.VFS):
@@ -115,7 +121,7 @@ class _PageFile(PageLayer, apsw.VFSFile):
         return apsw.VFSFile.xRead(self, amount, offset)
 
     def raw_write(self, data: bytes, offset: int) -> None:
-        self._files.admit()
+        self._files.check_space()
         apsw.VFSFile.xWrite(self, data, offset)
 
     def xFileControl(self, op: int, ptr: int) -> bool:  # noqa: N802 (SQLite's name)
@@ -125,12 +131,12 @@ class _PageFile(PageLayer, apsw.VFSFile):
     def xSync(self, flags: int) -> None:  # noqa: N802 (SQLite's name)
         started = time.perf_counter()
         super().xSync(flags)
-        self._files.be_slow(time.perf_counter() - started)
+        self._files.slow_down(time.perf_counter() - started)
 
 
 class _LogFile(LogLayer, apsw.VFSFile):
-    # The installed slowness is not for this file: its only fsync outside the worker follows the first write after the log has begun
-    # anew, in the event loop, which a real disk delays once in a while and a fault would stop altogether.
+    # An injected slow fsync does not apply here. After the log restarts, SQLite fsyncs it once in the event loop, not
+    # in the worker. A real disk only delays that now and then, but the fault would stall the whole loop.
     def __init__(self, files: DatabaseFiles, name: Any, flags: list[int]) -> None:
         apsw.VFSFile.__init__(self, BASE, name, flags)
         LogLayer.__init__(self)
@@ -146,7 +152,7 @@ class _LogFile(LogLayer, apsw.VFSFile):
         return apsw.VFSFile.xRead(self, amount, offset)
 
     def raw_write(self, data: bytes, offset: int) -> None:
-        self._files.admit()
+        self._files.check_space()
         apsw.VFSFile.xWrite(self, data, offset)
 
     def xSync(self, flags: int) -> None:  # noqa: N802 (SQLite's name)
@@ -168,7 +174,7 @@ def fsync_directory(path: Path) -> None:
 
 
 def fsync_file(path: Path) -> None:
-    """Make durable what was written to ``path`` by anyone."""
+    """Make all writes to ``path`` durable, whichever descriptor they were made through."""
     descriptor = os.open(path, os.O_RDONLY)
     try:
         os.fsync(descriptor)

@@ -1,7 +1,7 @@
-"""A storage node's disk: everything that the node does with files, and the ways in which a disk fails (shell).
+"""The interface through which a storage node uses files, and its implementation for a real disk (shell).
 
-Names are relative to the node's own directory, with ``/`` between folder and file. Everything but the work on an open
-database blocks and belongs to the node's :class:`~cluster.storage.worker.Worker`.
+File names are relative to the node's own directory, with ``/`` between folder and file. Except for statements on an
+open database, every call blocks, and so should run in the node's :class:`~cluster.storage.worker.Worker` thread.
 """
 
 import errno
@@ -17,11 +17,11 @@ from cluster.storage.database_files import DatabaseFiles, Vfs, fsync_directory, 
 
 __all__ = ["Disk", "DiskFaults", "RealDisk", "fsync_directory"]
 
-_numbers = itertools.count(1)
+_vfs_numbers = itertools.count(1)
 
 
 class DiskFaults(Protocol):
-    """A disk's interface to the installed faults."""
+    """The disk faults that a drill or a test has injected."""
 
     def fsync_factor(self, component: str) -> float:
         """Return the factor by which an fsync is slowed down; 1.0 is normal."""
@@ -33,22 +33,22 @@ class DiskFaults(Protocol):
 
 
 class Disk(Protocol):
-    """The port. All methods raise OSError when the disk refuses, the databases' raise apsw.Error."""
+    """A real or simulated disk. On failure, file operations raise OSError, and database operations apsw.Error."""
 
     def names(self, folder: str) -> list[str]:
-        """The names of the files in ``folder`` ("": the node's own directory), sorted; none if there is no such folder."""
+        """Return the sorted names of the files in ``folder``, if it exists. "" is the node's own directory."""
         ...
 
     def read(self, name: str) -> bytes:
-        """The whole file; raises FileNotFoundError."""
+        """Return the whole file; raises FileNotFoundError."""
         ...
 
     def append(self, name: str, data: bytes) -> None:
-        """Write ``data`` at the end of a file that is made if need be; a refusal may leave a part of it there."""
+        """Append ``data``, creating the file if necessary. A failure may leave part of the data there."""
         ...
 
     def sync(self, name: str) -> float:
-        """Make all of the file durable, its name too; the seconds it took. After a refusal the file is not to be trusted."""
+        """Fsync the file and its name, and return the seconds taken. After a failure its contents are unknown."""
         ...
 
     def truncate(self, name: str, size: int) -> None:
@@ -68,37 +68,39 @@ class Disk(Protocol):
         ...
 
     def database(self, name: str, blank: bytes) -> apsw.Connection:
-        """Open a database, made of ``blank`` if it is not there, for reading and writing; every page has a checksum.
+        """Open a database with page checksums for reading and writing.
 
-        Raises :class:`~cluster.storage.page_checksums.DatabaseDamaged` when it is not what was made durable once.
+        If it does not exist, it is created with the contents ``blank``.
+
+        Raises :class:`~cluster.storage.page_checksums.DatabaseDamaged` if data that was durable has been lost.
         """
         ...
 
     def reader(self, name: str) -> apsw.Connection:
-        """A further connection to a database that is open, for reading only; what it reads does not wait for the writer."""
+        """Open a read-only connection to a database that is already open. Its reads do not wait for the writer."""
         ...
 
     def sync_database(self, name: str) -> float:
-        """Make durable what was committed; the seconds it took. Blocks; may run beside work on the database."""
+        """Fsync the committed transactions, and return the seconds taken. The database may be in use meanwhile."""
         ...
 
     def checkpoint(self, name: str) -> None:
-        """Fold SQLite's own log into the database file. Blocks; may run beside work on the database."""
+        """Copy SQLite's own log into the database file. The database may be in use meanwhile."""
         ...
 
     def damaged_pages(self, name: str, first: int, count: int) -> tuple[set[int], bool]:
         """Return the damaged pages among ``count`` from ``first`` (counting from 1), and whether more pages follow.
 
-        Blocks; may run beside work on the database, but not beside :meth:`checkpoint`.
+        The database may be in use meanwhile, but :meth:`checkpoint` must not be running.
         """
         ...
 
     def set_aside(self, name: str) -> str:
-        """Keep the files of a database, which must be closed, under another name, for people; that name. Durable on return."""
+        """Durably rename a closed, damaged database so that an operator can inspect it, and return the new name."""
         ...
 
     def close(self) -> None:
-        """Let go of the files; connections are closed by those who opened them."""
+        """Close the files. Database connections must be closed by whoever opened them."""
         ...
 
 
@@ -107,8 +109,8 @@ class RealDisk:
 
     def __init__(self, directory: Path, component: str, faults: DiskFaults | None = None) -> None:
         self._directory, self._component, self._faults = directory, component, faults
-        self._open: dict[str, int] = {}
-        self._new: set[str] = set()
+        self._descriptors: dict[str, int] = {}
+        self._unsynced_names: set[str] = set()
         self._databases: dict[str, tuple[DatabaseFiles, Vfs]] = {}
         directory.mkdir(parents=True, exist_ok=True)
 
@@ -138,10 +140,10 @@ class RealDisk:
         """See :class:`Disk`."""
         started = time.perf_counter()
         os.fsync(self._descriptor(name))
-        if name in self._new:
+        if name in self._unsynced_names:
             self._sync_folder(name)
-            self._new.discard(name)
-        self._be_slow(time.perf_counter() - started)
+            self._unsynced_names.discard(name)
+        self._slow_down(time.perf_counter() - started)
         return time.perf_counter() - started
 
     def truncate(self, name: str, size: int) -> None:
@@ -156,39 +158,39 @@ class RealDisk:
             self.append(draft, data)
             os.fsync(self._descriptor(draft))
         except OSError:
-            self._forget(draft)
+            self._close_file(draft)
             (self._directory / draft).unlink(missing_ok=True)
             raise
         self.rename(draft, name)
 
     def rename(self, old: str, new: str) -> None:
         """See :class:`Disk`."""
-        self._forget(old)
-        self._forget(new)
+        self._close_file(old)
+        self._close_file(new)
         (self._directory / old).rename(self._directory / new)
         self._sync_folder(new)
 
     def remove(self, name: str) -> None:
         """See :class:`Disk`."""
-        self._forget(name)
+        self._close_file(name)
         path = self._directory / name
         if path.exists():
             path.unlink()
             self._sync_folder(name)
 
     def _descriptor(self, name: str) -> int:
-        descriptor = self._open.get(name)
+        descriptor = self._descriptors.get(name)
         if descriptor is None:
             path = self._directory / name
             path.parent.mkdir(parents=True, exist_ok=True)
             if not path.exists():
-                self._new.add(name)
-            descriptor = self._open[name] = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_APPEND, 0o600)
+                self._unsynced_names.add(name)
+            descriptor = self._descriptors[name] = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_APPEND, 0o600)
         return descriptor
 
-    def _forget(self, name: str) -> None:
-        self._new.discard(name)
-        if (descriptor := self._open.pop(name, None)) is not None:
+    def _close_file(self, name: str) -> None:
+        self._unsynced_names.discard(name)
+        if (descriptor := self._descriptors.pop(name, None)) is not None:
             os.close(descriptor)
 
     def _sync_folder(self, name: str) -> None:
@@ -198,7 +200,7 @@ class RealDisk:
         if self._faults and self._faults.disk_full(self._component):
             raise OSError(errno.ENOSPC, os.strerror(errno.ENOSPC))
 
-    def _be_slow(self, seconds: float) -> None:
+    def _slow_down(self, seconds: float) -> None:
         factor = self._faults.fsync_factor(self._component) if self._faults else 1.0
         if factor > 1.0:
             time.sleep((factor - 1.0) * seconds)
@@ -211,8 +213,10 @@ class RealDisk:
             self.remove(f"{name}-wal")
             self.remove(f"{name}-mark")
             self.replace(name, blank)
-        files = DatabaseFiles(self._directory / name, blank, refuse_if_full=self._refuse_if_full, be_slow=self._be_slow)
-        vfs = f"disk-{next(_numbers)}"
+        files = DatabaseFiles(
+            self._directory / name, blank, refuse_if_full=self._refuse_if_full, slow_down=self._slow_down
+        )
+        vfs = f"disk-{next(_vfs_numbers)}"
         self._databases[name] = files, Vfs(vfs, files)
         return self._connect(name, apsw.SQLITE_OPEN_READWRITE)
 
@@ -230,10 +234,10 @@ class RealDisk:
         started = time.perf_counter()
         if files.log.exists():
             fsync_file(files.log)
-            if not files.log_named:
+            if not files.is_log_name_durable:
                 self._sync_folder(name)
-                files.log_named = True
-        self._be_slow(time.perf_counter() - started)
+                files.is_log_name_durable = True
+        self._slow_down(time.perf_counter() - started)
         return time.perf_counter() - started
 
     def checkpoint(self, name: str) -> None:
@@ -249,14 +253,18 @@ class RealDisk:
         """See :class:`Disk`."""
         files, _ = self._databases[name]
         damaged, more = files.damaged_pages(first, count)
-        # The log may have begun anew beside us: what is damaged is damaged at a second look too.
-        return (damaged & files.damaged_pages(first, count)[0] if damaged else damaged), more
+        if damaged:
+            # The log may have restarted during the read, so report only what a second read confirms.
+            damaged_again, _ = files.damaged_pages(first, count)
+            damaged &= damaged_again
+        return damaged, more
 
     def set_aside(self, name: str) -> str:
         """See :class:`Disk`."""
         taken = set(self.names(""))
-        aside = next(aside for n in itertools.count(1) if (aside := f"{name}.damaged-{n}") not in taken)
-        # The log goes first and its mark last: a database without its log is told by its mark, wherever this is cut off.
+        candidates = (f"{name}.damaged-{number}" for number in itertools.count(1))
+        aside = next(candidate for candidate in candidates if candidate not in taken)
+        # Move the log first and the mark file last. After a crash in between, the mark shows that the log is missing.
         for suffix in ("-wal", "", "-mark"):
             if f"{name}{suffix}" in taken:
                 self.rename(f"{name}{suffix}", f"{aside}{suffix}")
@@ -264,5 +272,5 @@ class RealDisk:
 
     def close(self) -> None:
         """See :class:`Disk`."""
-        for name in list(self._open):
-            self._forget(name)
+        for name in list(self._descriptors):
+            self._close_file(name)

@@ -1,4 +1,4 @@
-"""The format of what a region keeps on disk, and what is said to files of another one (shell)."""
+"""Record the version of a data directory's format in its FORMAT file, and refuse versions we cannot read (shell)."""
 
 import os
 import uuid
@@ -14,10 +14,13 @@ class OtherFormat(OSError):
 
 
 def check(data_dir: Path) -> int:
-    """The directory's format, which is the oldest for a new one; raises :class:`OtherFormat` when this version cannot read it."""
+    """Return the directory's format version. A new directory is marked with the oldest supported one.
+
+    Raises :class:`OtherFormat` if this release cannot read it.
+    """
     found = _read(data_dir)
     if found is None and any(data_dir.glob("*/wal")):
-        # Zones start side by side: another one may have marked it just now. Format 1 had no mark.
+        # There is data. Either another zone has written the FORMAT file just now, or this is format 1, which had none.
         found = _read(data_dir) or "1"
     if found is None:
         mark(data_dir, OLDEST)
@@ -31,7 +34,7 @@ def check(data_dir: Path) -> int:
 
 
 def mark(data_dir: Path, number: int) -> None:
-    """Record the format. Neither a crash nor a zone that starts at the same time may find half a mark."""
+    """Write the FORMAT file atomically, so that neither a crash nor another zone can see half of it."""
     data_dir.mkdir(parents=True, exist_ok=True)
     draft = data_dir / f"{_FILE}.{uuid.uuid4().hex}"
     with draft.open("wb", buffering=0) as file:

@@ -1,4 +1,9 @@
-"""Group commit: one fsync for everything that waits for one, in the worker, so that the event loop never blocks (shell)."""
+"""Group commit: write all waiting WAL records with one fsync, in a worker thread, off the event loop (shell).
+
+Under load, fsyncs start only on a *grid*: at multiples of a few milliseconds, so that more entries share each one. When
+the log has been idle for a while it is *sealed*: an empty batch is appended to prove that the last real batch was
+durable. Recovery can then tell damage to that batch from a write that a power loss tore.
+"""
 
 import asyncio
 import contextlib
@@ -19,46 +24,46 @@ logger = logging.getLogger("cluster")
 RETRY_SECONDS = 0.2
 SLOW_FSYNC_SECONDS = 0.5
 SEAL_SECONDS = 0.5
-"""A log that rests for so long is sealed: damage to its last batch can be told from a torn tail from then on."""
+"""The log is sealed after it has been idle for this long."""
 GRIDS = ((16.0, 0.016), (5.0, 0.008), (0.3, 0.004))
-"""A log whose entries come in company begins its fsyncs on a grid, so that more share one: with more than so many further entries in a
-batch of late, on one of so many seconds. One client that waits for each answer is never kept waiting by this.
+"""Pairs of (threshold, grid interval in seconds). The first with a threshold below ``_mean_extra_entries`` applies.
 
-The grid is that of the loop's clock, the same for all nodes of a machine: what they have to say then leaves together, too.
+A single client that waits for each response is never delayed. The grid follows the event loop's clock, which all nodes
+of a machine share, so their outgoing messages are batched too.
 """
 AHEAD_SHARE = 0.25
-"""A leader proposes this share of the grid before a line, so that its followers have the entries when their fsyncs begin."""
+"""A leader proposes this fraction of an interval early, so that followers have the entries when their fsyncs begin."""
 ALONE_BATCHES = 4
-"""After so many batches of one entry in a row, the log stops waiting for company."""
+"""After so many batches of one entry in a row, fsyncs stop waiting for the grid."""
 _NEWEST_SHARE = 0.1
-"""Of the newest batch, in the mean."""
+"""The weight of the newest batch in the moving average."""
 
 
 class GroupCommit:
     """Takes records, makes them durable in order, then calls back in order."""
 
     def __init__(self, wal: Wal, worker: Worker, *, took: Callable[[float], None], name: str) -> None:
-        self._wal, self._worker, self._took, self._name = wal, worker, took, name
+        self._wal, self._worker, self._report_fsync_seconds, self._name = wal, worker, took, name
         self._records: list[WalRecord] = []
         self._callbacks: list[Callable[[], None]] = []
         self._compaction: dict[str, int] | None = None
         self._waker: asyncio.Future[None] | None = None
         self._seal_timer: asyncio.TimerHandle | None = None
-        self._rested = 0.0
-        self._company = 0.0
-        """How many further entries a batch had, of late."""
-        self._alone = 0
+        self._idle_since = 0.0
+        self._mean_extra_entries = 0.0
+        """The moving average of the number of entries in a batch, not counting the first."""
+        self._single_entry_batches = 0
         self._grid_seconds = 0.0
-        """The width of the grid; 0: nothing waits for company, because none has come of late."""
+        """The grid's interval, or 0 if the load is so light that fsyncs start at once."""
         self._grid_timer: asyncio.TimerHandle | None = None
-        """Set while records wait for the next line of the grid."""
+        """Set while records wait for the next point of the grid."""
         self._idle = asyncio.Event()
         self._idle.set()
         self._sealed = self._seal_due = False
         self.size = wal.size
         """Bytes in the log."""
         self.failing: int | None = None
-        """The errno with which the disk refuses, while it does."""
+        """The errno while writes are failing, otherwise None."""
 
     @property
     def full(self) -> bool:
@@ -71,7 +76,7 @@ class GroupCommit:
         return self._grid_seconds > 0.0
 
     def proposing_in(self, at: float) -> float:
-        """So many seconds after ``at`` (the loop's clock) a leader best hands on what is proposed until then; 0: at once."""
+        """Return how many seconds after ``at`` (the loop's clock) a leader should send its proposals; 0 for at once."""
         width = self._grid_seconds
         return width - (at + AHEAD_SHARE * width) % width if width else 0.0
 
@@ -92,7 +97,7 @@ class GroupCommit:
         self._wake()
 
     def compact(self, keep_after: dict[str, int]) -> None:
-        """Soon forget other groups and the entries up to each group's LSN, and give their space back."""
+        """Schedule :meth:`Wal.compact`, which keeps only these groups' entries after these log sequence numbers."""
         self._compaction = keep_after
         self._wake()
 
@@ -102,7 +107,7 @@ class GroupCommit:
             self._waker.set_result(None)
 
     async def settled(self) -> None:
-        """Wait until nothing waits to be durable."""
+        """Wait until every added record is durable."""
         await self._idle.wait()
 
     async def run(self) -> None:
@@ -118,7 +123,7 @@ class GroupCommit:
                 else:
                     if not self._records:
                         self._idle.set()
-                    await self._rest(loop)
+                    await self._wait_for_work(loop)
         finally:
             if self._seal_timer is not None:
                 self._seal_timer.cancel()
@@ -126,37 +131,39 @@ class GroupCommit:
     def _fit_grid(self) -> None:
         """Choose the grid by the size of the recent batches."""
         entries = sum([len(record.entries) or 1 for record in self._records])
-        self._alone = self._alone + 1 if entries == 1 else 0
-        self._company += (entries - 1 - self._company) * (1.0 if self._alone >= ALONE_BATCHES else _NEWEST_SHARE)
+        self._single_entry_batches = self._single_entry_batches + 1 if entries == 1 else 0
+        weight = 1.0 if self._single_entry_batches >= ALONE_BATCHES else _NEWEST_SHARE
+        self._mean_extra_entries += (entries - 1 - self._mean_extra_entries) * weight
         self._grid_seconds = 0.0
-        for company, width in GRIDS:
-            if self._company > company:
+        for threshold, width in GRIDS:
+            if self._mean_extra_entries > threshold:
                 self._grid_seconds = width
                 break
 
-    async def _rest(self, loop: asyncio.AbstractEventLoop) -> None:
-        """Until there is something to do; what has rested for long is sealed meanwhile. One timer serves many rests."""
-        self._rested = loop.time()
+    async def _wait_for_work(self, loop: asyncio.AbstractEventLoop) -> None:
+        """Sleep until there is work, or until the idle log is due to be sealed, and in that case seal it."""
+        self._idle_since = loop.time()
         if not self._sealed and self._seal_timer is None:
-            self._seal_timer = loop.call_later(SEAL_SECONDS, self._look, loop)
+            self._seal_timer = loop.call_later(SEAL_SECONDS, self._on_seal_timer, loop)
         self._waker = loop.create_future()
         await self._waker
         self._waker = None
         if self._seal_due and not self._records:
             self._sealed = True
-            # A seal that cannot be written is no loss: the next batch is evidence too.
+            # A seal that cannot be written does no harm: the next batch proves the same.
             with contextlib.suppress(OSError):
                 await self._worker.run(self._wal.seal)
                 self.size = self._wal.size
         self._seal_due = False
 
-    def _look(self, loop: asyncio.AbstractEventLoop) -> None:
+    def _on_seal_timer(self, loop: asyncio.AbstractEventLoop) -> None:
+        """Ask for a seal if the log has been idle long enough. One timer is reused over many short idle periods."""
         self._seal_timer = None
         if self._waker is None or self._sealed:
             return
-        left = self._rested + SEAL_SECONDS - loop.time()
+        left = self._idle_since + SEAL_SECONDS - loop.time()
         if left > 0:
-            self._seal_timer = loop.call_later(left, self._look, loop)
+            self._seal_timer = loop.call_later(left, self._on_seal_timer, loop)
         elif not self._waker.done():
             self._seal_due = True
             self._waker.set_result(None)
@@ -175,14 +182,14 @@ class GroupCommit:
         seconds = await self._append(records)
         self._sealed = False
         self.size = self._wal.size
-        self._took(seconds)
+        self._report_fsync_seconds(seconds)
         if seconds > SLOW_FSYNC_SECONDS:
             logger.warning("%s: an fsync took %.2f s", self._name, seconds)
         for then in callbacks:
             then()
 
     async def _append(self, records: list[WalRecord]) -> float:
-        """Again and again while the disk refuses: what waits keeps waiting, nothing is skipped."""
+        """Write the records, retrying until the disk accepts them, and return the seconds that the fsync took."""
         while True:
             try:
                 seconds = await self._worker.run(partial(self._wal.append, records))

@@ -1,7 +1,8 @@
-"""The secondary indexes of one storage node: rows that point to its items, changed in the same transaction as they are (shell).
+"""Store a node's secondary indexes: rows that point to items, and change in the same SQLite transaction (shell).
 
-A *build* is one index of one group. A write updates every build of its group, complete or not, so a backfill only has to pass each
-item once. A build that is no longer valid is retired with one statement, and its rows are deleted in slices later.
+A *build* is one index of one replication group; a parameter ``number`` is that group's id in SQLite. A write updates
+every build of its group, complete or not, so the backfill of a new index has to visit each item only once. A build that
+is no longer valid is *retired* with one statement, and its rows are later deleted (*swept*) a slice at a time.
 """
 
 from collections.abc import Callable, Sequence
@@ -21,7 +22,7 @@ READ_ROWS = 1000
 """One read returns at most so many rows, because it blocks the event loop."""
 START: Position = (-HALF_RING, b"", b"")
 _END: Position = (HALF_RING - 1, b"\xff" * 4096, b"")
-"""Positions are as SQLite stores them, here and below."""
+"""A position is (hash, partition key, sort key). In this module the hash is signed, as SQLite stores it."""
 
 _SCHEMA = """
 CREATE TABLE IF NOT EXISTS index_builds (
@@ -53,7 +54,7 @@ _decode_cursor = msgspec.msgpack.Decoder(Position | None).decode
 
 @dataclass(slots=True, eq=False)
 class Build:
-    """``cursor``: the last item that the backfill has passed; None when the index is complete."""
+    """One index of one group. ``cursor`` is the last item that was backfilled, or None once the index is complete."""
 
     number: int
     group: str
@@ -65,10 +66,15 @@ class Build:
 
 
 class IndexRows:
-    """Of one item table. ``do`` changes it in its open transaction; ``look`` reads it with all applied changes."""
+    """The secondary indexes of one item table.
 
-    def __init__(self, do: Callable[[str, Sequence[Any]], None], look: Callable[[Callable[[Any], Any]], Any]) -> None:
-        self._do, self._look = do, look
+    ``execute`` runs a statement in the table's open transaction. ``read`` runs a query that sees all applied changes.
+    """
+
+    def __init__(
+        self, execute: Callable[[str, Sequence[Any]], None], read: Callable[[Callable[[Any], Any]], Any]
+    ) -> None:
+        self._execute, self._read = execute, read
         self._exists = bool(self._rows("SELECT 1 FROM sqlite_schema WHERE name = 'index_builds'"))
         """The SQLite tables are created with the first index."""
         self.by_group: dict[int, list[Build]] = {}
@@ -76,7 +82,7 @@ class IndexRows:
         """Called when there may be something to backfill or to sweep."""
 
     def _rows(self, sql: str, *values: Any) -> Any:
-        return self._look(lambda db: db.execute(sql, values).fetchall())
+        return self._read(lambda db: db.execute(sql, values).fetchall())
 
     # --- builds ---------------------------------------------------------------------------------------------------------
 
@@ -85,7 +91,7 @@ class IndexRows:
         if not self._exists:
             if not table.indexes:
                 return
-            self._do(_SCHEMA, ())
+            self._execute(_SCHEMA, ())
             self._exists = True
         stored = dict(self._rows("SELECT id, build FROM index_builds WHERE grp = ?", number))
         builds = []
@@ -94,7 +100,7 @@ class IndexRows:
             ((cursor,),) = self._rows("SELECT cursor FROM index_builds WHERE build = ?", build)
             builds.append(Build(build, group, number, table, index, _decode_cursor(cursor)))
         for build in stored.values():
-            self._do("UPDATE index_builds SET grp = NULL WHERE build = ?", (build,))
+            self._execute("UPDATE index_builds SET grp = NULL WHERE build = ?", (build,))
         self.forget(number)
         if builds:
             self.by_group[number] = builds
@@ -102,11 +108,14 @@ class IndexRows:
     def _begin(self, number: int, index: Index) -> int:
         build: int = self._rows("SELECT coalesce(max(build), 0) + 1 FROM index_builds")[0][0]
         cursor = START if self._rows("SELECT 1 FROM items WHERE grp = ? LIMIT 1", number) else None
-        self._do("INSERT INTO index_builds VALUES (?, ?, ?, ?, 0, 0)", (build, number, index.id, _encode(cursor)))
+        self._execute("INSERT INTO index_builds VALUES (?, ?, ?, ?, 0, 0)", (build, number, index.id, _encode(cursor)))
         return build
 
     def retirement(self, number: int) -> list[tuple[str, Sequence[Any]]]:
-        """Statements for the transaction that drops or replaces a group's items. :meth:`forget` or :meth:`restart` follows it."""
+        """Return the statements that retire a group's builds, for the transaction that drops or replaces its items.
+
+        Call :meth:`forget` or :meth:`restart` after that transaction.
+        """
         return [("UPDATE index_builds SET grp = NULL WHERE grp = ?", (number,))] if self._exists else []
 
     def forget(self, number: int) -> None:
@@ -122,7 +131,7 @@ class IndexRows:
             self.define(builds[0].group, number, builds[0].table)
 
     def builds(self) -> list[Build]:
-        """Those of all groups."""
+        """Return the builds of all groups."""
         return [build for builds in self.by_group.values() for build in builds]
 
     def sweep(self) -> bool:
@@ -133,46 +142,50 @@ class IndexRows:
         ((build,),) = retired
         places = self._rows("SELECT hash, pk, sk FROM index_rows WHERE build = ? LIMIT ?", build, SLICE_ROWS)
         for place in places:
-            self._do(_DELETE, (build, *place))
+            self._execute(_DELETE, (build, *place))
         if not places:
-            self._do("DELETE FROM index_builds WHERE build = ?", (build,))
+            self._execute("DELETE FROM index_builds WHERE build = ?", (build,))
         return True
 
     # --- writing --------------------------------------------------------------------------------------------------------
 
     def written(self, number: int, place: Position, body: bytes | None) -> None:
-        """A row of an indexed group was written, or deleted (None)."""
+        """Update a group's indexes after the item at ``place`` was written, or deleted if ``body`` is None."""
         item = _item(place, body)
         for build in self.by_group[number]:
             self._set(build, place, entry_of(build.table, build.index, item))
 
     def _set(self, build: Build, place: Position, entry: IndexEntry | None) -> None:
         if entry is None:
-            self._do(_DELETE, (build.number, *place))
+            self._execute(_DELETE, (build.number, *place))
         else:
-            self._do(_PUT, (build.number, *place, *entry))
+            self._execute(_PUT, (build.number, *place, *entry))
 
     def backfill(self, build: Build) -> None:
         """Index the next slice of items. Raises :class:`CorruptItem`: a build cannot pass a damaged item."""
         assert build.cursor is not None
         _, cursor = self.reconcile(build, build.cursor)
-        self._do("UPDATE index_builds SET cursor = ? WHERE build = ?", (_encode(cursor), build.number))
+        self._execute("UPDATE index_builds SET cursor = ? WHERE build = ?", (_encode(cursor), build.number))
         build.cursor = cursor
 
     def reconcile(self, build: Build, after: Position) -> tuple[int, Position | None]:
-        """Make the index agree with a slice of items. Returns how many rows differed, and where to go on (None: the end)."""
-        rows, last = self._look(lambda db: _slice(db, build.group_number, after))
-        found = {row[:3]: row[3:] for row in self._rows(_BETWEEN, build.number, *after, *(last or _END))}
+        """Make the index agree with the next slice of items.
+
+        Returns the number of rows that differed, and the position to continue from, or None at the end.
+        """
+        rows, last = self._read(lambda db: _slice(db, build.group_number, after))
+        index_rows = self._rows(_BETWEEN, build.number, *after, *(last or _END))
+        found = {(hash_, pk, sk): (key, size) for hash_, pk, sk, key, size in index_rows}
         differing: dict[Position, IndexEntry | None] = {}
         for row in rows:
             place = (row.hash, row.partition_key, row.sort_key)
             stored = found.pop(place, None)
-            if sound(row):
+            if sound(row):  # it matches its checksum
                 if (entry := entry_of(build.table, build.index, _item(place, row.body))) != stored:
                     differing[place] = entry
             elif build.cursor is not None:
                 raise CorruptItem((row.hash + HALF_RING, row.partition_key, row.sort_key))
-        differing |= dict.fromkeys(found)
+        differing |= dict.fromkeys(found)  # the remaining index rows have no item, and are deleted
         for place, entry in differing.items():
             self._set(build, place, entry)
         return len(differing), last
@@ -185,14 +198,15 @@ class IndexRows:
         return count, size
 
     def read(self, build: Build, wanted: IndexRange, max_bytes: int) -> IndexRowsAre:
-        """The first rows of a range, up to the one that crosses ``max_bytes``; raises :class:`CorruptItem`."""
-        answer: IndexRowsAre = self._look(lambda db: _range(db, build, wanted, max_bytes))
+        """Return the first rows of a range, up to the one that crosses ``max_bytes``; raises :class:`CorruptItem`."""
+        answer: IndexRowsAre = self._read(lambda db: _range(db, build, wanted, max_bytes))
         return answer
 
 
 def _item(place: Position, body: bytes | None) -> Item | None:
-    """None for a system row, too: it has no partition key."""
-    return _decode(body) if body is not None and place[1] else None
+    """Decode a row. Return None if it was deleted, or is a system row, whose partition key is empty."""
+    _, partition_key, _ = place
+    return _decode(body) if body is not None and partition_key else None
 
 
 def _slice(db: Any, number: int, after: Position) -> tuple[list[Row], Position | None]:
@@ -207,15 +221,17 @@ def _slice(db: Any, number: int, after: Position) -> tuple[list[Row], Position |
 
 def _range(db: Any, build: Build, wanted: IndexRange, max_bytes: int) -> IndexRowsAre:
     rows: list[IndexRow] = []
-    limit, shown, read = min(wanted.limit or READ_ROWS, READ_ROWS), 0, 0
+    limit = min(wanted.limit or READ_ROWS, READ_ROWS)
+    returned_bytes = 0
+    read_bytes = 0
     values = (build.number, build.group_number, wanted.lower, wanted.upper)
     for key, size, hash_, *columns in db.execute(_RANGE if wanted.forward else f"{_RANGE} DESC", values):
-        if len(rows) >= limit or shown >= max_bytes or read >= PAGE_BYTES:
+        if len(rows) >= limit or returned_bytes >= max_bytes or read_bytes >= PAGE_BYTES:
             return IndexRowsAre(tuple(rows), more=True)
         body = verified(Row(hash_ + HALF_RING, *columns)).body
-        read += len(body)
+        read_bytes += len(body)
         if not wanted.whole and build.index.projection != "ALL":
             body = _encode(projected(build.table, build.index, _decode(body)))
         rows.append(IndexRow(key, len(body) if wanted.whole else size, body))
-        shown += rows[-1].size
+        returned_bytes += rows[-1].size
     return IndexRowsAre(tuple(rows), more=False)

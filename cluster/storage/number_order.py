@@ -27,5 +27,5 @@ def is_negative(key: bytes) -> bool:
 
 
 def rank(key: bytes) -> str:
-    """Text that sorts as the key's number does. A negative number ends with a mark above every hexadecimal digit."""
+    """Return text that sorts as the key's number does. A negative number ends with "G", above every hex digit."""
     return key.hex().upper() + ("G" if is_negative(key) else "")

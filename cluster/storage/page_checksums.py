@@ -1,22 +1,27 @@
-"""Checksums below SQLite: every page of a database file and every frame of its log, noticed when a byte of it has changed (shell).
+"""Detect disk corruption below SQLite, with a checksum on every database page and every frame of its log (shell).
 
-As in SQLite's own "checksum VFS" (sqlite.org/cksumvfs.html) the last eight bytes of each page are reserved for a checksum, which is
-filled in when the page is written and verified when it is read. Three things go further than that shim:
+The *log* here is SQLite's own write-ahead log. A *frame* of it is a header and one page. A checkpoint copies the frames
+into the database file, and the log then restarts with new *salts*, bytes that identify its generation. A page or frame
+is *sound* if it matches its checksum.
 
-* Frames of SQLite's log are verified whenever they are read, not only when the log is opened, and with their headers.
-* The page's number enters the checksum, so that a page written to another page's place is noticed too.
-* SQLite takes the first frame that is not sound for the end of its log, silently. Once frames were copied into the database file that
-  is not harmless: older pages of the log would hide newer ones of the file. So before a checkpoint copies anything, a *mark* says
-  how far the log was durable then (``<name>-mark``), and before the log begins anew, that all of it has been copied. From the mark
-  :func:`inspect` knows a log that has lost frames, and one that is not needed any more.
+As in SQLite's "checksum VFS" (sqlite.org/cksumvfs.html), the last eight bytes of each page hold a checksum, which is
+filled in (*stamped*) on writing and verified on reading. This module goes further in three ways:
 
-The layers are mixins over ``raw_read`` and ``raw_write``: real files and the simulation's files get the same ones.
+* Frames are verified with their headers, and on every read, not only when the log is opened.
+* The checksum includes the page's number, which detects a page that was written to the wrong place.
+* SQLite silently treats the first bad frame as the end of its log. After a checkpoint that is dangerous: older pages in
+  the log would hide newer ones in the file. So we keep a small *mark* file, ``<name>-mark``. Before a checkpoint it
+  records how many frames are durable, and before the log restarts, that all were copied. :func:`inspect` uses it to
+  recognise a log that has lost frames, and one that is obsolete.
+
+The two layers are mixins over ``raw_read`` and ``raw_write``, so that real and simulated files share them.
 """
 
 import struct
 import zlib
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
+from typing import NamedTuple
 
 import apsw
 
@@ -26,24 +31,26 @@ LOG_HEADER_BYTES = 32
 FRAME_HEADER_BYTES = 24
 FRAME_BYTES = FRAME_HEADER_BYTES + PAGE_BYTES
 _BODY_BYTES = PAGE_BYTES - RESERVED_BYTES
-_NOTHING = bytes(RESERVED_BYTES)
+_BLANK_CHECKSUM = bytes(RESERVED_BYTES)
 _STAMP = struct.Struct(">II")
 _MARK = struct.Struct(">8sII")
 _ALL_ONES = 0xFFFFFFFF
+_LOG_SALTS = slice(16, 24)
+_FRAME_SALTS = slice(8, 16)
 # SQLite's file format, §4.1: the log's header is eight big-endian words, the last two a checksum of those before.
 _WORDS = {0x377F0682: struct.Struct("<6I"), 0x377F0683: struct.Struct(">6I")}
 
 
 class DatabaseDamaged(apsw.CorruptError):
-    """A database is not what was made durable once, and must not be opened."""
+    """A database has lost data that was durable, and must not be opened."""
 
 
 class UnknownLog(Exception):
-    """This SQLite writes its log in another way than its checksums were made for. Not an apsw.Error: nothing is damaged."""
+    """This SQLite version accesses its log in a way that we do not support. Not an apsw.Error: nothing is damaged."""
 
 
 class PageDamaged(apsw.IOError):
-    """A page does not match its checksum; SQLite hands it up as it is."""
+    """A page does not match its checksum. The exception passes through SQLite to the caller."""
 
     def __init__(self, what: str) -> None:
         super().__init__(what)
@@ -57,7 +64,7 @@ def _stamp(data: bytes | memoryview, seed: int) -> bytes:
 
 
 def stamped_page(page: bytes, number: int) -> bytes:
-    """Page ``number`` (from 1) with its checksum."""
+    """Return page ``number`` (from 1) with its checksum."""
     body = page[:_BODY_BYTES]
     return body + _stamp(body, number)
 
@@ -86,7 +93,7 @@ class LogProgress:
     durable: int = 0
 
     def synced(self, salts: bytes, frames: int) -> None:
-        """The log was fsynced when it had so many frames of the generation ``salts``."""
+        """Record that the log was fsynced when it had ``frames`` frames of the generation ``salts``."""
         if salts == self.salts:
             self.durable = max(self.durable, frames)
 
@@ -105,7 +112,7 @@ class LogProgress:
 
 def mark_of_new_log(header: bytes) -> bytes:
     """Return the mark to make durable before the log restarts with this header. It says that no old frame is needed."""
-    return _encoded_mark(header[16:24], 0)
+    return _encoded_mark(header[_LOG_SALTS], 0)
 
 
 def _encoded_mark(salts: bytes, frames: int) -> bytes:
@@ -113,48 +120,55 @@ def _encoded_mark(salts: bytes, frames: int) -> bytes:
     return _MARK.pack(salts, frames, zlib.crc32(_MARK.pack(salts, frames, 0)))
 
 
-def _marked(mark: bytes | None) -> tuple[bytes, int] | None:
-    """The salts and the number of frames of a mark; None when there is none, or none that can be read."""
+class _Mark(NamedTuple):
+    salts: bytes
+    durable_frames: int
+
+
+def _decode_mark(mark: bytes | None) -> _Mark | None:
+    """Decode the mark file, or return None if it is missing or damaged."""
     if mark is None or len(mark) != _MARK.size:
         return None
     salts, frames, checksum = _MARK.unpack(mark)
-    return (salts, frames) if zlib.crc32(_MARK.pack(salts, frames, 0)) == checksum else None
+    return _Mark(salts, frames) if zlib.crc32(_MARK.pack(salts, frames, 0)) == checksum else None
 
 
 def torn_mark(mark: bytes | None) -> bool:
     """Return True if there is an unreadable mark, which must be rewritten once the log has proved sound."""
-    return bool(mark) and _marked(mark) is None
+    return bool(mark) and _decode_mark(mark) is None
 
 
 def inspect(log: bytes, mark: bytes | None) -> LogProgress | None:
     """Return the sound extent of a log that is about to be opened, or None if the log is unneeded and must be removed.
 
-    Raises :class:`DatabaseDamaged` when the log was longer once. A mark that cannot be read is taken for any mark.
+    Raises :class:`DatabaseDamaged` if durable frames are lost. If the mark is unreadable, any damaged frame of the
+    current generation is assumed to have been durable.
     """
-    marked = _marked(mark)
+    marked = _decode_mark(mark)
     if len(log) <= LOG_HEADER_BYTES:
-        if marked is not None and marked[1]:
+        if marked is not None and marked.durable_frames:
             raise DatabaseDamaged("SQLite's log has vanished")
         return LogProgress()
-    salts = log[16:24]
+    salts = log[_LOG_SALTS]
     if not _sound_log_header(log[:LOG_HEADER_BYTES]):
-        # What frames say of their generation is trusted instead: one that is not the mark's was over before the header was written,
-        # and of one with an empty mark nothing has been copied: without it the file is as it was a moment ago, which its LSNs tell.
+        # Use the first frame's salts instead. If they are not the mark's, that generation ended before the header was
+        # written. If the mark counts no frames, none was copied yet: without the log the database is only a little out
+        # of date, as its applied log sequence numbers show. In both cases the log can be dropped.
         salts = log[LOG_HEADER_BYTES + 8 :][:8]
-        if marked is None or (marked[0] == salts and marked[1]):
+        if marked is None or (marked.salts == salts and marked.durable_frames):
             raise DatabaseDamaged("the header of SQLite's log is damaged")
         return None
-    if marked is not None and marked[0] != salts:
+    if marked is not None and marked.salts != salts:
         return None
     frames = 0
     for frame in _frames(log):
-        if frame[8:16] != salts or not sound_frame(frame):
-            if marked is None and mark and frame[8:16] == salts:
+        if frame[_FRAME_SALTS] != salts or not sound_frame(frame):
+            if marked is None and mark and frame[_FRAME_SALTS] == salts:
                 raise DatabaseDamaged(f"frame {frames + 1} of SQLite's log is damaged, and so is its mark")
             break
         frames += 1
-    if marked is not None and frames < marked[1]:
-        raise DatabaseDamaged(f"frame {frames + 1} of SQLite's log is damaged; {marked[1]} were durable")
+    if marked is not None and frames < marked.durable_frames:
+        raise DatabaseDamaged(f"frame {frames + 1} of SQLite's log is damaged; {marked.durable_frames} were durable")
     return LogProgress(salts, frames)
 
 
@@ -176,22 +190,22 @@ def _sound_log_header(header: bytes) -> bool:
 
 
 def damaged_frames(log: bytes, progress: LogProgress) -> set[int]:
-    """The numbers of pages whose frames in the log do not match their checksums."""
+    """Return the numbers of pages whose frames in the log do not match their checksums."""
     frames = list(_frames(log))[: progress.frames]
     return {int.from_bytes(frame[:4], "big") for frame in frames if not sound_frame(frame)}
 
 
 def damaged_pages(data: bytes, first: int, log: bytes, progress: LogProgress) -> set[int]:
-    """The numbers of pages in ``data`` (page ``first`` and those after it in the file) that do not match their checksums.
+    """Return the numbers of the pages in ``data``, which starts at page ``first``, that fail their checksums.
 
-    Pages that the log holds anew do not count: a checkpoint that was cut off may have torn them in the file.
+    Pages with a newer copy in the log are skipped: an interrupted checkpoint may have torn them in the file.
     """
-    anew = {int.from_bytes(frame[:4], "big") for frame in list(_frames(log))[: progress.frames]}
+    in_log = {int.from_bytes(frame[:4], "big") for frame in list(_frames(log))[: progress.frames]}
     damaged = set[int]()
     for start in range(0, len(data), PAGE_BYTES):
         number, page = first + start // PAGE_BYTES, data[start : start + PAGE_BYTES]
         # A page that was made and freed again in one transaction has never been written: it is a hole in the file.
-        if number not in anew and not sound_page(page, number) and any(page):
+        if number not in in_log and not sound_page(page, number) and any(page):
             damaged.add(number)
     return damaged
 
@@ -200,17 +214,17 @@ class PageLayer:
     """The database file: pages are verified when read and stamped when written."""
 
     header: bytes = b""
-    """The first bytes of any such database: what is read of page 1 alone, before the log (which may hold page 1 anew) is open."""
+    """A blank database's header. It stands in for that of a torn page 1, which SQLite reads before it opens the log."""
     before_checkpoint: Callable[[], None] | None = None
     """Makes the mark durable; raises OSError."""
-    _unmarked: OSError | None = None
+    _mark_error: OSError | None = None
 
     def raw_read(self, amount: int, offset: int) -> bytes:
         """Read what is stored."""
         raise NotImplementedError
 
     def raw_write(self, data: bytes, offset: int) -> None:
-        """Store."""
+        """Write the bytes unchanged."""
         raise NotImplementedError
 
     def xRead(self, amount: int, offset: int) -> bytes:  # noqa: N802 (SQLite's name)
@@ -231,7 +245,7 @@ class PageLayer:
         body = page[:_BODY_BYTES]
         if page[_BODY_BYTES:] != _stamp(body, index + 1):
             raise PageDamaged(f"page {index + 1} does not match its checksum")
-        return body + _NOTHING
+        return body + _BLANK_CHECKSUM
 
     def _header(self, amount: int, offset: int) -> bytes:
         page = self.raw_read(PAGE_BYTES, 0)
@@ -242,25 +256,25 @@ class PageLayer:
         """See apsw.VFSFile."""
         if len(data) != PAGE_BYTES or offset % PAGE_BYTES:
             raise apsw.IOError(f"{len(data)} bytes at {offset} are not a page")
-        if self._unmarked is not None:
-            raise apsw.IOError(f"there is no mark of this checkpoint: {self._unmarked}")
+        if self._mark_error is not None:
+            raise apsw.IOError(f"there is no mark of this checkpoint: {self._mark_error}")
         self.raw_write(stamped_page(bytes(data), offset // PAGE_BYTES + 1), offset)
 
     def about_to_copy(self, op: int) -> None:
-        """To be called with every file control: a checkpoint says so before it copies the first page.
+        """Write the mark if the file control ``op`` announces a checkpoint. Call this for every file control.
 
-        SQLite does not ask whether that went well, so it is told so when it writes that page.
+        SQLite ignores a failure here, so the error is kept and raised when it writes the first page.
         """
         if op == apsw.SQLITE_FCNTL_CKPT_START and self.before_checkpoint is not None:
             try:
                 self.before_checkpoint()
-                self._unmarked = None
+                self._mark_error = None
             except OSError as error:
-                self._unmarked = error
+                self._mark_error = error
 
 
 class LogLayer:
-    """SQLite's log: frames are verified when read and stamped when written; ``progress`` follows."""
+    """SQLite's log file: frames are verified when read, and stamped and counted in ``progress`` when written."""
 
     progress: LogProgress
     keep_mark: Callable[[bytes], None]
@@ -275,7 +289,7 @@ class LogLayer:
         raise NotImplementedError
 
     def raw_write(self, data: bytes, offset: int) -> None:
-        """Store."""
+        """Write the bytes unchanged."""
         raise NotImplementedError
 
     def xRead(self, amount: int, offset: int) -> bytes:  # noqa: N802 (SQLite's name)
@@ -287,11 +301,11 @@ class LogLayer:
             frame = self.raw_read(FRAME_BYTES, offset - FRAME_HEADER_BYTES)
             if len(frame) < FRAME_BYTES or not sound_frame(frame):
                 raise PageDamaged(f"the frame at {offset - FRAME_HEADER_BYTES} of the log does not match its checksum")
-            return frame[FRAME_HEADER_BYTES:-RESERVED_BYTES] + _NOTHING
+            return frame[FRAME_HEADER_BYTES:-RESERVED_BYTES] + _BLANK_CHECKSUM
         data = self.raw_read(amount, offset)
         if amount != FRAME_BYTES or place or len(data) < amount:
             return data
-        return data[:-RESERVED_BYTES] + _NOTHING if sound_frame(data) else bytes(amount)
+        return data[:-RESERVED_BYTES] + _BLANK_CHECKSUM if sound_frame(data) else bytes(amount)
 
     def xWrite(self, data: bytes, offset: int) -> None:  # noqa: N802 (SQLite's name)
         """See apsw.VFSFile. SQLite writes a frame's header and its page one after the other: they are stored together.
@@ -300,10 +314,10 @@ class LogLayer:
         header, since 3.55 the page.
         """
         if not offset:
-            # Always: whatever mark there is, it must not be taken for one of the frames that follow.
+            # The log restarts. Always replace the mark, so that the old one is not applied to the new frames.
             self.keep_mark(mark_of_new_log(data))
             self.raw_write(data, offset)
-            self.progress.salts, self.progress.frames, self.progress.durable = data[16:24], 0, 0
+            self.progress.salts, self.progress.frames, self.progress.durable = data[_LOG_SALTS], 0, 0
             return
         self._parts[offset] = data
         if len(self._parts) == 2:
@@ -312,7 +326,7 @@ class LogLayer:
 
     def _write_frame(self, header: tuple[int, bytes], page: tuple[int, bytes]) -> None:
         (start, head), (offset, data) = header, page
-        if offset != start + FRAME_HEADER_BYTES or data[_BODY_BYTES:] != _NOTHING:
+        if offset != start + FRAME_HEADER_BYTES or data[_BODY_BYTES:] != _BLANK_CHECKSUM:
             raise UnknownLog(
                 f"SQLite {apsw.sqlite_lib_version()} writes parts of frames to its log, at {start} and {offset}"
             )

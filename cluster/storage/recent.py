@@ -1,6 +1,6 @@
-"""Items that were written or read a moment ago, so that the next look at them needs no SQLite (pure).
+"""A cache of recently written or read items, which saves calls into SQLite (pure).
 
-Each call into SQLite lets go of the interpreter's lock, and takes longer than all the rest of a read.
+Each such call releases the GIL, and takes longer than all the rest of a read.
 """
 
 from collections.abc import Hashable
@@ -8,16 +8,16 @@ from dataclasses import dataclass, field
 from itertools import islice
 
 RECENT_BYTES = 4 * 1024 * 1024
-"""So much is kept for one node, about."""
+"""The approximate size of one node's cache."""
 _ENTRY_BYTES = 256
-"""What an entry takes beside the item."""
-_PART_THAT_GOES = 8
-"""When there are too many, one of so many goes."""
+"""The overhead of a cache entry."""
+_EVICT_ONE_IN = 8
+"""A full cache evicts the oldest eighth of its entries."""
 
 
 @dataclass(slots=True)
 class RecentItems:
-    """Bodies by place, None for a place that is known to be empty; the oldest go when there are too many."""
+    """Encoded items by their key (``place``). None records that there is no such item."""
 
     most_bytes: int = RECENT_BYTES
     _bodies: dict[Hashable, bytes | None] = field(default_factory=dict)
@@ -28,21 +28,21 @@ class RecentItems:
         return (self._bodies[place],) if place in self._bodies else None
 
     def put(self, place: Hashable, body: bytes | None) -> None:
-        """This is at ``place`` now."""
-        self._take(place)
+        """Cache the current value at ``place``, and evict the oldest entries if the cache is full."""
+        self._remove(place)
         self._bodies[place] = body
         self._bytes += _size(body)
         if self._bytes > self.most_bytes:
-            # Many at once: to find the oldest, a dict walks over all that have gone before it.
-            for oldest in list(islice(self._bodies, len(self._bodies) // _PART_THAT_GOES + 1)):
-                self._take(oldest)
+            # Evict many at once: to find its oldest entry, a dict skips over all the slots deleted before it.
+            for oldest in list(islice(self._bodies, len(self._bodies) // _EVICT_ONE_IN + 1)):
+                self._remove(oldest)
 
-    def _take(self, place: Hashable) -> None:
+    def _remove(self, place: Hashable) -> None:
         if place in self._bodies:
             self._bytes -= _size(self._bodies.pop(place))
 
     def clear(self) -> None:
-        """Nothing is known any more."""
+        """Empty the cache."""
         self._bodies.clear()
         self._bytes = 0
 

@@ -1,4 +1,8 @@
-"""The stored forms of WAL records and item changes, and the log that is read back from them (pure)."""
+"""Encode the contents of the write-ahead log (WAL), and rebuild each replication group's log from them (pure).
+
+A :class:`WalRecord` holds a group's Paxos state and new log entries. Each entry has a log sequence number (LSN) and a
+payload: usually changes to items, sometimes a command from the scrubber, which compares and repairs replicas.
+"""
 
 import struct
 import zlib
@@ -26,10 +30,10 @@ class Change(msgspec.Struct, array_like=True, frozen=True, gc=False):
 
 
 class WalRecord(msgspec.Struct, array_like=True, frozen=True, gc=False):
-    """A group's promise, how far it is committed, and entries that replace those of the same or a higher LSN.
+    """A group's promised ballot, its committed LSN, and entries that replace those of the same or a higher LSN.
 
-    ``start``: entries up to this LSN are not needed any more. ``lost``: from now on the group counts as one that may have
-    lost promises or entries to a damaged disk (True), or as sound again (False); None says nothing about it.
+    Entries up to the LSN ``start`` are no longer needed. ``lost`` is True if disk damage may have cost this replica
+    promises or entries, False once it has been repaired, and None to leave that flag unchanged.
     """
 
     group: str
@@ -45,7 +49,7 @@ NO_CONFIG = Config()
 
 @dataclass(slots=True)
 class GroupLog:
-    """A group's state as its WAL tells it. ``start``: entries up to this LSN are not kept; ``lost``: see :class:`WalRecord`."""
+    """A group's state, rebuilt from the WAL. :class:`WalRecord` explains ``start`` and ``lost``."""
 
     promised: Ballot = NO_BALLOT
     committed: int = 0
@@ -55,7 +59,7 @@ class GroupLog:
     _last: int = field(default=0, init=False, repr=False, compare=False)
 
     def replay(self, record: WalRecord) -> None:
-        """Take one record, in the order of writing."""
+        """Apply one record. Records must be replayed in the order in which they were written."""
         self.promised = max(self.promised, record.promised)
         self.committed = max(self.committed, record.committed)
         if record.lost is not None:
@@ -65,7 +69,7 @@ class GroupLog:
             self._keep(lambda lsn: lsn > self.start)
         if record.entries:
             first = record.entries[0].lsn
-            # Nearly always the log only goes on: then nothing is looked through.
+            # Most records only append, and need no search for entries to replace.
             if self._last >= first:
                 self._keep(lambda lsn: lsn < first)
             self.entries.update((entry.lsn, entry) for entry in record.entries)
@@ -75,7 +79,7 @@ class GroupLog:
         self.entries = {lsn: entry for lsn, entry in self.entries.items() if wanted(lsn)}
 
     def summary(self, group: str, after: int) -> WalRecord:
-        """One record that stands for this log without its entries up to ``after``."""
+        """Return one record that stands for this log without its entries up to ``after``."""
         entries = tuple(entry for lsn, entry in sorted(self.entries.items()) if lsn > after)
         return WalRecord(group, self.promised, self.committed, entries, max(self.start, after), self.lost or None)
 
@@ -84,13 +88,14 @@ class GroupLog:
     ) -> Recovered:
         """Return the state for a restarted replica. ``applied``, ``ballot`` and ``config`` come from its item table.
 
-        A table that has lost items is behind the log's beginning: the replica goes on from there (it has not forgotten what it
-        promised and stored), and the table follows by a snapshot (:meth:`misses`).
+        An item table that has lost items is behind the start of the log. The replica still knows what it promised and
+        accepted, so it continues from the log's start, and the table catches up from a snapshot (:meth:`misses`).
 
-        Entries that are applied are given too, down to ``after`` (the LSN of the last snapshot that was installed), when they are sure
-        to be the chosen ones: others may have to learn them from here, and the archive. A leader may have applied what others stored
-        before its own disk had it; an entry with the ballot of the one that was applied shows that the disk had it, and with it
-        everything below (an acceptor stores a ballot's entries in order; docs/internals/architecture.md, "Recovery").
+        Applied entries are returned too, back to ``after``, the LSN of the last installed snapshot, because other
+        replicas and the archive may need them. But they must be the chosen entries, and a leader may have applied an
+        entry that its followers stored before its own disk did. If the stored entry at ``applied`` has the applied
+        ``ballot``, the disk did have it, and all before it: an acceptor stores a ballot's entries in order
+        (docs/internals/architecture.md, "Recovery").
         """
         first = max(applied, self.start) + 1
         if first not in self.entries:
@@ -123,16 +128,16 @@ class GroupLog:
 
 _LENGTHS = struct.Struct(">QI")
 _TIME, _CHANGE_WITH_TIME = struct.Struct(">d"), b"\x95"
-"""A :class:`Change` in MessagePack is an array of five, of which the last is eight bytes after their mark."""
+"""A :class:`Change` in MessagePack is an array of five, of which the last is eight bytes after their type tag."""
 _NO_TIME = _TIME.pack(0.0)
 _WORD = 0xFFFF_FFFF_FFFF_FFFF
-"""A stored LSN may be anything once its bits have rotted."""
+"""A mask for 64 bits: a corrupted LSN may have any value, even a negative one."""
 _encoder = msgspec.msgpack.Encoder()
 _changes = msgspec.msgpack.Decoder(Change)
 _several = msgspec.msgpack.Decoder(tuple[Change, ...])
 _places = msgspec.msgpack.Decoder(Position)
-# A payload that begins with 0xC1, which MessagePack never uses, is no Change but an order to the tables. One that is not known is
-# decoded like a change, and so refused: a replica that does not understand its log must not go on.
+# A payload that begins with 0xC1, which MessagePack never uses, is a command and not a single Change. An unknown
+# command fails to decode as a Change, on purpose: a replica that does not understand its log must stop.
 SCRUB_MARKER = b"\xc1scrub"
 _ERASE = b"\xc1erase"
 _SEVERAL = b"\xc1several"
@@ -140,7 +145,7 @@ _TIMED = (_CHANGE_WITH_TIME, _SEVERAL)
 
 
 def replay(records: Iterable[WalRecord]) -> dict[str, GroupLog]:
-    """Every group's state after ``records``."""
+    """Return every group's state after ``records``."""
     logs: dict[str, GroupLog] = {}
     for record in records:
         logs.setdefault(record.group, GroupLog()).replay(record)
@@ -148,25 +153,25 @@ def replay(records: Iterable[WalRecord]) -> dict[str, GroupLog]:
 
 
 def encode_change(change: Change) -> bytes:
-    """The payload of a log entry; the same bytes for the same change."""
+    """Return the payload of a log entry; the same bytes for the same change."""
     return _encoder.encode(change)
 
 
 def encode_changes(changes: Sequence[Change]) -> bytes:
-    """The payload of a log entry that makes all of ``changes`` at once. They have different places and the same time."""
+    """Return the payload of an entry that makes all ``changes`` at once. They have distinct keys and the same time."""
     assert changes, "an entry ends with the time of its last change"
     return _encoder.encode(changes[0]) if len(changes) == 1 else _SEVERAL + _encoder.encode(changes)
 
 
 def decode_change(payload: bytes) -> Change:
-    """The change of a log entry's payload."""
+    """Return the change of a log entry's payload."""
     return _changes.decode(payload)
 
 
 def times_of(entries: Iterable[Entry]) -> tuple[float, float] | None:
-    """The earliest and the latest time at which changes among ``entries`` were made; None when there is none that says so.
+    """Return the earliest and latest time of the changes in ``entries``, or None if none has a time.
 
-    Nothing is decoded: the time is what a change ends with, and numbers that are not negative are ordered as their bytes are.
+    Nothing is decoded: a change ends with its time, and non-negative floats sort as their bytes do.
     """
     times = [entry.payload[-_TIME.size :] for entry in entries if entry.payload.startswith(_TIMED)]
     known = [time for time in times if time != _NO_TIME]
@@ -174,7 +179,7 @@ def times_of(entries: Iterable[Entry]) -> tuple[float, float] | None:
 
 
 def changes_of(payload: bytes) -> tuple[Change, ...]:
-    """Return an entry's changes to rows. A filled hole and a command to the tables have none."""
+    """Return an entry's changes to rows. A no-op entry, a scrub marker and an erasure have none."""
     if payload.startswith(_SEVERAL):
         return _several.decode(payload[len(_SEVERAL) :])
     return () if not payload or is_marker(payload) or payload.startswith(_ERASE) else (decode_change(payload),)
@@ -186,7 +191,7 @@ def is_marker(payload: bytes) -> bool:
 
 
 def split_at_markers(entries: Sequence[Entry]) -> Iterator[Sequence[Entry]]:
-    """The entries in pieces of which each ends with a marker, but perhaps the last."""
+    """Yield the entries in runs, split after each scrub marker."""
     if entries and SCRUB_MARKER not in [entry.payload for entry in entries]:
         yield entries  # nearly always
         return
@@ -198,7 +203,7 @@ def split_at_markers(entries: Sequence[Entry]) -> Iterator[Sequence[Entry]]:
 
 
 def encode_erasure(place: Position) -> bytes:
-    """The payload that removes a stored row from a place where no item can be, so that the log never had one there."""
+    """Return the payload that removes a stray row: one at a position where the log cannot have written an item."""
     return _ERASE + _encoder.encode(place)
 
 

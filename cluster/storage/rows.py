@@ -1,4 +1,8 @@
-"""Reading items from a connection, in ring order, each verified by its checksum (shell).
+"""Query items in SQLite, and verify them against their checksums (shell).
+
+A row's position, or *place*, is (hash of the partition key, partition key, sort key); sorting by it gives *ring order*.
+A parameter ``number`` is a replication group's id in SQLite. ``numeric`` means that the sort key is a number; negative
+numbers do not sort as their bytes do, and are read through an index (:mod:`cluster.storage.number_order`).
 
 A connection is typed Any: APSW types every column as whatever SQLite may hold, and the schema is known here.
 """
@@ -23,7 +27,7 @@ HALF_RING = 1 << 63
 """SQLite's integers are signed: ring position p is stored as p - 2⁶³, which keeps the order."""
 ROW_OVERHEAD_BYTES = 64
 DAMAGE = (PageDamaged, apsw.CorruptError, apsw.NotADBError, apsw.IOError)
-"""What SQLite says when the file cannot be read as it was written."""
+"""The errors that SQLite raises for a damaged file."""
 
 _GET = "SELECT checksum, lsn, body FROM items WHERE grp = ? AND hash = ? AND pk = ? AND sk = ?"
 _PAGE = "SELECT hash, pk, sk, lsn, checksum, body FROM items WHERE grp = ? AND (hash, pk, sk) > (?, ?, ?) ORDER BY hash, pk, sk"
@@ -52,7 +56,7 @@ class Page:
 
 
 def item(db: Any, number: int, hash_: int, key: ItemKey) -> bytes | None:
-    """One item of group ``number``; raises :class:`CorruptItem`."""
+    """Return one item of group ``number``; raises :class:`CorruptItem`."""
     pk, sk = key.partition_key, key.sort_key
     row = db.execute(_GET, (number, hash_ - HALF_RING, pk, sk)).fetchone()
     if row is None:
@@ -75,7 +79,7 @@ def span(
     limit: int | None,
     after: bytes | None,
 ) -> Page:
-    """Items of one partition key in the order of sort keys; raises :class:`CorruptItem`."""
+    """Return items of one partition key in the order of sort keys; raises :class:`CorruptItem`."""
     collection = (number, hash_ - HALF_RING, partition_key)
     lower = [] if bounds.lower is None else [(bounds.lower, bounds.lower_inclusive)]
     upper = [] if bounds.upper is None else [(bounds.upper, bounds.upper_inclusive)]
@@ -91,7 +95,7 @@ def span(
 def _between(
     db: Any, collection: _Collection, lower: list[_Edge], upper: list[_Edge], *, forward: bool, negative: bool = False
 ) -> Iterator[_Stored]:
-    """Rows within all edges in the order of bytes; or only the ``negative`` numbers, in the order of ranks."""
+    """Yield the rows within all edges in byte order, or with ``negative`` only negative numbers, in numeric order."""
     source = f"items INDEXED BY {INDEX} WHERE {IS_NEGATIVE} AND" if negative else "items WHERE"
     column = RANK if negative else "sk"
     encode: Callable[[bytes], Any] = rank if negative else bytes
@@ -114,14 +118,16 @@ def _between(
 def page(
     db: Any, number: int, after: Position | None, limit: int | None, *, numeric: bool, segment: Segment = WHOLE_RING
 ) -> Page:
-    """Items of a group within ``segment``, in ring order after a position; raises :class:`CorruptItem`."""
-    start, last = max(_stored(after), _stored((segment[0], b"", b""))), segment[1] - HALF_RING
+    """Return items of a group within ``segment``, in ring order after a position; raises :class:`CorruptItem`."""
+    first_hash, last_hash = segment
+    start = max(_signed_position(after), _signed_position((first_hash, b"", b"")))
+    last = last_hash - HALF_RING
     rows = _numbers_after(db, number, start) if numeric else db.execute(_PAGE, (number, *start))
     return _page(takewhile(lambda row: row[0] <= last, rows), limit)
 
 
 def _numbers_after(db: Any, number: int, start: Position) -> Iterator[_Stored]:
-    """As ``_PAGE``, but the negative numbers of each partition key come from their index."""
+    """Yield the rows of the query ``_PAGE``, but with each partition key's negative numbers in numeric order."""
     hash_, pk, sk = start
     lower = [(sk, False)]
     while True:
@@ -130,7 +136,9 @@ def _numbers_after(db: Any, number: int, start: Position) -> Iterator[_Stored]:
             sk = ABOVE_NEGATIVES
         for row in db.execute(_PAGE, (number, hash_, pk, sk)):
             if is_negative(row[2]):
-                (hash_, pk, sk), lower = row[:3], []
+                # The negative sort keys of another partition key begin here: switch to the index.
+                hash_, pk, sk = row[:3]
+                lower = []
                 break
             yield row
         else:
@@ -138,7 +146,7 @@ def _numbers_after(db: Any, number: int, start: Position) -> Iterator[_Stored]:
 
 
 def system_places(db: Any, number: int, kind: bytes, after: bytes, limit: int) -> list[Position]:
-    """The places of at most ``limit`` (-1: all) system rows of one kind, after the sort key ``after``."""
+    """Return the places of at most ``limit`` (-1: all) system rows of one kind, after the sort key ``after``."""
     source = f"items INDEXED BY {system_rows.INDEX} WHERE {system_rows.IS_SYSTEM}"
     query = f"SELECT hash, sk FROM {source} AND grp = ? AND sk > ? AND sk < ? ORDER BY sk LIMIT ?"  # noqa: S608 (constants)
     found = db.execute(query, (number, max(kind, after), bytes([kind[0] + 1]), limit))
@@ -146,13 +154,13 @@ def system_places(db: Any, number: int, kind: bytes, after: bytes, limit: int) -
 
 
 def rows_after(db: Any, number: int, after: Position | None) -> Iterator[Row]:
-    """Rows of a group as they are stored, in ring order after a position; not verified."""
-    for hash_, pk, sk, lsn, checksum, body in db.execute(_PAGE, (number, *_stored(after))):
+    """Yield a group's rows in ring order after a position, without verifying them."""
+    for hash_, pk, sk, lsn, checksum, body in db.execute(_PAGE, (number, *_signed_position(after))):
         yield Row(hash_ + HALF_RING, pk, sk, lsn, checksum, body)
 
 
 def piece(db: Any, number: int, after: Position | None) -> tuple[tuple[Row, ...], bool]:
-    """About 1 MB of rows after a position, and whether there are more; raises :class:`CorruptItem`."""
+    """Return about 1 MB of rows after a position, and whether there are more; raises :class:`CorruptItem`."""
     found: list[Row] = []
     size = 0
     for row in rows_after(db, number, after):
@@ -164,7 +172,7 @@ def piece(db: Any, number: int, after: Position | None) -> tuple[tuple[Row, ...]
 
 
 def slice_after(db: Any, number: int, after: Position | None, most_rows: int, most_bytes: int) -> list[Row]:
-    """Rows after a position, up to the one that reaches a limit; not verified."""
+    """Return rows after a position, up to the one that reaches a limit; not verified."""
     found, size = [], 0
     for row in rows_after(db, number, after):
         found.append(row)
@@ -180,10 +188,13 @@ def place_of(row: Row) -> Position:
 
 
 def stored(db: Any, number: int, place: Position) -> Row | None:
-    """The row at a place as it is stored; not verified."""
+    """Return the row at a place as it is stored; not verified."""
     hash_, pk, sk = place
     row = db.execute(_GET, (number, hash_ - HALF_RING, pk, sk)).fetchone()
-    return None if row is None else Row(hash_, pk, sk, row[1], row[0], row[2])
+    if row is None:
+        return None
+    checksum, lsn, body = row
+    return Row(hash_, pk, sk, lsn, checksum, body)
 
 
 def sound(row: Row) -> bool:
@@ -192,19 +203,22 @@ def sound(row: Row) -> bool:
 
 
 def verified(row: Row) -> Row:
-    """The row; raises :class:`CorruptItem`."""
+    """Return the row if it matches its checksum, or raise :class:`CorruptItem`."""
     if not sound(row):
         raise CorruptItem(place_of(row))
     return row
 
 
 def size_of(row: Row) -> int:
-    """About as many bytes as it has in a message."""
+    """Return the row's approximate size in a message."""
     return len(row.body) + len(row.partition_key) + len(row.sort_key) + ROW_OVERHEAD_BYTES
 
 
-def _stored(after: Position | None) -> Position:
-    return (after[0] - HALF_RING, after[1], after[2]) if after else (-HALF_RING, b"", b"")
+def _signed_position(after: Position | None) -> Position:
+    if not after:
+        return -HALF_RING, b"", b""
+    hash_, pk, sk = after
+    return hash_ - HALF_RING, pk, sk
 
 
 def _page(rows: Iterator[_Stored], limit: int | None) -> Page:

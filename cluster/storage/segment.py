@@ -1,16 +1,16 @@
-"""The layout of a WAL segment, and reading one that may be torn or damaged (pure).
+"""Encode a segment (one file) of the write-ahead log, and read one that may be torn or damaged (pure).
 
 A segment is a chain of frames, one for each batch that was made durable by one fsync. The first is the segment's head::
 
     magic:4  groups_bytes:u32  payload_bytes:u32  durable:u32  payload_crc:u32  head_crc:u32  groups  payload
 
 Numbers are big-endian. ``groups`` (msgpack) names the groups in the batch; ``payload`` holds their records. ``head_crc`` covers
-everything before the payload, ``payload_crc`` the payload; both begin with the segment's number and the frame's offset, so that
+everything before the payload, ``payload_crc`` the payload; both are seeded with the segment's number and the frame's offset, so that
 neither an old block of the disk nor a piece of a customer's item can be taken for a frame.
 
-``durable`` is evidence: up to this offset the segment was fsynced when the frame was written. A bad frame below somebody's
-evidence is **damage**: it was whole once, and somebody was told so. A bad frame above all evidence is a **torn tail**: the
-power went before its fsync, and nobody was told of it.
+A frame is *sound* if both checksums match. ``durable`` is the offset up to which the segment had been fsynced when the
+frame was written. A bad frame below any frame's ``durable`` is **damage**: it was once intact, and was acknowledged.
+A bad frame above them all is a **torn tail**: the power failed before its fsync, so it was never acknowledged.
 """
 
 import struct
@@ -52,7 +52,7 @@ class Batch:
 
 @dataclass(frozen=True, slots=True)
 class Bad:
-    """A stretch of bytes that is no sound frame. ``groups``: those concerned; None when even that cannot be read."""
+    """A range of bytes that is not a sound frame. ``groups`` are the affected groups, or None if they are unknown."""
 
     offset: int
     groups: tuple[str, ...] | None
@@ -67,7 +67,7 @@ class SegmentContent:
     bad: list[Bad] = field(default_factory=list)
 
     def evidence(self) -> int:
-        """Up to where the segment is known to have been durable."""
+        """Return the offset up to which the segment is known to have been durable."""
         return max((batch.durable for batch in self.batches), default=0)
 
 
@@ -78,12 +78,12 @@ _groups = msgspec.msgpack.Decoder(tuple[str, ...])
 
 
 def encode_batch(number: int, offset: int, records: Sequence[WalRecord], *, durable: int) -> bytes:
-    """The frame of one batch at ``offset`` in segment ``number``; without records it is a seal."""
+    """Return the frame of a batch at ``offset`` in segment ``number``. An empty batch only records ``durable``."""
     return _frame(number, offset, durable, records, _encoder.encode(tuple(records)))
 
 
 def encode_head(number: int, head: SegmentHead) -> bytes:
-    """The first frame of segment ``number``."""
+    """Return the first frame of segment ``number``."""
     return _frame(number, 0, 0, head.records, _encoder.encode(head))
 
 
@@ -91,11 +91,12 @@ def _frame(number: int, offset: int, durable: int, records: Sequence[WalRecord],
     groups = _encoder.encode(list(dict.fromkeys(record.group for record in records)))
     place = zlib.crc32(_PLACE.pack(number, offset))
     fields = _FIELDS.pack(MAGIC, len(groups), len(payload), durable, zlib.crc32(payload, place))
-    return b"".join((fields, _CRC.pack(zlib.crc32(groups, zlib.crc32(fields, place))), groups, payload))
+    head_crc = zlib.crc32(groups, zlib.crc32(fields, place))
+    return b"".join((fields, _CRC.pack(head_crc), groups, payload))
 
 
 def read_segment(number: int, data: bytes) -> SegmentContent:
-    """Every sound frame in ``data``, and what lies between them."""
+    """Return every sound frame in ``data``, and what lies between them."""
     content = SegmentContent()
     offset = 0
     while offset < len(data):
@@ -117,7 +118,10 @@ def read_segment(number: int, data: bytes) -> SegmentContent:
 
 
 def _frame_at(number: int, data: bytes, offset: int) -> Batch | tuple[Bad, int] | None:
-    """A sound frame; or, when only its head is sound, what it was and where it ends; or None."""
+    """Read the frame at ``offset``.
+
+    Returns a Batch if it is sound, a Bad and the frame's end if only its header is sound, and otherwise None.
+    """
     start = _sound_head(number, data, offset)
     if start is None:
         return None
@@ -135,7 +139,8 @@ def _sound_head(number: int, data: bytes, offset: int) -> int | None:
         return None
     fields = data[offset : offset + _FIELDS.size]
     (head_crc,) = _CRC.unpack_from(data, offset + _FIELDS.size)
-    start = offset + HEAD_BYTES + _FIELDS.unpack(fields)[1]
+    _, groups_bytes, _, _, _ = _FIELDS.unpack(fields)
+    start = offset + HEAD_BYTES + groups_bytes
     if start > len(data):
         return None
     place = zlib.crc32(_PLACE.pack(number, offset))
@@ -152,5 +157,6 @@ def _next_frame(number: int, data: bytes, offset: int) -> int:
 
 
 def _payload(data: bytes, batch: Batch) -> bytes:
-    start = HEAD_BYTES + _FIELDS.unpack_from(data, batch.offset)[1]
+    _, groups_bytes, _, _, _ = _FIELDS.unpack_from(data, batch.offset)
+    start = HEAD_BYTES + groups_bytes
     return data[batch.offset + start : batch.end]

@@ -13,14 +13,14 @@ SLICE_ROWS, SLICE_BYTES, SLICE_SECONDS = 1000, 256 * 1024, 0.05
 
 @dataclass(frozen=True, slots=True)
 class Snapshot:
-    """The rows of a group as of ``lsn`` (some may be newer), and its members then."""
+    """A replication group's rows and members as of the log sequence number ``lsn``. Some rows may be newer."""
 
     lsn: int
     rows: list[Row]
     config: Config
 
     def slices(self) -> list[list[Row]]:
-        """The rows in order; at least one slice, and only the last may be empty."""
+        """Split the rows into slices, in order. There is at least one, and only the last may be empty."""
         found: list[list[Row]] = [[]]
         size = 0
         for row in self.rows:
@@ -33,7 +33,9 @@ class Snapshot:
 
 
 async def fetch_snapshot(hub: Hub, node: str, source: str, group: str, *, items: bool = True) -> Snapshot:
-    """The snapshot of ``group`` on ``source``; raises Unreachable, NoAnswer, or ValueError when it is refused.
+    """Fetch a snapshot of ``group`` from the node ``source``.
+
+    Raises Unreachable, NoAnswer, or ValueError if the source refuses.
 
     Rows of later parts may be newer than the LSN: applying the log from there on makes them right again, because an
     entry holds an item's whole image. Without ``items`` only the members are asked for.
@@ -42,8 +44,8 @@ async def fetch_snapshot(hub: Hub, node: str, source: str, group: str, *, items:
     first: SnapshotPart | None = None
     after = None
     while True:
-        question = FetchSnapshot(group, after, items=items)
-        part = await hub.ask(node, source, question, timeout_seconds=PART_TIMEOUT_SECONDS)
+        request = FetchSnapshot(group, after, items=items)
+        part = await hub.ask(node, source, request, timeout_seconds=PART_TIMEOUT_SECONDS)
         if not isinstance(part, SnapshotPart):
             raise ValueError(f"{source} refused a snapshot: {part}")  # noqa: TRY004
         first = first or part

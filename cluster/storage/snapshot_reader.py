@@ -1,4 +1,7 @@
-"""All rows of a group as of one moment, read in pieces beside the writer: what scrub digests and healing copies (shell)."""
+"""Read a replication group's rows as of one moment, in chunks, while writes continue (shell).
+
+The scrubber uses this to compare replicas. A row is *sound* if it matches its checksum.
+"""
 
 from dataclasses import dataclass
 from typing import Any, cast
@@ -11,7 +14,7 @@ from cluster.storage.table_file import TableDamaged
 
 @dataclass(frozen=True, slots=True)
 class Chunk:
-    """Sound rows in ring order, the places of those that do not match their checksums, and where to go on (None: the end)."""
+    """Sound rows in order, the positions of damaged rows, and the position to continue from (None at the end)."""
 
     rows: tuple[Row, ...]
     damaged: tuple[Position, ...]
@@ -21,7 +24,7 @@ class Chunk:
 class SnapshotReader:
     """Sees the table as of its last commit before the reader was made. Blocks; for one thread at a time.
 
-    Close it soon: SQLite's log cannot begin anew while somebody reads an old state.
+    Close it soon: SQLite's log cannot restart while a reader holds an old snapshot.
     """
 
     def __init__(self, disk: Disk, file: str) -> None:
@@ -35,10 +38,10 @@ class SnapshotReader:
             raise TableDamaged(str(error)) from error
         self._ids = {name: number for name, number, _ in found}
         self.applied: dict[str, int] = {name: applied for name, _, applied in found}
-        """The LSN as of which each group's rows are."""
+        """For each group, the sequence number of the last log entry that its rows reflect."""
 
     def chunk(self, group: str, after: Position | None = None, limit_bytes: int = PAGE_BYTES) -> Chunk:
-        """The next rows of ``group`` after a position, about ``limit_bytes`` of them; raises :class:`TableDamaged`."""
+        """Return about ``limit_bytes`` of the group's rows after a position. Raises :class:`TableDamaged`."""
         rows: list[Row] = []
         damaged: list[Position] = []
         size, place = 0, after
@@ -59,7 +62,7 @@ class SnapshotReader:
     def rows(
         self, group: str, after: Position | None, limit_bytes: int = PAGE_BYTES
     ) -> tuple[tuple[Row, ...], Position | None]:
-        """As :meth:`chunk`, but rows as they are stored, sound or not; none of a group that is not here."""
+        """Return the next rows, unverified, and the position to continue from. An unknown group has no rows."""
         found: list[Row] = []
         size = 0
         try:
@@ -73,5 +76,5 @@ class SnapshotReader:
         return tuple(found), None
 
     def close(self) -> None:
-        """Let the log go on."""
+        """Release the snapshot, so that SQLite's log can restart."""
         self._db.close()

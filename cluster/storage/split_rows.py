@@ -1,4 +1,8 @@
-"""The system rows that record how far a split has come. They lie at a partition's first position, and are never copied (pure)."""
+"""The system rows that record the progress of a partition split (pure).
+
+In a split, the child partitions copy the rows of their parent, which is finally *sealed* against writes. System rows
+hold the store's own state among the items. These lie at a partition's first hash position, and are never copied.
+"""
 
 from cluster.contract.messages import Position
 from cluster.storage.system_rows import system_place
@@ -13,10 +17,11 @@ SEALED = b"sealed"
 
 
 def place(start: int, name: bytes) -> Position:
-    """The place of one of them in the partition that begins at ``start``."""
+    """Return the position of the row ``name`` in the partition whose hash range begins at ``start``."""
     return system_place(KIND, start, name)
 
 
 def is_copied(row: Position) -> bool:
     """Return True if a row is copied from parent to child. All are, except for these."""
-    return bool(row[1]) or not row[2].startswith(KIND)
+    _, partition_key, sort_key = row
+    return bool(partition_key) or not sort_key.startswith(KIND)

@@ -1,4 +1,4 @@
-"""System rows: what the store keeps for itself among a table's items (pure).
+"""System rows: the store's own state, such as transactions' locks, kept among a table's items (pure).
 
 A system row is replicated, scrubbed and archived like an item, and belongs to the partition that holds its ring position. Its partition
 key is empty, which no customer's is. Its sort key is a kind (one letter), the position and a name, so the checksum covers the position.
@@ -15,19 +15,21 @@ CREATE_INDEX = f"CREATE INDEX IF NOT EXISTS {INDEX} ON items (grp, sk) WHERE {IS
 
 
 def system_place(kind: bytes, position: int, name: bytes) -> Position:
-    """The place of a system row."""
+    """Return a system row's place: its position on the hash ring, its empty partition key and its sort key."""
     return position, b"", kind + position.to_bytes(8) + name
 
 
 def beside(kind: bytes, key: ItemKey) -> Position:
-    """The place of the system row of ``kind`` that belongs to an item."""
+    """Return the place of the system row of ``kind`` that belongs to an item."""
     name = len(key.partition_key).to_bytes(2) + key.partition_key + key.sort_key
     return system_place(kind, key_hash(key.partition_key), name)
 
 
 def item_beside(place: Position) -> ItemKey:
-    """The inverse of :func:`beside`."""
-    length, name = int.from_bytes(place[2][9:11]), place[2][11:]
+    """Return the key of the item that a system row belongs to. This is the inverse of :func:`beside`."""
+    _, _, sort_key = place  # kind (1 byte), position (8), length of the item's partition key (2), the item's keys
+    length = int.from_bytes(sort_key[9:11])
+    name = sort_key[11:]
     return ItemKey(name[:length], name[length:])
 
 

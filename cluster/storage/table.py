@@ -1,9 +1,13 @@
-"""The items of one storage node: a B-tree in SQLite, ordered as the ring and the sort keys are (shell).
+"""The item table: the items of all replication groups on a storage node, in one SQLite B-tree (shell).
 
-Changes are gathered in memory and written into an open transaction that is committed now and then: until then the WAL
-remembers them. A key that changes often is written once, and each call into SQLite lets go of the interpreter's lock, which
-costs more than the writing. ``applied`` of a group is committed together with its items, so that recovery knows from which
-LSN on the WAL is to be applied again.
+Applied changes are buffered in memory, and then written into an open transaction that is committed periodically. Until
+then the node's write-ahead log (WAL) protects them. The buffer lets a hot key be written once, which matters because
+each call into SQLite releases the GIL, and that costs more than the write. A group's ``applied`` log sequence number
+(LSN) is committed with its items, so that recovery knows from where to replay the WAL.
+
+A group's ``number`` is its id in SQLite. A row's *place* is its key: the partition key's hash, the partition key and
+the sort key. Rows are sorted by it (*ring order*). SQLite's integers are signed, so it stores hashes less
+``HALF_RING``.
 """
 
 import itertools
@@ -35,7 +39,7 @@ T = TypeVar("T")
 VERIFY_PAGES = 1024
 SWEPT_ROWS = 4000
 GATHERED_CHANGES = 256
-"""So many keys' changes wait in memory at most: what writing them takes must not be felt."""
+"""The buffer is flushed when it holds more keys than this, so that a flush blocks the event loop only briefly."""
 _PUT = "INSERT OR REPLACE INTO items VALUES (?, ?, ?, ?, ?, ?, ?)"
 _DELETE = "DELETE FROM items WHERE grp = ? AND hash = ? AND pk = ? AND sk = ?"
 _DELETE_UP_TO = "DELETE FROM items WHERE grp = ? AND (hash, pk, sk) <= (?, ?, ?)"
@@ -45,10 +49,10 @@ _Place = tuple[int, int, bytes, bytes]
 
 
 class ItemTable:
-    """One database file; used from the event loop's thread only, but for what says otherwise.
+    """One database file. Use it only from the event loop's thread, unless a method says otherwise.
 
-    When a page turns out to be damaged, the call raises :class:`TableDamaged`, and so does every later one: nothing of such a
-    table is served any more. It is to be closed; the next to open it sets it aside.
+    A call that finds a damaged page raises :class:`TableDamaged`, and so does every later call. The table must then be
+    closed and *set aside*: renamed, and replaced by an empty one.
     """
 
     def __init__(self, disk: Disk, file: str = FILE) -> None:
@@ -56,25 +60,25 @@ class ItemTable:
         opened = open_table(disk, file)
         self._db: Any = opened.db
         self.set_aside = opened.set_aside
-        """The name under which a damaged table was set aside when this one was opened; None: this is the old one."""
+        """The name under which a damaged table was set aside when this one was opened, if any."""
         self.damaged: str | None = None
-        """What was found to be damaged since."""
+        """A description of the damage found since opening, if any."""
         self._ids: dict[str, int] = {}
         self._applied: dict[str, int] = {}
         self._ballots: dict[str, Ballot] = {}
         self._configs: dict[str, Config] = {}
         self._swept = False
         self._dirty: set[str] = set()
-        self._open: list[_Statement] = []
-        self._gathered: dict[_Place, tuple[int, bytes | None]] = {}
-        """By place: the LSN and the body of its newest change, not written yet; the body None: deleted."""
+        self._uncommitted: list[_Statement] = []
+        self._buffer: dict[_Place, tuple[int, bytes | None]] = {}
+        """The LSN and body of each row's newest change that is not yet in SQLite. A body of None is a deletion."""
         self._recent: RecentItems = RecentItems()
         self.changed_since_durable = True
         """Whether anything was committed since :meth:`make_durable` ran."""
         self.log_pages = 0
-        """How many pages SQLite's own log holds since it last began anew, which it does after a :meth:`checkpoint`."""
-        self._db.set_wal_hook(self._logged)
-        # Its last commit may be nowhere but in the machine's memory, and ahead of the log: what is built upon it must not lose it.
+        """How many pages SQLite's own log holds since it last restarted, which it does after a :meth:`checkpoint`."""
+        self._db.set_wal_hook(self._on_log_write)
+        # The last commit may be only in the page cache, and ahead of the WAL. Fsync it before anything depends on it.
         disk.sync_database(file)
         for number, name, applied, members, ballot in self._db.execute(
             "SELECT id, name, applied, members, ballot FROM groups"
@@ -83,20 +87,20 @@ class ItemTable:
             self._ballots[name] = msgspec.msgpack.decode(ballot, type=Ballot)
             self._configs[name] = msgspec.msgpack.decode(members, type=Config)
         self._numeric = {name: is_numeric(table) for name, table in self.groups().items()}
-        self.indexes = IndexRows(self._do, self._look)
+        self.indexes = IndexRows(self._do, self._flush_and_read)
         for name, table in self.groups().items():
             self.indexes.define(name, self._ids[name], table)
 
     # --- groups ---------------------------------------------------------------------------------------------------------
 
     def groups(self) -> dict[str, Table]:
-        """Groups hosted here, with the definition of their table."""
+        """Return groups hosted here, with the definition of their table."""
         rows = self._rows("SELECT name, definition FROM groups")
         return {name: msgspec.msgpack.decode(definition, type=Table) for name, definition in rows}
 
     def host(self, group: str, table: Table) -> None:
-        """Keep a group from now on (or its new definition); durable when :meth:`make_durable` has run."""
-        self._at_once([hosting(group, msgspec.msgpack.encode(table))])
+        """Add a group, or update its table's definition. This is durable once :meth:`make_durable` has run."""
+        self._run_atomically([hosting(group, msgspec.msgpack.encode(table))])
         self._ids[group] = self._rows("SELECT id FROM groups WHERE name = ?", (group,))[0][0]
         self._numeric[group] = is_numeric(table)
         self._applied.setdefault(group, 0)
@@ -106,10 +110,11 @@ class ItemTable:
 
     def drop(self, group: str, *, lazily: bool = False) -> None:
         """Forget a group and its items. ``lazily`` leaves the rows to :meth:`sweep`, which versions before format 4 lack."""
-        number = (self._ids[group],)
-        rows = RESERVE_NUMBER if lazily else "DELETE FROM items WHERE grp = ?"
-        self._at_once([(rows, number), ("DELETE FROM groups WHERE id = ?", number), *self.indexes.retirement(*number)])
-        self.indexes.forget(*number)
+        number = self._ids[group]
+        drop_rows = RESERVE_NUMBER if lazily else "DELETE FROM items WHERE grp = ?"
+        drop_group = "DELETE FROM groups WHERE id = ?"
+        self._run_atomically([(drop_rows, (number,)), (drop_group, (number,)), *self.indexes.retirement(number)])
+        self.indexes.forget(number)
         for kept in (self._ids, self._applied, self._ballots, self._configs, self._numeric):
             kept.pop(group)
         self._swept = False
@@ -121,18 +126,18 @@ class ItemTable:
             ((number,),) = self._rows("SELECT min(grp) FROM items WHERE grp > ?", (number,))
             self._swept = number is None
             if not self._swept and number not in self._ids.values():
-                last = self._look(
+                last = self._flush_and_read(
                     partial(reading.slice_after, number=number, after=None, most_rows=SWEPT_ROWS, most_bytes=PAGE_BYTES)
                 )[-1]
                 self._do(_DELETE_UP_TO, (number, last.hash - HALF_RING, last.partition_key, last.sort_key))
                 return
 
     def applied(self, group: str) -> int:
-        """The LSN up to which the items are those of the log."""
+        """Return the LSN of the last entry that was applied to the group's items."""
         return self._applied[group]
 
     def ballot(self, group: str) -> Ballot:
-        """Of the entry at :meth:`applied`; (0, "") when that came by a snapshot."""
+        """Return the ballot of the entry at :meth:`applied`, or ``NO_BALLOT`` if that state came from a snapshot."""
         return self._ballots[group]
 
     def config(self, group: str) -> Config:
@@ -140,49 +145,51 @@ class ItemTable:
         return self._configs[group]
 
     def set_config(self, group: str, config: Config) -> None:
-        """Keep the group's members, together with what is applied next (:meth:`apply` does so for entries that hold them)."""
+        """Store the group's members in the open transaction. :meth:`apply` does so for membership changes."""
         self._do("UPDATE groups SET members = ? WHERE name = ?", (msgspec.msgpack.encode(config), group))
         self._configs[group] = config
 
     def fact(self, name: str) -> int:
-        """A number kept with the items (0 at first)."""
+        """Return a named integer of the node's metadata, or 0 if it was never set."""
         rows = self._rows("SELECT value FROM facts WHERE name = ?", (name,))
         return rows[0][0] if rows else 0
 
     def set_fact(self, name: str, value: int) -> None:
-        """Keep a number."""
+        """Store a named integer of the node's metadata in the open transaction."""
         self._do("INSERT OR REPLACE INTO facts VALUES (?, ?)", (name, value))
 
     # --- writing --------------------------------------------------------------------------------------------------------
 
     def apply(self, group: str, entries: Iterable[Entry]) -> None:
-        """Committed entries, in order; those applied already are skipped."""
+        """Apply committed entries in order, skipping those that are already applied."""
         number, applied = self._ids[group], self._applied[group]
         new = [entry for entry in entries if entry.lsn > applied]
         for entry in new:
             for change in effects_of(entry.payload):
                 place = (number, change.hash - HALF_RING, change.partition_key, change.sort_key)
-                self._gathered[place] = entry.lsn, change.body
+                self._buffer[place] = entry.lsn, change.body
             if entry.members is not None and entry.lsn > self._configs[group].lsn:
                 self.set_config(group, Config(entry.members, entry.lsn))
         if new:
             self._applied[group], self._ballots[group] = new[-1].lsn, new[-1].ballot
             self._dirty.add(group)
-        if len(self._gathered) > GATHERED_CHANGES:
-            self._write_gathered()
+        if len(self._buffer) > GATHERED_CHANGES:
+            self._flush()
 
-    def _write_gathered(self) -> None:
-        """Into the open transaction, in the order of the rows."""
-        for place in sorted(self._gathered):
-            self._do(*_statement(place, *self._gathered[place]))
-            if place[0] in self.indexes.by_group:
-                self.indexes.written(place[0], place[1:], self._gathered[place][1])
-        for place, (_, body) in self._gathered.items():
+    def _flush(self) -> None:
+        """Write the buffered changes into the open transaction, in key order."""
+        for place in sorted(self._buffer):
+            number = place[0]
+            lsn, body = self._buffer[place]
+            self._do(*_statement(place, lsn, body))
+            if number in self.indexes.by_group:
+                self.indexes.written(number, place[1:], body)
+        for place, (_, body) in self._buffer.items():
             self._recent.put(place, body)
-        self._gathered.clear()  # not before all of it is written: the disk may refuse, and then it is tried again
+        self._buffer.clear()  # only now: if a write fails, the whole buffer is retried
 
     def follow(self, group: str, entries: Iterable[Entry]) -> None:
-        """As :meth:`apply`, for a replica that keeps no items: how far the log is, and who belongs to the group."""
+        """Apply entries on a log replica, which keeps no items: record only the LSN, the ballot and the members."""
         for entry in entries:
             if entry.lsn > self._applied[group]:
                 if entry.members is not None and entry.lsn > self._configs[group].lsn:
@@ -195,8 +202,8 @@ class ItemTable:
 
         Raises apsw.Error when the disk refuses; nothing is lost then, and it may be tried again.
         """
-        self._write_gathered()
-        if not self._dirty and not self._open:
+        self._flush()
+        if not self._dirty and not self._uncommitted:
             return
         for group in self._dirty:
             ballot = msgspec.msgpack.encode(self._ballots[group])
@@ -204,25 +211,25 @@ class ItemTable:
         try:
             self._db.execute("COMMIT")
         except apsw.Error:
-            self._begin_again()
+            self._redo_uncommitted()
             raise
-        self._open.clear()
+        self._uncommitted.clear()
         self._dirty.clear()
         self.changed_since_durable = True
 
-    def _logged(self, _db: Any, _name: str, pages: int) -> int:
+    def _on_log_write(self, _db: Any, _name: str, pages: int) -> int:
         self.log_pages = pages
         return apsw.SQLITE_OK
 
-    def _begin_again(self) -> None:
-        """A commit that the disk refused has undone everything; do it again, so that it is there for readers and the next try."""
+    def _redo_uncommitted(self) -> None:
+        """Run the statements again if a failed commit rolled them back, so that reads and the next commit see them."""
         if self._db.in_transaction:
             return
-        for statement in self._open:
+        for statement in self._uncommitted:
             self._run(*statement)
 
-    def _at_once(self, statements: Iterable[_Statement]) -> None:
-        """A transaction of its own: all of it, or on apsw.Error nothing."""
+    def _run_atomically(self, statements: Iterable[_Statement]) -> None:
+        """Run the statements in a transaction of their own. On an error, none takes effect."""
         self.commit()
         self._recent.clear()
         try:
@@ -236,15 +243,19 @@ class ItemTable:
         self.changed_since_durable = True
 
     def _do(self, sql: str, values: Sequence[Any]) -> None:
+        """Run a statement in the open transaction, and remember it in case the commit fails."""
         self._run(sql, values)
-        self._open.append((sql, values))
+        self._uncommitted.append((sql, values))
 
     def _rows(self, sql: str, values: Sequence[Any] = ()) -> list[Any]:
-        rows: list[Any] = self._look(lambda db: db.execute(sql, values).fetchall())
+        rows: list[Any] = self._flush_and_read(lambda db: db.execute(sql, values).fetchall())
         return rows
 
     def _run(self, sql: str, values: Sequence[Any] = ()) -> None:
-        """A change, in the open transaction; the first one opens it: one that only reads would keep the log from beginning anew."""
+        """Run a write statement, beginning a transaction if necessary.
+
+        Only writes begin one, because an open read transaction would keep SQLite's log from restarting.
+        """
         if self.damaged is not None:
             raise TableDamaged(self.damaged)
         try:
@@ -252,11 +263,11 @@ class ItemTable:
                 self._db.execute("BEGIN")
             self._db.execute(sql, values)
         except DAMAGE as error:
-            raise self._condemned(error) from error
+            raise self._mark_damaged(error) from error
 
-    def _look(self, read: Callable[[Any], T]) -> T:
+    def _flush_and_read(self, read: Callable[[Any], T]) -> T:
         """Read all that was applied."""
-        self._write_gathered()
+        self._flush()
         return self._read(read)
 
     def _read(self, read: Callable[[Any], T]) -> T:
@@ -265,9 +276,9 @@ class ItemTable:
         try:
             return read(self._db)
         except DAMAGE as error:
-            raise self._condemned(error) from error
+            raise self._mark_damaged(error) from error
 
-    def _condemned(self, error: Exception) -> TableDamaged:
+    def _mark_damaged(self, error: Exception) -> TableDamaged:
         self.damaged = str(error) or type(error).__name__
         return TableDamaged(self.damaged)
 
@@ -281,7 +292,7 @@ class ItemTable:
             raise
 
     def checkpoint(self) -> None:
-        """Fold SQLite's own log into the database file. Blocks; may run in any thread (it has its own connection)."""
+        """Copy SQLite's own log into the database file. Blocks; may run in any thread (it has its own connection)."""
         self._disk.checkpoint(self._file)
 
     def close(self, *, crash: bool = False) -> None:
@@ -295,12 +306,13 @@ class ItemTable:
     # --- reading --------------------------------------------------------------------------------------------------------
 
     def get(self, group: str, hash_: int, key: ItemKey) -> bytes | None:
-        """One item; raises :class:`CorruptItem`."""
+        """Return one item; raises :class:`CorruptItem`."""
         number = self._ids[group]
         place = (number, hash_ - HALF_RING, key.partition_key, key.sort_key)
         if self.damaged is None:
-            if (newest := self._gathered.get(place)) is not None:
-                return newest[1]
+            if (newest := self._buffer.get(place)) is not None:
+                _, body = newest
+                return body
             if (recent := self._recent.find(place)) is not None:
                 return recent[0]
         found = self._read(lambda db: reading.item(db, number, hash_, key))
@@ -318,9 +330,9 @@ class ItemTable:
         limit: int | None,
         after: bytes | None,
     ) -> Page:
-        """Items of one partition key in the order of sort keys; raises :class:`CorruptItem`."""
+        """Return items of one partition key in the order of sort keys; raises :class:`CorruptItem`."""
         number = self._ids[group]
-        return self._look(
+        return self._flush_and_read(
             lambda db: reading.span(
                 db,
                 number,
@@ -337,75 +349,80 @@ class ItemTable:
     def page(
         self, group: str, *, hash_: int, after: ItemKey | None, limit: int | None, segment: Segment = WHOLE_RING
     ) -> Page:
-        """Items of a group in ring order after ``after`` (whose hash is ``hash_``); raises :class:`CorruptItem`."""
+        """Return items in ring order after the key ``after``, whose hash is ``hash_``. Raises :class:`CorruptItem`."""
         number = self._ids[group]
         place = (hash_, after.partition_key, after.sort_key) if after else None
-        return self._look(
+        return self._flush_and_read(
             lambda db: reading.page(db, number, place, limit, numeric=self._numeric[group], segment=segment)
         )
 
     def system_places(self, group: str, kind: bytes, after: bytes = b"", limit: int = -1) -> list[Position]:
-        """The places of a group's system rows of one kind, in ring order, after the sort key ``after``."""
-        return self._look(lambda db: reading.system_places(db, self._ids[group], kind, after, limit))
+        """Return the places of a group's system rows of one kind, in ring order, after the sort key ``after``."""
+        return self._flush_and_read(lambda db: reading.system_places(db, self._ids[group], kind, after, limit))
 
     def complete_indexes(self, group: str) -> list[Build]:
-        """The group's indexes that may be read."""
+        """Return the group's indexes that may be read."""
         return [build for build in self.indexes.by_group.get(self._ids[group], ()) if build.cursor is None]
 
     # --- snapshots and verification -------------------------------------------------------------------------------------
 
     def rows(self, group: str, after: Position | None) -> tuple[tuple[Row, ...], bool]:
-        """About 1 MB of rows after a position, and whether there are more; raises :class:`CorruptItem`."""
+        """Return about 1 MB of rows after a position, and whether there are more; raises :class:`CorruptItem`."""
         number = self._ids[group]
-        return self._look(lambda db: reading.piece(db, number, after))
+        return self._flush_and_read(lambda db: reading.piece(db, number, after))
 
     def slice(self, group: str, after: Position | None, most_rows: int, most_bytes: int) -> list[Row]:
-        """A few rows after a position as they are stored, sound or not; none at the end."""
-        return self._look(lambda db: reading.slice_after(db, self._ids[group], after, most_rows, most_bytes))
+        """Return a few rows after a position, without verifying their checksums; none at the end."""
+        return self._flush_and_read(lambda db: reading.slice_after(db, self._ids[group], after, most_rows, most_bytes))
 
     def file_bytes(self) -> int:
-        """The size of the database, with all groups."""
+        """Return the size of the database, with all groups."""
         return int(self._read(lambda db: db.pragma("page_count") * db.pragma("page_size")))
 
     def stored(self, group: str, place: Position) -> Row | None:
-        """The row at a place as it is stored, sound or not."""
+        """Return the row at a place, without verifying its checksum."""
         number = self._ids[group]
-        return self._look(lambda db: reading.stored(db, number, place))
+        return self._flush_and_read(lambda db: reading.stored(db, number, place))
 
     def damaged_from(self, group: str, place: Position, count: int) -> tuple[Position, ...]:
-        """Of the row at ``place`` and about ``count`` rows after it, the places of those that do not match their checksums."""
+        """Check the row at ``place`` and up to ``count`` rows after it, and return the places of the damaged ones."""
         number = self._ids[group]
-        found = self._look(lambda db: list(itertools.islice(reading.rows_after(db, number, place), count)))
+        found = self._flush_and_read(lambda db: list(itertools.islice(reading.rows_after(db, number, place), count)))
         here = self.stored(group, place)
-        return tuple(reading.place_of(row) for row in ([here] if here else []) + found if not reading.sound(row))
+        if here:
+            found.insert(0, here)
+        return tuple(reading.place_of(row) for row in found if not reading.sound(row))
 
     def snapshot_reader(self) -> SnapshotReader:
-        """Everything as of now, to be read in pieces beside the writer. Commits; raises apsw.Error when the disk refuses."""
+        """Commit, and return a reader that sees this state while writes continue. Raises apsw.Error on a disk error."""
         self.commit()
         return SnapshotReader(self._disk, self._file)
 
     def preload(self, group: str, rows: Sequence[Row], after: Position | None) -> None:
-        """Replace the items after a position, up to the last of ``rows``, by this slice of a snapshot. :meth:`install` does the last.
+        """Replace the items after a position, up to the last of ``rows``, by this slice of a snapshot.
 
-        If that never comes, the rows are merely ahead of :meth:`applied`, and the log or another snapshot overwrites them.
+        :meth:`install` writes the last slice. If that never comes, the rows are merely ahead of :meth:`applied`, and
+        the log or another snapshot overwrites them.
         """
         number = self._ids[group]
-        self._at_once(_replacement(number, rows, after, reading.place_of(rows[-1])) + self.indexes.retirement(number))
+        self._run_atomically(
+            _replacement(number, rows, after, reading.place_of(rows[-1])) + self.indexes.retirement(number)
+        )
         self.indexes.restart(number)
 
     def install(
         self, group: str, rows: Iterable[Row], lsn: int, config: Config | None = None, after: Position | None = None
     ) -> None:
-        """Replace a group's items (``after`` the preloaded ones) by a snapshot that counts for ``lsn``: all or nothing.
+        """Atomically replace a group's items (``after`` the preloaded ones) by a snapshot taken at ``lsn``.
 
-        Raises :class:`CorruptItem`, and apsw.Error when the disk refuses. ``config`` None: as before.
+        Without ``config`` the members stay the same. Raises :class:`CorruptItem`, or apsw.Error on a disk error.
         """
         number = self._ids[group]
         kept = self._configs[group] if config is None else config
         statements = _replacement(number, rows, after, None)
         update = "UPDATE groups SET applied = ?, ballot = ?, members = ? WHERE id = ?"
         encoded = msgspec.msgpack.encode(NO_BALLOT), msgspec.msgpack.encode(kept)
-        self._at_once([*statements, *self.indexes.retirement(number), (update, (lsn, *encoded, number))])
+        self._run_atomically([*statements, *self.indexes.retirement(number), (update, (lsn, *encoded, number))])
         self._applied[group], self._ballots[group], self._configs[group] = lsn, NO_BALLOT, kept
         self.indexes.restart(number)
 
@@ -420,11 +437,11 @@ class ItemTable:
     # --- damage ---------------------------------------------------------------------------------------------------------
 
     def damage(self) -> int:
-        """Flip a byte of every stored item, as rotting bits do; how many."""
+        """Inject a fault: flip a byte of every intact item to simulate bit rot, and return their number."""
         return self._flip(only_damaged=False)
 
     def repair(self) -> int:
-        """Undo :meth:`damage` where the item was not written since; how many."""
+        """Undo :meth:`damage` for the items that were not written since, and return their number."""
         return self._flip(only_damaged=True)
 
     def _flip(self, *, only_damaged: bool) -> int:
@@ -432,7 +449,9 @@ class ItemTable:
         rows = self._rows("SELECT * FROM items")
         self._recent.clear()
         for *place, lsn, checksum, body in rows:
-            if (item_checksum(place[2], place[3], body, lsn) != checksum) is only_damaged:
+            _, _, partition_key, sort_key = place
+            is_damaged = item_checksum(partition_key, sort_key, body, lsn) != checksum
+            if is_damaged is only_damaged:
                 flipped = body[:-1] + bytes([body[-1] ^ 0xFF])
                 self._do(
                     "UPDATE items SET body = ? WHERE grp = ? AND hash = ? AND pk = ? AND sk = ?", (flipped, *place)
@@ -449,15 +468,16 @@ def _replacement(number: int, rows: Iterable[Row], after: Position | None, last:
         if bound is not None:
             delete += f" AND (hash, pk, sk) {comparison} (?, ?, ?)"
             values += (bound[0] - HALF_RING, *bound[1:])
-    sound = map(reading.verified, rows)
-    return [
-        (delete, values),
-        *((_PUT, (number, row.hash - HALF_RING, *msgspec.structs.astuple(row)[1:])) for row in sound),
-    ]
+    statements: list[_Statement] = [(delete, values)]
+    for row in map(reading.verified, rows):
+        columns = (number, row.hash - HALF_RING, row.partition_key, row.sort_key, row.lsn, row.checksum, row.body)
+        statements.append((_PUT, columns))
+    return statements
 
 
 def _statement(place: _Place, lsn: int, body: bytes | None) -> _Statement:
     """Return the statement that writes a row's newest change."""
     if body is None:
         return _DELETE, place
-    return _PUT, (*place, lsn, item_checksum(place[2], place[3], body, lsn), body)
+    _, _, partition_key, sort_key = place
+    return _PUT, (*place, lsn, item_checksum(partition_key, sort_key, body, lsn), body)

@@ -1,4 +1,7 @@
-"""The file of an item table: its blank image, how it is opened, and what is done when it turns out to be damaged (shell)."""
+"""Create and open the SQLite file that holds the items of a storage node's replication groups (shell).
+
+A damaged file is *set aside*: renamed for inspection, and replaced by an empty one that other replicas then refill.
+"""
 
 import contextlib
 import errno
@@ -19,6 +22,7 @@ logger = logging.getLogger("cluster")
 
 FILE = "items.db"
 _CACHE_KIBIBYTES = 16_384
+# The defaults are MessagePack for "no members" and "no ballot". ``facts`` holds the node's metadata.
 _SCHEMA = """
 CREATE TABLE groups (
   id INTEGER PRIMARY KEY, name TEXT NOT NULL UNIQUE, definition BLOB NOT NULL, applied INTEGER NOT NULL,
@@ -45,7 +49,7 @@ _HOST = (
 _PRAGMAS = (
     "synchronous=NORMAL",
     "wal_autocheckpoint=0",
-    # The log's checksums are made for frames that are written once: nothing goes there before its transaction ends.
+    # Our checksums need each frame of SQLite's log to be written only once, so no page may go there before the commit.
     "cache_spill=OFF",
     f"cache_size=-{_CACHE_KIBIBYTES}",
     "temp_store=MEMORY",
@@ -58,7 +62,7 @@ class TableDamaged(Exception):
 
 @functools.cache
 def blank() -> bytes:
-    """The file of an item table without items: made in memory, so that it is there as a whole or not at all."""
+    """Return the bytes of an empty database. It is built in memory, so that the file can be created atomically."""
     db = apsw.Connection(":memory:")
     db.reserve_bytes(reserve=RESERVED_BYTES)
     db.execute(f"PRAGMA page_size={PAGE_BYTES}; PRAGMA user_version={_SCHEMA_VERSION}; {_SCHEMA} {_INDEXES}").fetchall()
@@ -97,7 +101,7 @@ def open_table(disk: Disk, file: str) -> OpenedTable:
 
 
 def hosting(group: str, definition: bytes) -> tuple[str, tuple[Any, ...]]:
-    """The statement that keeps a group, or its new definition."""
+    """Return the statement that adds a group, or updates its table's definition."""
     return _HOST, (group, definition)
 
 
@@ -123,7 +127,7 @@ def _prepare(db: Any) -> None:
     # A table of format 2 gets the indexes here, each in one transaction. The schema's version stays: older code takes another
     # one for damage and sets the table aside.
     db.execute(_INDEXES).fetchall()
-    # All of the small tables, and their indexes: a node can begin when these are sound.
+    # Read the small tables and their indexes in full, which verifies their checksums. A node needs them to start.
     for table in ("groups", "facts"):
         db.execute(f"SELECT * FROM {table}").fetchall()  # noqa: S608 (constants)
         db.execute(f"SELECT name FROM {table} ORDER BY name").fetchall()  # noqa: S608 (constants)

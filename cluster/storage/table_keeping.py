@@ -1,4 +1,4 @@
-"""Keeping a storage node's item table: commits, fsyncs, checkpoints, and what is done when its disk refuses (shell)."""
+"""Maintain a storage node's item table: commit, fsync and checkpoint it, and handle disk errors (shell)."""
 
 import asyncio
 import contextlib
@@ -17,14 +17,17 @@ logger = logging.getLogger("cluster")
 
 
 class TableKeeping:
-    """One node's. A table that is *condemned* is not used any more: the node is to be closed, and opened anew from its files."""
+    """The maintenance of one node's item table.
+
+    A table is *condemned* when it is found damaged. It is not used again: the node must close, and reopen its files.
+    """
 
     def __init__(self, name: str, *, items: ItemTable, log: GroupCommit, disk: Disk) -> None:
         self._name, self._items, self._log, self._disk = name, items, log, disk
         self._condemned = asyncio.Event()
 
     def condemn(self, reason: str) -> None:
-        """The table is damaged."""
+        """Mark the table as damaged, which makes :meth:`fall` raise."""
         if not self._condemned.is_set():
             logger.error("%s: its item table is damaged: %s", self._name, reason)
             self._items.damaged = self._items.damaged or reason
@@ -36,7 +39,7 @@ class TableKeeping:
         raise TableDamaged(self._items.damaged)
 
     def attempt(self, change: Callable[[], None]) -> bool:
-        """Change the table, unless its disk refuses: then it is as before, and the change may be tried again."""
+        """Run ``change``, and return whether it succeeded. After a disk error it may be retried."""
         try:
             change()
         except (apsw.Error, OSError) as error:
@@ -64,10 +67,11 @@ class TableKeeping:
         return True
 
     async def checkpoint(self) -> None:
-        """Fold SQLite's own log into the database file, so that it begins anew.
+        """Copy SQLite's own log into the database file, so that the log can restart.
 
-        It does so only when nothing is left in it as the next change is written. So most of it is folded while work goes on, and then, after a
-        commit, the little that has come meanwhile: what comes during that waits in memory.
+        It restarts only if it has been copied completely when the next change is written. So the first pass copies most
+        of it while work continues. After a commit, the second copies the little that was added meanwhile. Changes
+        during the second pass wait in memory.
         """
         try:
             await self._log.in_worker(self._items.checkpoint)
@@ -85,7 +89,7 @@ class TableKeeping:
         except apsw.Error as error:
             logger.warning("%s could not commit its items, which its log has: %s", self._name, error)
         if self._items.damaged is not None:
-            # Should the disk refuse, the damage is found again.
+            # If renaming the file fails, the damage is detected again later.
             with contextlib.suppress(OSError):
                 self._disk.set_aside(FILE)
         self._disk.close()

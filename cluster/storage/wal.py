@@ -1,17 +1,17 @@
-"""The write-ahead log of one storage node: numbered segments, one log shared by all its groups (shell).
+"""The write-ahead log of a storage node: numbered files (*segments*), shared by all its replication groups (shell).
 
-Every segment begins with a head that holds each group's standing (promise, commit, which entries are needed), so that older
-segments are removed as soon as no entry in them is needed, without rewriting anything. Only when groups that are seldom written
-hold many old segments back are their entries copied into the next head, and those of the busy groups are not.
+Every segment begins with a *head* that holds each group's state: its promised ballot, its committed log sequence number
+(LSN), and which entries it still needs. So an old segment can simply be deleted once none of its entries is needed. If
+rarely written groups keep many old segments alive, only their entries are *moved*: copied into the next head.
 
-What a disk does to a log, and what is made of it:
+The log handles three kinds of failure:
 
-* The power goes: bytes after the last fsync may be torn. They are cut off.
-* Bytes change that were fsynced: the segment's frames carry evidence of how far they were durable (see ``segment``), so that this
-  is not taken for a torn tail. Recovery says which groups may have lost something, a new segment keeps that in mind for the next
-  recovery, and the damaged segment is put aside as ``*.damaged`` for people to look at.
-* An fsync fails: nobody knows what the file holds then, and a second fsync that succeeds proves nothing ("fsyncgate": Rebello et al.,
-  "Can Applications Recover from fsync Failures?", USENIX ATC 2020). The segment is left, and the batch goes into a new one.
+* A power loss may tear the bytes after the last fsync. Recovery truncates them.
+* Bytes may be corrupted after their fsync. Each batch records how far the segment was durable (see ``segment``), so this
+  is not mistaken for a torn tail. Recovery reports the groups that may have lost data as *lost*, and a new segment records
+  that for the next recovery. The damaged segment is renamed to ``*.damaged`` for inspection.
+* After a failed fsync the file's contents are unknown, and a second fsync that succeeds proves nothing ("fsyncgate":
+  Rebello et al., "Can Applications Recover from fsync Failures?", USENIX ATC 2020). The batch goes into a new segment.
 """
 
 import contextlib
@@ -29,15 +29,15 @@ logger = logging.getLogger("cluster")
 FOLDER = "wal"
 SEGMENT_BYTES = 4 * 1024 * 1024
 MOVE_BYTES = 8 * 1024 * 1024
-"""Entries are copied out of old segments when that wins so much, and more than is copied."""
+"""Entries are copied out of old segments when that saves more than this, and more than is copied."""
 
 
 @dataclass(frozen=True, slots=True)
 class Recovery:
     """The contents of a log: its sound ``records`` in the order of writing.
 
-    ``lost``: groups that may have lost promises or entries to damage; ``all_lost``: any group that was ever hosted here may have.
-    ``notes``: what was found, for people. ``absent``: there is no log at all.
+    ``lost``: groups that may have lost promises or entries to damage; ``all_lost``: the damage may affect any group.
+    ``notes``: descriptions of the damage. ``absent``: there is no log at all.
     """
 
     records: tuple[WalRecord, ...] = ()
@@ -47,21 +47,21 @@ class Recovery:
     absent: bool = False
 
     def lost_among(self, hosted: Iterable[str]) -> set[str]:
-        """Those of the hosted groups (and of the groups in the log) that may have lost something."""
+        """Return those of the hosted groups (and of the groups in the log) that may have lost something."""
         known = {*hosted, *(record.group for record in self.records)}
         return known if self.all_lost or self.absent else set(self.lost)
 
 
 @dataclass(slots=True)
 class _Segment:
-    """A segment on disk: its bytes that count, those of its head, and the last LSN and the number of entries of each group in it."""
+    """A segment's valid bytes (``size``), its head's bytes, and each group's last LSN and number of entries in it."""
 
     size: int
     head: int
     last: dict[str, int] = field(default_factory=dict)
     entries: dict[str, int] = field(default_factory=dict)
 
-    def take(self, records: Iterable[WalRecord]) -> None:
+    def count_entries(self, records: Iterable[WalRecord]) -> None:
         for record in records:
             if record.entries:
                 self.last[record.group] = max(self.last.get(record.group, 0), record.entries[-1].lsn)
@@ -71,7 +71,7 @@ class _Segment:
         return any(group in keep_after and lsn > keep_after[group] for group, lsn in self.last.items())
 
     def bytes_of(self, group: str, after: int) -> float:
-        """About how much of it are the entries of ``group`` above LSN ``after``, as if all entries were of one size."""
+        """Estimate the bytes of the group's entries above the LSN ``after``, as if all entries had the same size."""
         count = min(self.entries.get(group, 0), max(0, self.last.get(group, 0) - after))
         return self.size * count / max(1, sum(self.entries.values()))
 
@@ -82,7 +82,7 @@ class _Move(NamedTuple):
     oldest: int
     groups: frozenset[str]
     copied: float
-    won: float
+    saved: float
 
 
 class Wal:
@@ -92,12 +92,14 @@ class Wal:
         self._disk = disk
         self._number = 0
         self._segments: dict[int, _Segment] = {}
-        self._standing: dict[str, GroupLog] = {}
+        self._states: dict[str, GroupLog] = {}
         self._damaged: list[str] = []
-        self._broken = False
-        self._suspect = True
+        self._needs_rewrite = False
+        """True after recovery met damage or a disk error: the next head must hold every entry that is needed."""
+        self._needs_new_segment = True
         self._unsealed = False
-        self._unreadable = 0
+        self._size_at_failed_move = 0
+        """The log's size when a move last met a damaged segment. The next try waits until the log has doubled."""
 
     @property
     def size(self) -> int:
@@ -107,18 +109,18 @@ class Wal:
     # --- reading --------------------------------------------------------------------------------------------------------
 
     def recover(self) -> Recovery:
-        """Read everything; comes first. A torn tail is cut off; damage is reported, and nothing raises because of it.
+        """Read the whole log, truncate a torn tail, and report any damage in the result instead of raising.
 
-        :meth:`settle` comes next, when it is known which groups are lost.
+        Call this first, and then :meth:`settle`, once it is known which groups are lost.
         """
         reading = _Reading(self._disk)
         records = reading.read()
         self._damaged, self._segments = reading.damaged, reading.segments
         self._number = max(reading.segments, default=0)
         logs = replay(records)
-        self._standing = {group: _without_entries(log) for group, log in logs.items()}
-        self._broken = bool(reading.notes) or not self._make_sound(reading.torn)
-        self._suspect = self._broken or not reading.segments
+        self._states = {group: _without_entries(log) for group, log in logs.items()}
+        self._needs_rewrite = bool(reading.notes) or not self._make_sound(reading.torn)
+        self._needs_new_segment = self._needs_rewrite or not reading.segments
         self._unsealed = True
         for note in reading.notes:
             logger.error("WAL: %s", note)
@@ -140,38 +142,41 @@ class Wal:
         return True
 
     def settle(self, lost: Iterable[str]) -> None:
-        """Keep in mind that these groups are lost, until a record says that they are sound again; put damaged segments aside.
+        """Record that these groups are lost until a later record clears the flag, and rename the damaged segments.
 
-        A disk that refuses is asked again with the next batch; until then the damage itself is there to be found again.
+        After a disk error this is retried with the next batch. Until then, a recovery would find the damage again.
         """
         for group in lost:
-            standing = self._standing.setdefault(group, GroupLog())
-            self._suspect = self._suspect or not standing.lost
-            standing.lost = True
-        if self._suspect:
+            state = self._states.setdefault(group, GroupLog())
+            self._needs_new_segment = self._needs_new_segment or not state.lost
+            state.lost = True
+        if self._needs_new_segment:
             with contextlib.suppress(OSError):
                 self._begin_segment()
 
     # --- writing --------------------------------------------------------------------------------------------------------
 
     def append(self, records: Sequence[WalRecord]) -> float:
-        """Make records durable together; the seconds of the fsync. On OSError none of them counts; try them again."""
-        if self._suspect or self._segments[self._number].size >= self._segments[self._number].head + SEGMENT_BYTES:
+        """Make the records durable together, and return the fsync's seconds. After an OSError, retry them all."""
+        if (
+            self._needs_new_segment
+            or self._segments[self._number].size >= self._segments[self._number].head + SEGMENT_BYTES
+        ):
             self._begin_segment()
         seconds = self._write(records)
-        self._segments[self._number].take(records)
+        self._segments[self._number].count_entries(records)
         for record in records:
-            standing = self._standing.get(record.group) or self._standing.setdefault(record.group, GroupLog())
-            standing.promised = max(standing.promised, record.promised)
-            standing.committed = max(standing.committed, record.committed)
-            standing.start = max(standing.start, record.start or 0)
-            standing.lost = standing.lost if record.lost is None else record.lost
+            state = self._states.get(record.group) or self._states.setdefault(record.group, GroupLog())
+            state.promised = max(state.promised, record.promised)
+            state.committed = max(state.committed, record.committed)
+            state.start = max(state.start, record.start or 0)
+            state.lost = state.lost if record.lost is None else record.lost
         self._unsealed = True
         return seconds
 
     def seal(self) -> None:
-        """The log rests: write evidence that its last batch was durable, unless that is written already."""
-        if self._unsealed and not self._suspect:
+        """Append an empty batch to an idle log, once, as proof that the last real batch was durable."""
+        if self._unsealed and not self._needs_new_segment:
             self._write(())
             self._unsealed = False
 
@@ -182,41 +187,44 @@ class Wal:
         try:
             self._disk.append(name, frame)
         except OSError:
-            self._suspect = True
+            self._needs_new_segment = True
             with contextlib.suppress(OSError):
                 self._disk.truncate(name, segment.size)
-                self._suspect = False
+                self._needs_new_segment = False
             raise
         try:
             seconds = self._disk.sync(name)
         except OSError:
-            self._suspect = True
+            self._needs_new_segment = True
             raise
         segment.size += len(frame)
         return seconds
 
-    # --- beginning anew -------------------------------------------------------------------------------------------------
+    # --- new segments and compaction ------------------------------------------------------------------------------------
 
     def _begin_segment(self, oldest: int | None = None) -> None:
         """Go on in a new segment, and remove those before ``oldest`` (None: keep all that is sound)."""
-        if self._broken:
-            self._start(self._number + 1, self._whole(_Reading(self._disk).read(), self._standing))
+        if self._needs_rewrite:
+            self._start(self._number + 1, self._head_records(_Reading(self._disk).read(), self._states))
         else:
             kept = min(self._segments, default=self._number + 1) if oldest is None else oldest
-            self._start(kept, [_record(group, standing) for group, standing in self._standing.items()])
+            self._start(kept, [_record(group, state) for group, state in self._states.items()])
 
     def _start(self, oldest: int, records: Sequence[WalRecord]) -> None:
         number = self._number + 1
         previous = self._segments[self._number].size if self._number in self._segments else 0
         frame = encode_head(number, SegmentHead(oldest, previous, tuple(records)))
         self._disk.replace(_name(number), frame)
-        self._number, self._suspect, self._broken, self._unsealed = number, False, False, False
+        self._number = number
+        self._needs_new_segment = False
+        self._needs_rewrite = False
+        self._unsealed = False
         self._segments[number] = _Segment(len(frame), len(frame))
-        self._segments[number].take(records)
-        self._tidy(oldest)
+        self._segments[number].count_entries(records)
+        self._remove_before(oldest)
 
-    def _tidy(self, oldest: int) -> None:
-        """Nothing before ``oldest`` is needed any more; what was damaged is kept for people."""
+    def _remove_before(self, oldest: int) -> None:
+        """Delete the segments before ``oldest``. Damaged ones are renamed and kept for inspection."""
         for number in [number for number in self._segments if number < oldest]:
             del self._segments[number]
         for name in self._disk.names(FOLDER):
@@ -227,45 +235,45 @@ class Wal:
                     self._disk.remove(name)
         self._damaged = []
 
-    def _whole(self, records: Iterable[WalRecord], groups: Collection[str]) -> list[WalRecord]:
-        """Every group's standing; with all its entries that are needed, if it is one of ``groups``."""
+    def _head_records(self, records: Iterable[WalRecord], groups: Collection[str]) -> list[WalRecord]:
+        """Return a record of every group's state. Those of ``groups`` also hold all the entries that they need."""
         logs = replay(record for record in records if record.group in groups)
         summaries = []
-        for group, standing in self._standing.items():
+        for group, state in self._states.items():
             if group not in groups:
-                summaries.append(_record(group, standing))
+                summaries.append(_record(group, state))
                 continue
             log = logs.get(group, GroupLog())
-            log.promised, log.committed = max(log.promised, standing.promised), max(log.committed, standing.committed)
-            log.lost = standing.lost
-            summaries.append(log.summary(group, standing.start))
+            log.promised, log.committed = max(log.promised, state.promised), max(log.committed, state.committed)
+            log.lost = state.lost
+            summaries.append(log.summary(group, state.start))
         return summaries
 
     def compact(self, keep_after: Mapping[str, int]) -> None:
-        """Forget other groups, and the entries up to each group's LSN; remove what nobody needs then."""
-        for group in [group for group in self._standing if group not in keep_after]:
-            del self._standing[group]
+        """Keep only the groups in ``keep_after``, and their entries after that LSN. Delete the segments this frees."""
+        for group in [group for group in self._states if group not in keep_after]:
+            del self._states[group]
         for group, lsn in keep_after.items():
-            if group in self._standing:
-                self._standing[group].start = max(self._standing[group].start, lsn)
+            if group in self._states:
+                self._states[group].start = max(self._states[group].start, lsn)
         needed = [number for number, segment in sorted(self._segments.items()) if segment.needed(keep_after)]
         oldest = min((*needed, self._number + 1))
         if oldest > min(self._segments, default=oldest):
             self._begin_segment(oldest)
-        move = max(self._moves(keep_after), key=lambda move: move.won - move.copied)
-        worth = move.won > max(MOVE_BYTES, move.copied)
-        if worth and not self._broken and self.size > 2 * self._unreadable:
+        move = max(self._moves(keep_after), key=lambda move: move.saved - move.copied)
+        worth = move.saved > max(MOVE_BYTES, move.copied)
+        if worth and not self._needs_rewrite and self.size > 2 * self._size_at_failed_move:
             self._carry_out(move)
 
     def _moves(self, keep_after: Mapping[str, int]) -> Iterable[_Move]:
-        """Estimate the gain from copying the group that holds back most, then the next one too, and so on."""
-        held = {
+        """Yield the possible moves: of the groups that need the oldest segment, then of the next ones too, and so on."""
+        oldest_needed = {
             group: min(number for number, segment in self._segments.items() if segment.last.get(group, 0) > after)
             for group, after in keep_after.items()
             if any(segment.last.get(group, 0) > after for segment in self._segments.values())
         }
-        for oldest in {*held.values(), self._number + 1}:
-            groups = frozenset(group for group, number in held.items() if number < oldest)
+        for oldest in {*oldest_needed.values(), self._number + 1}:
+            groups = frozenset(group for group, number in oldest_needed.items() if number < oldest)
             copied = sum(one.bytes_of(group, keep_after[group]) for one in self._segments.values() for group in groups)
             freed = sum(segment.size for number, segment in self._segments.items() if number < oldest)
             yield _Move(oldest, groups, copied, freed - copied)
@@ -273,16 +281,16 @@ class Wal:
     def _carry_out(self, move: _Move) -> None:
         records: list[WalRecord] = []
         for number, segment in sorted(self._segments.items()):
-            # Also where all of a group's entries are old: they may have replaced newer ones in a segment before.
+            # Read obsolete entries too: they may have replaced entries with higher LSNs in an earlier segment.
             if not move.groups.isdisjoint(segment.entries):
                 content = read_segment(number, self._disk.read(_name(number))[: segment.size])
                 if content.bad or not content.batches or content.batches[-1].end < segment.size:
                     # What the disk has lost meanwhile is still in the replicas' memory: the next recovery has to deal with it.
                     logger.error("WAL: segment %d is damaged; nothing is moved out of it", number)
-                    self._unreadable = self.size
+                    self._size_at_failed_move = self.size
                     return
                 records += [record for batch in content.batches for record in batch.records]
-        self._start(move.oldest, self._whole(records, move.groups))
+        self._start(move.oldest, self._head_records(records, move.groups))
 
 
 class _Reading:
@@ -306,11 +314,12 @@ class _Reading:
         records: list[WalRecord] = []
         for number in numbers:
             if number >= oldest:
-                after = heads.get(number + 1)
-                records += self._take(
-                    number, *found[number], None if after is None else after.previous_bytes, numbers[-1]
-                )
-        if missing := set(range(oldest or (numbers or [0])[0], (numbers or [-1])[-1] + 1)) - set(numbers):
+                content, size = found[number]
+                next_head = heads.get(number + 1)
+                proved = None if next_head is None else next_head.previous_bytes
+                records += self._valid_records(number, content, size, proved, numbers[-1])
+        expected = range(oldest or numbers[0], numbers[-1] + 1) if numbers else ()
+        if missing := set(expected) - set(numbers):
             self._damage(f"segments {sorted(missing)} have vanished", None)
         return records
 
@@ -322,28 +331,31 @@ class _Reading:
             data = b""
         return read_segment(number, data), len(data)
 
-    def _take(
+    def _valid_records(
         self, number: int, content: SegmentContent, size: int, proved: int | None, newest: int
     ) -> list[WalRecord]:
-        """The records of a segment that count. ``proved``: how much of it its successor says was durable."""
-        evidence = max(content.evidence(), proved or 0)
+        """Return a segment's valid records, and note its damage.
+
+        ``proved`` is its length according to the next head.
+        """
+        known_durable = max(content.evidence(), proved or 0)
         end = proved if proved is not None else size
         if number != newest and proved is None:
-            evidence = size
+            known_durable = size  # the next head is unreadable, so treat any bad frame as damage
         if content.head is None:
-            self._damage(f"segment {number} has no sound head", _named(content, 0), number)
+            self._damage(f"segment {number} has no sound head", _groups_damaged_at(content, 0), number)
         for bad in content.bad:
-            if bad.offset < evidence and bad.offset > 0:
+            if bad.offset < known_durable and bad.offset > 0:
                 self._damage(f"segment {number} is damaged at byte {bad.offset} of {size}", bad.groups, number)
             elif bad.offset > 0:
-                end = min(end, bad.offset)
-        if size < evidence:
-            self._damage(f"segment {number} has {size} bytes of {evidence}", None, number)
+                end = min(end, bad.offset)  # a torn tail
+        if size < known_durable:
+            self._damage(f"segment {number} has {size} bytes of {known_durable}", None, number)
         batches = [batch for batch in content.batches if batch.end <= end]
         self.torn = size - end if number == newest else 0
         self.segments[number] = segment = _Segment(end, batches[0].end if batches else 0)
         records = [record for batch in batches for record in batch.records]
-        segment.take(records)
+        segment.count_entries(records)
         return records
 
     def _damage(self, note: str, groups: Sequence[str] | None, number: int | None = None) -> None:
@@ -356,7 +368,7 @@ class _Reading:
             self.damaged.append(_name(number))
 
 
-def _named(content: SegmentContent, offset: int) -> Sequence[str] | None:
+def _groups_damaged_at(content: SegmentContent, offset: int) -> Sequence[str] | None:
     return next((bad.groups for bad in content.bad if bad.offset == offset), None)
 
 
@@ -364,8 +376,8 @@ def _without_entries(log: GroupLog) -> GroupLog:
     return GroupLog(log.promised, log.committed, log.start, {}, log.lost)
 
 
-def _record(group: str, standing: GroupLog) -> WalRecord:
-    return WalRecord(group, standing.promised, standing.committed, (), standing.start, standing.lost or None)
+def _record(group: str, state: GroupLog) -> WalRecord:
+    return WalRecord(group, state.promised, state.committed, (), state.start, state.lost or None)
 
 
 def _name(number: int) -> str:

@@ -25,7 +25,7 @@ class Worker(Protocol):
 
 
 class ThreadWorker:
-    """The real one: a thread of its own. An executor of one thread would cost twice as much for each call."""
+    """A worker with its own thread. A ThreadPoolExecutor with one thread would cost twice as much for each call."""
 
     def __init__(self, name: str) -> None:
         self._jobs: SimpleQueue[_Job | None] = SimpleQueue()
@@ -58,7 +58,7 @@ class _Job(msgspec.Struct):
     future: "asyncio.Future[Any]"
 
     def do(self) -> None:
-        """In the thread: do it, unless nobody waits for it any more, and tell the loop."""
+        """Run the work in the worker thread, unless it was cancelled, and pass the result to the event loop."""
         if self.future.cancelled():
             return
         result: Any = None

@@ -78,7 +78,7 @@ def test_the_write_buffer_is_bounded(items):
     """Many keys' changes are written before the next commit."""
     for lsn in range(1, 2 * GATHERED_CHANGES):
         put(items, lsn, str(lsn).encode())
-        assert len(items._gathered) <= GATHERED_CHANGES
+        assert len(items._buffer) <= GATHERED_CHANGES
     assert len(items.rows(GROUP, None)[0]) == 2 * GATHERED_CHANGES - 1
 
 
