@@ -85,7 +85,9 @@ class DurabilityChecker:
         Set ``forget`` if the node is down: its tracked state is then discarded.
         """
         self._exempt.add(node)
-        for group, stored in self._stored.items() if forget else ():
+        if not forget:
+            return
+        for group, stored in self._stored.items():
             if (gone := stored.pop(node, None)) is not None:
                 self._lost_to_damage.setdefault((group, node), {}).update(gone.entries)
 

@@ -104,23 +104,29 @@ def _resolve_unknown_writes(steps: list[SearchStep]) -> list[SearchStep]:
 
 
 def _search(steps: list[SearchStep], state: State) -> tuple[State, list[int]] | None:
-    """Return None if a valid order exists, or else the state and candidates at which the longest attempt got stuck."""
+    """Return None if a valid order exists, or else the state and candidates at which the longest attempt got stuck.
+
+    The search is depth-first. ``done`` is a bit mask of the applied steps, ``first`` the index of the first step not
+    yet applied, and ``candidates`` the indexes of the steps that may come next.
+    """
     visited: set[tuple[int, State]] = set()
     stack = [(0, 0, state)]
-    best = (-1, state, list[int]())
+    most_applied = -1
+    stuck = (state, list[int]())
     while stack:
         done, first, state = stack.pop()
         done, first, candidates = _apply_reads(steps, done, first, state)
-        if not any(not steps[i].optional for i in candidates):
+        if all(steps[i].optional for i in candidates):
             return None
         if (done, state) in visited:
             continue
         visited.add((done, state))
-        if done.bit_count() > best[0]:
-            best = (done.bit_count(), state, candidates)
+        if done.bit_count() > most_applied:
+            most_applied = done.bit_count()
+            stuck = (state, candidates)
         writes = _candidate_writes(steps, candidates, state)
         stack.extend((done | 1 << i, first, steps[i].apply(state)) for i in reversed(writes))
-    return best[1], best[2]
+    return stuck
 
 
 def _candidate_writes(steps: list[SearchStep], candidates: list[int], state: State) -> list[int]:
@@ -157,7 +163,7 @@ def _apply_reads(steps: list[SearchStep], done: int, first: int, state: State) -
             if done >> i & 1:
                 continue
             step = steps[i]
-            if step.called_at > until:
+            if step.called_at > until:  # a candidate returned before this step began, so it must come first
                 break
             if step.slot < 0 and step.fits(state):
                 done |= 1 << i

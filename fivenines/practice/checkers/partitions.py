@@ -41,7 +41,9 @@ class SplitChecker:
         """Apply a log entry to the model, unless another replica has already applied it."""
         if entry.lsn <= self._lsn.get(group, 0):
             return
-        self._lsn[group], rows, marks = entry.lsn, self._rows.setdefault(group, {}), []
+        self._lsn[group] = entry.lsn
+        rows = self._rows.setdefault(group, {})
+        marks = []
         for change in changes_of(entry.payload):
             position = (change.hash, change.partition_key, change.sort_key)
             if not split_rows.is_copied(position):
@@ -50,9 +52,9 @@ class SplitChecker:
                 rows.pop(position, None)
             else:
                 rows[position] = change.body
-        if (split_rows.SEALED in marks or group in self._rows_at_seal) and self._rows_at_seal.setdefault(
-            group, dict(rows)
-        ) != rows:
+        if split_rows.SEALED in marks and group not in self._rows_at_seal:
+            self._rows_at_seal[group] = dict(rows)
+        if group in self._rows_at_seal and self._rows_at_seal[group] != rows:
             self._record_violation(f"{group} changes a row at LSN {entry.lsn}, after its seal")
         if split_rows.OPEN in marks and group not in self._rows_at_open:
             self._rows_at_open[group] = dict(rows)
@@ -67,7 +69,8 @@ class SplitChecker:
         lower, upper = (self._rows_at_open.get(parent + half) for half in lineage.HALVES)
         if lower is None or upper is None:
             return
-        actual, expected = sorted(lower.items()) + sorted(upper.items()), sorted(self._rows_at_seal[parent].items())
+        actual = sorted(lower.items()) + sorted(upper.items())
+        expected = sorted(self._rows_at_seal[parent].items())
         if actual != expected:
             wrong = sorted({*actual} ^ {*expected})
             self._record_violation(

@@ -35,9 +35,8 @@ class SimulatedCollector:
     """A collector that can be stopped and restarted. Canaries send it batches, and the alarm engine reads its feed."""
 
     def __init__(self, config: CollectorConfig, rng: random.Random, write_trace: TraceWriter) -> None:
-        customers = config.customers.model_copy(
-            update={"csm_port": None}
-        )  # SDK events are passed in directly, not through a socket
+        # SDK events are passed in directly, not through a socket.
+        customers = config.customers.model_copy(update={"csm_port": None})
         self._config = config.model_copy(update={"customers": customers})
         self._rng, self._write_trace = rng, write_trace
         self._collector: process.Collector | None = None

@@ -1,7 +1,7 @@
 """Inject a drill's faults into the simulated stack (shell).
 
 As on the real stack, ``plan_fault`` turns a fault into a plan. The plan lists the processes to kill, to freeze and to
-restart, and those that must be notified so that they apply the fault themselves (``tell``).
+restart, and those that must be notified so that they apply the fault themselves (``send_to``).
 """
 
 import time

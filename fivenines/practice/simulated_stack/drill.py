@@ -9,7 +9,7 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 
 from fivenines.config import Config
-from fivenines.practice.checkers.verdict import RunVerdict as Promises
+from fivenines.practice.checkers.verdict import RunVerdict
 from fivenines.practice.drills.environment import DrillEnvironment
 from fivenines.practice.drills.scenario import Scenario
 from fivenines.practice.drills.start import run_scenario
@@ -46,7 +46,7 @@ def simulate_drill(
 ) -> SimulatedDrillResult:
     """Run the scenario on a stack of its own, in virtual time. The same seed gives the same history."""
     began = time.process_time()
-    recorder = RunRecorder(Trace(keeps=keeps_trace), Promises())
+    recorder = RunRecorder(Trace(keeps=keeps_trace), RunVerdict())
     with tempfile.TemporaryDirectory(
         prefix="fivenines-drill-", dir=RAM_FOLDER if RAM_FOLDER.is_dir() else None
     ) as folder:

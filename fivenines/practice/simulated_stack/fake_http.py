@@ -127,7 +127,8 @@ class FakeSession:
         parts = urlsplit(url)
         address = (parts.hostname or "", parts.port or 80)
         target = f"{parts.path or '/'}?{parts.query}" if parts.query else parts.path or "/"
-        lines = [f"{method} {target} HTTP/1.1", f"Host: {parts.netloc}", *(f"{n}: {v}" for n, v in headers.items())]
+        lines = [f"{method} {target} HTTP/1.1", f"Host: {parts.netloc}"]
+        lines += [f"{name}: {value}" for name, value in headers.items()]
         request = "\r\n".join([*lines, f"Content-Length: {len(data)}", "\r\n"]).encode() + data
         async with asyncio.timeout(self.timeout.total):
             connection = await self._get_connection(address)

@@ -139,11 +139,9 @@ class NetworkedRegion(World):
     def hosts_of(self, zone: str) -> tuple[str, ...]:
         """Return the host addresses of a zone's routers and nodes."""
         zone_topology = next(candidate for candidate in self.topology.zones if candidate.name == zone)
-        return tuple(
-            dict.fromkeys(
-                [*(r.https.host for r in zone_topology.routers), *(n.metrics.host for n in zone_topology.nodes)]
-            )
-        )
+        router_hosts = [router.https.host for router in zone_topology.routers]
+        node_hosts = [node.metrics.host for node in zone_topology.nodes]
+        return tuple(dict.fromkeys(router_hosts + node_hosts))
 
     async def zones_off(self, *names: str) -> None:
         """Power zones off as :class:`World` does, and close their connections."""

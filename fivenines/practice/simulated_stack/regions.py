@@ -45,7 +45,8 @@ async def running_regions(
     configs: list[tuple[Config, Topology]], seed: int, recorder: RunRecorder
 ) -> AsyncIterator[DrillEnvironment]:
     """Run all regions for the duration of the block, and yield the drill environment of the first."""
-    inter_region_network = network_between(configs[0][0].cluster, random.Random(f"{seed} between"), recorder.trace)
+    first_config, _ = configs[0]
+    inter_region_network = network_between(first_config.cluster, random.Random(f"{seed} between"), recorder.trace)
     inter_region_network.conditions = NetworkConditions(usual=INTER_REGION_DELAY)
     environments = []
     async with AsyncExitStack() as running:

@@ -55,7 +55,9 @@ class SimulatedDisk:
             with contextlib.suppress(OSError, apsw.Error):
                 self.current_work()
         # A disk that is not in use gets its power back at once.
-        self.off, self.current_work, self._changes_until_failure = bool(self._databases), None, None
+        self.off = self.in_use
+        self.current_work = None
+        self._changes_until_failure = None
         self._directory = self._directory.after_power_off(self._rng)
 
     def fail_after(self, steps: int | None) -> None:
@@ -72,7 +74,7 @@ class SimulatedDisk:
 
     def flip_random_bit(self) -> tuple[str, int] | None:
         """Flip a random bit in a file that is in use; return the file and offset, or None if there is no data."""
-        names = sorted(n for n, file in self._directory.files.items() if file.data and ".damaged" not in n)
+        names = sorted(name for name, file in self._directory.files.items() if file.data and ".damaged" not in name)
         if not names:
             return None
         name = self._rng.choice(names)
@@ -210,7 +212,8 @@ class SimulatedDisk:
     def set_aside(self, name: str) -> str:
         """Rename a damaged database's files out of the way, and return the new name."""
         taken = set(self.names(""))
-        aside = next(aside for n in itertools.count(1) if (aside := f"{name}.damaged-{n}") not in taken)
+        candidates = (f"{name}.damaged-{number}" for number in itertools.count(1))
+        aside = next(candidate for candidate in candidates if candidate not in taken)
         for suffix in ("-wal", "", "-mark"):
             if f"{name}{suffix}" in taken:
                 self.rename(f"{name}{suffix}", f"{aside}{suffix}")

@@ -51,6 +51,7 @@ class VirtualLoop(asyncio.BaseEventLoop):
         super().__init__()
         self._now = STARTS_AT
         self._timers: list[tuple[float, int, _Handle]] = []
+        """A heap of (due time, sequence number, handle)."""
         self._order = itertools.count()
 
     def time(self) -> float:

@@ -32,6 +32,7 @@ from cluster.storage.page_checksums import (
 from fivenines.practice.simulated_store.memory_files import MemoryDirectory, MemoryFile
 
 PAGE_BYTES = 4096
+_SQLITE_HEADER_BYTES = 100
 _numbers = itertools.count(1)
 _LOCK_FLAGS = apsw.SQLITE_OPEN_READWRITE | apsw.SQLITE_OPEN_CREATE | apsw.SQLITE_OPEN_MAIN_DB
 
@@ -53,7 +54,9 @@ class MemoryDatabase:
     def __init__(
         self, name: str, directory: MemoryDirectory, blank: bytes, *, grow: Callable[[], None], step: Callable[[], None]
     ) -> None:
-        self.name, self.directory, self.header, self._grow, self.step = name, directory, blank[:100], grow, step
+        self.name, self.directory = name, directory
+        self.header = blank[:_SQLITE_HEADER_BYTES]
+        self._grow, self.step = grow, step
         self.main = directory.files[name]
         self.lock_file = _lock_folder() / str(next(_numbers))
         log, mark = (self._read_file(suffix) for suffix in ("-wal", "-mark"))
@@ -115,7 +118,9 @@ class MemoryDatabase:
         log = bytes(self.file("-wal").data)
         start, end = (first - 1) * PAGE_BYTES, (first - 1 + count) * PAGE_BYTES
         damaged = damaged_pages(self.main.read(end - start, start), first, log, self.progress)
-        return (damaged | damaged_frames(log, self.progress) if first == 1 else damaged), len(self.main.data) > end
+        if first == 1:  # the WAL is checked once, with the first pages
+            damaged = damaged | damaged_frames(log, self.progress)
+        return damaged, len(self.main.data) > end
 
     def close(self) -> None:
         """Delete the lock file; no further connections may be opened."""
@@ -139,6 +144,7 @@ class _Vfs(apsw.VFS):
         raise apsw.IOError(f"SQLite may not delete {filename}")
 
     def xOpen(self, name: Any, flags: list[int]) -> Any:  # noqa: N802 (SQLite's name)
+        # ``flags`` holds the requested flags, and then those with which the file was opened, which this method sets.
         if flags[0] & apsw.SQLITE_OPEN_MAIN_DB:
             flags[1] = flags[0]
             return _PageFile(self._database)

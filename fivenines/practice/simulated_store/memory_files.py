@@ -55,6 +55,7 @@ class MemoryFile:
         if not self._unsynced:
             return MemoryFile(bytearray(self.data))
         data = bytearray(self.data)
+        # Undo every unsynced change, and then redo those that survive.
         for write in reversed(self._unsynced):
             data[write.offset : write.offset + len(write.data)] = write.before
             del data[write.size :]

@@ -26,7 +26,8 @@ class SimulatedRegions:
     """
 
     def __init__(self, seed: int, recorder: RunRecorder, mode: Mode, *, count: int = 3, witness: bool = False) -> None:
-        options, names = RegionOptions(nodes_per_zone=1), NAMES[:count]
+        options = RegionOptions(nodes_per_zone=1)
+        names = NAMES[:count]
         update = {"regions": names, "region": names[0], "witness": names[-1] if witness else None}
         config = build_config(options).model_copy(update=update)
         self.network = network_between(config, random.Random(f"{seed} between"), recorder.trace)
@@ -64,7 +65,8 @@ class SimulatedRegions:
 
     def cut(self, region: str, other: str) -> ExitStack:
         """Drop all traffic between two regions until the returned context is closed."""
-        stack, note = ExitStack(), self.worlds[region].note
+        stack = ExitStack()
+        note = self.worlds[region].note
         note("strike", f"{region} is cut off from {other}")
         stack.callback(note, "relief", f"{region} reaches {other}")
         for here, there in itertools.product(self.zones, repeat=2):

@@ -22,6 +22,7 @@ class RunRecorder(logging.Handler):
         super().__init__()
         self.trace, self.verdict = trace, verdict
         self.now: Callable[[], float] = float
+        """Returns the virtual time, or 0.0 until the run starts."""
         self.expects_errors = False
         """True once a disk was damaged on purpose, so that logged errors are expected. Exceptions never are."""
 
@@ -70,7 +71,7 @@ def _gc_disabled() -> Iterator[None]:
 @contextmanager
 def _logging_to(recorder: RunRecorder, logger_name: str) -> Iterator[None]:
     logger = logging.getLogger(logger_name)
-    before = logger.level, logger.propagate
+    old_level, old_propagate = logger.level, logger.propagate
     logger.addHandler(recorder)
     logger.setLevel(logging.INFO)
     logger.propagate = False
@@ -78,5 +79,5 @@ def _logging_to(recorder: RunRecorder, logger_name: str) -> Iterator[None]:
         yield
     finally:
         logger.removeHandler(recorder)
-        logger.setLevel(before[0])
-        logger.propagate = before[1]
+        logger.setLevel(old_level)
+        logger.propagate = old_propagate

@@ -164,13 +164,15 @@ class SimulatedSockets:
         self._ends: dict[str, dict[ConnectionEnd, None]] = {}
         """The server ends of open connections, by host."""
         self._frozen: dict[str, list[tuple[str, str, Callable[..., None], tuple[object, ...]]]] = {}
+        """For each frozen host, the deliveries that wait for its thaw: (sender, receiver, callback, arguments)."""
         self._free_port = 40000
         self.note: Callable[[str, str], None] = lambda _kind, _text: None
         """The trace callback, called for every connection and every message."""
 
     def draw_latency(self) -> float:
         """Draw a one-way latency in seconds."""
-        return LATENCY_SECONDS[0] + (LATENCY_SECONDS[1] - LATENCY_SECONDS[0]) * self._rng.random()
+        low, high = LATENCY_SECONDS
+        return low + (high - low) * self._rng.random()
 
     # --- TCP --------------------------------------------------------------------------------------------------------------
 

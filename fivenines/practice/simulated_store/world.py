@@ -108,7 +108,8 @@ class World:
     ) -> None:
         self.options = size
         self.archive = MemoryStore() if size.archived else None
-        self._seed, self._recorder, self.trace, self.verdict = seed, recorder, recorder.trace, recorder.verdict
+        self._seed, self._recorder = seed, recorder
+        self.trace, self.verdict = recorder.trace, recorder.verdict
         self._loop = asyncio.get_running_loop()
         self.config = config or build_config(size)
         self.topology = build(self.config, single=False)

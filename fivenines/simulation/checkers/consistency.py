@@ -23,8 +23,10 @@ def _check_eventual_reads(operations: list[Operation], verdict: RunVerdict, at: 
         if read.kind is not OperationKind.EVENTUAL_READ or read.outcome is not OperationOutcome.OK:
             continue
         for sk, value in read.seen.items():
-            write = written.get(value or "")
-            if value is not None and not (write is not None and _may_return(read, sk, write)):
+            if value is None:  # every item starts out absent, so a stale read may always miss it
+                continue
+            write = written.get(value)
+            if write is None or not _may_return(read, sk, write):
                 verdict.record_violation(
                     "only_what_was_written", at, f"{read} shows a value that was not written: {write}"
                 )

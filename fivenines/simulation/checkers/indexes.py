@@ -14,6 +14,7 @@ _TABLE_KEYS = (KeyAttribute("pk", "S"), KeyAttribute("sk", "S"))
 
 def index_difference(index: Index, table: Iterable[Item], scanned: Sequence[Item]) -> str | None:
     """Describe how an index scan differs from the table, or return None if items, projection and order match."""
+    # An item is in the index only if it has every key attribute of the index, with the right type and not empty.
     members = [item for item in table if all(item.get(key.name, {}).get(key.type) for key in index.keys)]
     members.sort(key=lambda item: _key_values(item, index.keys + _TABLE_KEYS))
     projected = {*(key.name for key in index.keys + _TABLE_KEYS), *index.included}
@@ -26,4 +27,9 @@ def index_difference(index: Index, table: Iterable[Item], scanned: Sequence[Item
 
 
 def _key_values(item: Item, keys: Iterable[KeyAttribute]) -> list[Any]:
-    return [(Decimal if key.type == "N" else str)(item.get(key.name, {}).get(key.type, "0")) for key in keys]
+    """Return the item's values for these keys, in a form that sorts numbers numerically."""
+    values: list[Any] = []
+    for key in keys:
+        text = item.get(key.name, {}).get(key.type, "0")
+        values.append(Decimal(text) if key.type == "N" else str(text))
+    return values

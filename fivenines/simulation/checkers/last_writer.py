@@ -37,12 +37,14 @@ def check_final_value(
     final_value_writes = [write for write in writes if write.value == final]
     if not final_value_writes and final is not None:
         return "only_what_was_written", f"nobody wrote {final}"
+    # Several deletes may each explain an absent item, and it is enough that one of them was not superseded. If the item
+    # is absent and was never deleted, every acknowledged write supersedes that initial state.
     superseding_writes = [
         [write for write in acknowledged if beats(write, candidate)] for candidate in final_value_writes
     ] or [acknowledged]
     if not all(superseding_writes):
         return None
-    lost = superseding_writes[-1][-1]
+    lost = superseding_writes[-1][-1]  # any of them would do as evidence
     return (
         "delete_stays" if lost.kind is OperationKind.DELETE else "last_writer_wins",
         f"the item is {final} in spite of {lost}",

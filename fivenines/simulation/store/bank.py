@@ -93,7 +93,8 @@ class BankWorkload:
 
         Sometimes a successful transfer is also sent again, as if its response had been lost.
         """
-        (source, target), amount = self._rng.sample(ACCOUNTS, 2), self._rng.randint(1, OVERDRAFT)
+        source, target = self._rng.sample(ACCOUNTS, 2)
+        amount = self._rng.randint(1, OVERDRAFT)
         entry = self._new_entry(source, target)
 
         async def send(router: RouterBack) -> None:
@@ -101,10 +102,11 @@ class BankWorkload:
                 await build_balance_update(router, source, -amount, entry),
                 await build_balance_update(router, target, amount, entry),
             ]
-            is_interrupted = self._now() < until - 15.0 and self._rng.random() < 0.15
-            async with asyncio.timeout(
-                self._rng.uniform(0.0, self._rng.choice([0.03, 0.3])) if is_interrupted else None
-            ):
+            # Interrupt some transactions midway, but none near the end of the run: the store needs time to resolve them.
+            timeout = None
+            if self._now() < until - 15.0 and self._rng.random() < 0.15:
+                timeout = self._rng.uniform(0.0, self._rng.choice([0.03, 0.3]))
+            async with asyncio.timeout(timeout):
                 await router.transact_write(actions, entry, b"")
 
         for _ in range(self._rng.randint(1, 6)):
@@ -139,9 +141,9 @@ class BankWorkload:
     async def _read_each_account(self, router: RouterBack) -> None:
         for number in self._rng.sample(ACCOUNTS, len(ACCOUNTS)):
             before = set(self._model.happened)
-            self._check_read(
-                {number: (await router.read(*await locate_account(router, number), strong=True)).item}, before
-            )
+            table, key = await locate_account(router, number)
+            response = await router.read(table, key, strong=True)
+            self._check_read({number: response.item}, before)
 
     def _check_read(self, items: dict[int, Item | None], before: set[str]) -> None:
         """Check a read against the model. ``before`` holds the entries known to be applied when the read began."""

@@ -183,7 +183,8 @@ def _condition(expected: str | None) -> dict[str, Any]:
 
 async def _read(router: RouterBack, name: str, operation: Operation) -> None:
     table = await _table_of(router, name)
-    strong, key = operation.kind is OperationKind.READ, _item_key(operation)
+    strong = operation.kind is OperationKind.READ
+    key = _item_key(operation)
     response = await _try_fast_path(lambda then: router.begin_read(table, key, strong=strong, then=then))
     if response is None:
         response = await router.read(table, key, strong=strong)

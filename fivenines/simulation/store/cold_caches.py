@@ -36,7 +36,8 @@ class ColdCacheWorkload:
         before = self._lookups()
         await asyncio.gather(*(router.table(TABLE) for _ in range(REQUESTS)))
         await asyncio.sleep(0.1)
-        if abs((made := self._lookups() - before) - REQUESTS) > 0.05 * REQUESTS:
+        made = self._lookups() - before
+        if abs(made - REQUESTS) > 0.05 * REQUESTS:
             problem = f"{REQUESTS} requests to a {cache} cache made {made} lookups"
             self._world.verdict.record_violation("constant_work", asyncio.get_running_loop().time(), problem)
 

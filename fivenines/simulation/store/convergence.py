@@ -25,7 +25,7 @@ TIMEOUT_SECONDS = 30.0
 async def check_recovery(world: World, history: History, client: SimulatedClient, *, keys: int, calm_at: float) -> None:
     """Check that the store has recovered since ``calm_at``, the time at which the faults ended.
 
-    Finally, ``client`` reads each of the ``keys`` partition keys once more. Violations go into the world's verdict.
+    Finally, ``client`` reads each of the ``keys`` partition keys once more. Violations go into ``world.verdict``.
     """
     loop = asyncio.get_running_loop()
     for operation in history.operations:
@@ -111,7 +111,9 @@ def _find_membership_problem(world: World, name: str, replicas: list[HostedGroup
     members = leader.replica.members
     if not len(storage(members)) == len(members) == len(world.config.zones):
         return f"{name} is not whole: {members}"
-    unhealthy = [g.node for g in _storage_members(replicas) if not g.replica.votes or g.kept is not Kept.ITEMS]
+    unhealthy = [
+        group.node for group in _storage_members(replicas) if not group.replica.votes or group.kept is not Kept.ITEMS
+    ]
     return f"{name} has no vote or no items on {unhealthy}" if unhealthy else None
 
 

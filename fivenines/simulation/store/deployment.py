@@ -29,9 +29,9 @@ async def maybe_deploy(world: World, client: SimulatedClient) -> None:
     serving = list(world.config.zones)
     async with asyncio.TaskGroup() as tasks:
         traffic = tasks.create_task(_send_traffic(world, client, serving, tasks))
-        for readable_format, zone in itertools.product(
-            sorted({max(world.written_formats.values()), NEWEST}), world.config.zones
-        ):
+        newest_written = max(world.written_formats.values())
+        rounds = sorted({newest_written, NEWEST})
+        for readable_format, zone in itertools.product(rounds, world.config.zones):
             serving.remove(zone)
             await asyncio.sleep(DRAIN_SECONDS)
             world.note("deployment", f"{zone} gets a version that reads format {readable_format}")
@@ -62,7 +62,8 @@ async def _send_traffic(world: World, client: SimulatedClient, serving: list[str
     rng = world.rng_for("deployment")
 
     async def send_one() -> None:
-        kind, key = rng.choice((OperationKind.PUT, OperationKind.READ)), f"deployed {rng.randrange(8)}"
+        kind = rng.choice((OperationKind.PUT, OperationKind.READ))
+        key = f"deployed {rng.randrange(8)}"
         zone = rng.choice(serving)
         operation = await client.perform(kind, key, SLOTS[0], zone)
         if operation.outcome is not OperationOutcome.OK:

@@ -45,7 +45,8 @@ async def run_trial(world: World, client: SimulatedClient) -> None:
         world.faults.add(_FAULT, Fault.model_validate(fault))
     result = await _poll_gate(world, client)
     world.faults.remove(_FAULT)
-    world.note("gate", summary := f"{name}: {result.decision}, {result.reason}")
+    summary = f"{name}: {result.decision}, {result.reason}"
+    world.note("gate", summary)
     if result.decision != expected:
         world.verdict.record_violation("gate_is_right", asyncio.get_running_loop().time(), summary)
 
@@ -60,7 +61,8 @@ async def _poll_gate(world: World, client: SimulatedClient) -> GateResponse:
                 await asyncio.sleep(GAP_SECONDS)
             at = world.wall_clock()
             inputs = GateInputs(at=at, sources=history.counts(None, at), allowed=ALLOWED_FAILURE_RATIO)
-            if (result := decide(GateQuery(version="new", bake=15), inputs)).decision != "hold":
+            result = decide(GateQuery(version="new", bake=15), inputs)
+            if result.decision != "hold":
                 break
     return result
 
@@ -68,9 +70,8 @@ async def _poll_gate(world: World, client: SimulatedClient) -> GateResponse:
 async def _probe(world: World, client: SimulatedClient, zone: str, history: VersionHistory) -> None:
     """Send one read through a zone, and add its outcome and latency to the gate's history as a canary would."""
     began, vantage = world.wall_clock(), observation.Vantage.CANARY
-    good = (
-        await client.perform(OperationKind.READ, f"probe {int(began)}", SLOTS[0], zone)
-    ).outcome is OperationOutcome.OK
+    read = await client.perform(OperationKind.READ, f"probe {int(began)}", SLOTS[0], zone)
+    good = read.outcome is OperationOutcome.OK
     at = world.wall_clock()
     bucket = bisect_left(LATENCY_BOUNDS_MS, (at - began) * 1000)
     series = Series(
@@ -78,6 +79,7 @@ async def _probe(world: World, client: SimulatedClient, zone: str, history: Vers
         software_version="new" if zone == ZONE else "old",
     )  # fmt: skip
     counts = {observation.Outcome.SUCCESS if good else observation.Outcome.SERVER_FAULT: 1}
+    # A histogram that holds this one read, or nothing if it failed.
     latency = tuple(int(good and index == bucket) for index in range(BUCKETS))
     reading = Reading(series=series, at=int(began), counts=counts, latency=latency)
     history.ingest(FeedEntry(cursor=0, received_at=at, host=zone, zone=zone, vantage=vantage, readings=(reading,)), at)

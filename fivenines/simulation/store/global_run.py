@@ -29,7 +29,10 @@ Seeds 19, 59, 99 … therefore test an eventually consistent table, and seeds 39
 other seeds simulate a single region, because a multi-region run costs as much as several single-region runs.
 """
 MODULUS = 40
-SETTLE_SECONDS, OUTAGE_SECONDS, FAULTY_SECONDS, RECOVERY_SECONDS = 4.0, 8.0, 30.0, 18.0
+SETTLE_SECONDS = 4.0
+OUTAGE_SECONDS = 8.0
+FAULTY_SECONDS = 30.0
+RECOVERY_SECONDS = 18.0
 
 
 def mode_of(seed: int) -> Mode | None:
@@ -44,7 +47,9 @@ class GlobalRun:
     """
 
     def __init__(self, seed: int, mode: Mode, recorder: RunRecorder) -> None:
-        self._recorder, self._strong, self._history = recorder, mode == "strong", History()
+        self._recorder = recorder
+        self._strong = mode == "strong"
+        self._history = History()
         rng = self._rng = random.Random(f"{seed} regions")
         count = 3 if self._strong else rng.choice([2, 2, 3])
         self.regions = SimulatedRegions(seed, recorder, mode, count=count, witness=self._strong and rng.random() < 0.5)
@@ -57,7 +62,9 @@ class GlobalRun:
             (OperationKind.READ, 2.0 if self._strong else 0.5),
         )
         self._profile = TrafficProfile(clients=2, keys=2 if self._strong else 12, gap_seconds=0.6, weights=weights)
-        self._region_of = {f"{name}-c{n}": name for name in self.regions.serving for n in range(self._profile.clients)}
+        self._region_of = {
+            f"{name}-c{number}": name for name in self.regions.serving for number in range(self._profile.clients)
+        }
         self._clients = [
             SimulatedClient(
                 name, region=self.regions.worlds[region], zones=self.regions.zones, table=TABLE, profile=self._profile,
@@ -111,12 +118,11 @@ class GlobalRun:
         await asyncio.sleep(OUTAGE_SECONDS / 4)
         async with self.regions.powered_off(name):
             await traffic
-        for op in self._history.operations:
-            served = op.outcome in (OperationOutcome.OK, OperationOutcome.CONDITION_FALSE) or op.reason.startswith(
-                "replicated_conflict"
-            )
-            if self._region_of[op.client] != name and not served:
-                self._record_violation("other_regions_serve", f"only {name} is down, and yet: {op}")
+        for operation in self._history.operations:
+            is_conflict = operation.reason.startswith("replicated_conflict")
+            served = is_conflict or operation.outcome in (OperationOutcome.OK, OperationOutcome.CONDITION_FALSE)
+            if self._region_of[operation.client] != name and not served:
+                self._record_violation("other_regions_serve", f"only {name} is down, and yet: {operation}")
 
     async def _run_fault_phase(self) -> None:
         """Run traffic while the planned faults hit every region and links between regions are cut."""
@@ -154,8 +160,9 @@ class GlobalRun:
 
     async def _check_item(self, pk: str, sk: str) -> None:
         """Check that all regions return the same value for an item, and in eventual mode that the last write won."""
-        zone, reads = self.regions.zones[0], []
-        readers = self._clients[:: self._profile.clients]
+        zone = self.regions.zones[0]
+        readers = self._clients[:: self._profile.clients]  # the first client of each region
+        reads = []
         if self._strong:  # These reads may complete a write whose proposer crashed.
             reads += [await client.perform(OperationKind.READ, pk, sk, zone) for client in readers]
             await asyncio.sleep(0.5)
@@ -165,12 +172,15 @@ class GlobalRun:
         elif len({read.seen[sk] for read in final}) > 1:
             self._record_violation("regions_equal", "; ".join(map(str, final)))
         elif not self._strong:
-            skews = [
-                0.0,
-                *(s.amount for plan in self._planned_faults.values() for s in plan if s.kind is PlannedFaultKind.SKEW),
-            ]
             operations = [operation for operation in self._history.for_key(pk) if operation.sk == sk]
-            if broken := last_writer.check_final_value(
-                operations, final[0].seen[sk], self._region_of, max(skews) - min(skews)
-            ):
-                self._record_violation(*broken)
+            final_value = final[0].seen[sk]
+            violation = last_writer.check_final_value(operations, final_value, self._region_of, self._max_clock_skew())
+            if violation:
+                self._record_violation(*violation)
+
+    def _max_clock_skew(self) -> float:
+        """Return the largest difference between any two wall clocks of the run, in seconds."""
+        offsets = [0.0]  # outside the fault phase, every clock is right
+        for faults in self._planned_faults.values():
+            offsets += [fault.amount for fault in faults if fault.kind is PlannedFaultKind.SKEW]
+        return max(offsets) - min(offsets)

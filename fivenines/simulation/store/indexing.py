@@ -78,12 +78,11 @@ class IndexWorkload:
         while self._loop.time() < until - 1:
             await asyncio.sleep(self._rng.uniform(0.1, 1.0))
             await self._attempt(self._write)
-            if (
-                changes
-                and changes[0][0] < self._loop.time()
-                and await self._attempt(partial(self._set_late_indexes, changes[0][1]))
-            ):
-                self._world.note("index", f"the late indexes are {[index.id for index in changes.pop(0)[1]]}")
+            if changes:
+                due_at, late_indexes = changes[0]
+                if due_at < self._loop.time() and await self._attempt(partial(self._set_late_indexes, late_indexes)):
+                    changes.pop(0)
+                    self._world.note("index", f"the late indexes are {[index.id for index in late_indexes]}")
             self._check_replicas()
 
     async def check(self) -> None:
@@ -149,9 +148,8 @@ class IndexWorkload:
                 response, _ = read_index(node.items, ReadIndex(group, index.id, _FULL_RANGE, PAGE_BYTES))
                 if not isinstance(response, IndexRowsAre):
                     return False
-                self._record_difference(
-                    node.name, index_difference(index, items, [msgspec.msgpack.decode(r.body) for r in response.rows])
-                )
+                scanned = [msgspec.msgpack.decode(row.body) for row in response.rows]
+                self._record_difference(node.name, index_difference(index, items, scanned))
         except (CorruptItem, TableDamaged):
             return False
         return True
@@ -163,7 +161,8 @@ class IndexWorkload:
             return False
         items = (await router.scan(table, strong=True, limit=None, after=None)).items
         for index in table.indexes:
-            index_range, scanned = replace(_FULL_RANGE, limit=3, strong=True), list[Item]()
+            index_range = replace(_FULL_RANGE, limit=3, strong=True)
+            scanned: list[Item] = []
             while (page := await router.read_index(table, index, index_range)).more:
                 scanned += page.items
                 index_range = index_range.after(index_key(table, index, scanned[-1]))

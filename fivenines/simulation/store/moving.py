@@ -80,12 +80,9 @@ class ReplicaMoveWorkload:
         with self._patch_control_plane():
             self._order_move()
             while not all(map(self._is_done, self._moves)) and not verdict.broken:
-                if (
-                    await self._send_random_operation(
-                        (OperationKind.PUT, OperationKind.READ, OperationKind.EVENTUAL_READ), 2
-                    )
-                    is not OperationOutcome.OK
-                ):
+                kinds = (OperationKind.PUT, OperationKind.READ, OperationKind.EVENTUAL_READ)
+                outcome = await self._send_random_operation(kinds, key_count=2)
+                if outcome is not OperationOutcome.OK:
                     verdict.record_violation(
                         "move_serves", self._now(), f"{self._moves}: {self._history.operations[-1]}"
                     )
@@ -95,7 +92,8 @@ class ReplicaMoveWorkload:
         consistency.check_history(self._history, SLOTS, verdict, self._now())
 
     async def _send_random_operation(self, kinds: tuple[OperationKind, ...], key_count: int) -> OperationOutcome:
-        key, zone = f"moved {self._rng.randrange(key_count)}", self._rng.choice(self._world.config.zones)
+        key = f"moved {self._rng.randrange(key_count)}"
+        zone = self._rng.choice(self._world.config.zones)
         return (await self._client.perform(self._rng.choice(kinds), key, SLOTS[0], zone)).outcome
 
     def _complete_groups(self) -> list[HostedGroup]:
@@ -112,7 +110,8 @@ class ReplicaMoveWorkload:
         if groups := self._complete_groups():
             group = self._rng.choice(groups)
             source = self._rng.choice(group.replica.members)
-            target = next(n for n, zone in self._world.zone_of.items() if zone == source.zone and n != source.node)
+            nodes_in_zone = (node for node, zone in self._world.zone_of.items() if zone == source.zone)
+            target = next(node for node in nodes_in_zone if node != source.node)
             self._moves = [Move(group.name, source.node, target)]
             self._world.note("move", str(self._moves[0]))
 

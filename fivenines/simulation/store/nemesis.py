@@ -139,13 +139,15 @@ def _draw_node(rng: random.Random, targets: FaultTargets, zone: str) -> str:
 
 def _draw_amount(rng: random.Random, kind: PlannedFaultKind) -> float:
     if kind is PlannedFaultKind.DROP:
-        return rng.choice([0.05, 0.3, 0.7])
+        return rng.choice([0.05, 0.3, 0.7])  # the probability that a message is lost
     if kind is PlannedFaultKind.DELAY:
-        return rng.choice([0.02, 0.3, 2.0])
+        return rng.choice([0.02, 0.3, 2.0])  # seconds
     if kind in (PlannedFaultKind.SLOW_DISK, PlannedFaultKind.CRASH_IN_FSYNC):
-        return rng.choice([10.0, 100.0, 1000.0])
+        return rng.choice([10.0, 100.0, 1000.0])  # how many times longer an fsync takes
     if kind is PlannedFaultKind.CLOCK:
-        return rng.uniform(-1.0, 1.0)
+        return rng.uniform(-1.0, 1.0)  # a fraction of the maximum drift
     if kind is PlannedFaultKind.ROT:
-        return rng.choice([1.0, 3.0])
-    return rng.uniform(-86400.0, 86400.0) if kind is PlannedFaultKind.SKEW else 0.0
+        return rng.choice([1.0, 3.0])  # flipped bits
+    if kind is PlannedFaultKind.SKEW:
+        return rng.uniform(-86400.0, 86400.0)  # seconds
+    return 0.0

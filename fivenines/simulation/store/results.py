@@ -57,7 +57,7 @@ class RunTotals:
             text = f"two runs of seed {report.seed} differ: {before}, {report.digest}"
             broken.append(Violation("replayable", report.seconds, text))
         elif report.seed in self._seen:
-            broken = []
+            broken = []  # the seed's first run has already reported these violations
         if report.seed not in self._seen:
             self._count(report)
         known = report.seed in self.failures
@@ -97,7 +97,13 @@ class RunTotals:
             "elections": self.elections,
             "cpu_seconds_per_run": round(self.cpu_seconds / max(1, self.runs), 4),
             "failures": [
-                {"seed": seed, "broken": [{"promise": b.promise, "at": b.at, "text": b.text} for b in broken]}
+                {
+                    "seed": seed,
+                    "broken": [
+                        {"promise": violation.promise, "at": violation.at, "text": violation.text}
+                        for violation in broken
+                    ],
+                }
                 for seed, broken in sorted(self.failures.items())
             ],
         }

@@ -75,21 +75,15 @@ def run(seed: int, *, keeps_trace: bool = False) -> RunReport:
     recorder = RunRecorder(Trace(keeps=keeps_trace), RunVerdict())
     try:
         mode = mode_of(seed)
-        run_recorded(
-            recorder,
-            lambda: (
-                _run_multi_region(seed, mode, recorder, report)
-                if mode
-                else _run_single_region(seed, draw_options(seed), recorder, report)
-            ),
-        )
+        if mode:
+            run_recorded(recorder, lambda: _run_multi_region(seed, mode, recorder, report))
+        else:
+            run_recorded(recorder, lambda: _run_single_region(seed, draw_options(seed), recorder, report))
     except Exception:  # noqa: BLE001 -- one seed that crashes must not stop the others
         recorder.verdict.record_violation("runs_to_its_end", recorder.now(), traceback.format_exc())
-        report.broken, report.digest, report.lines = (
-            recorder.verdict.broken,
-            recorder.trace.digest,
-            recorder.trace.lines,
-        )
+        report.broken = recorder.verdict.broken
+        report.digest = recorder.trace.digest
+        report.lines = recorder.trace.lines
     gc.collect()
     report.cpu_seconds = time.process_time() - began
     return report
@@ -105,7 +99,8 @@ def _freeze_long_lived_objects() -> None:
 async def _run_single_region(seed: int, chosen: RunOptions, recorder: RunRecorder, report: RunReport) -> None:
     loop = asyncio.get_running_loop()
     began = loop.time()
-    faults_end_at, ends_at = began + WARM_UP_SECONDS + FAULTY_SECONDS, began + RUN_SECONDS
+    faults_end_at = began + WARM_UP_SECONDS + FAULTY_SECONDS
+    ends_at = began + RUN_SECONDS
     world = World(seed, chosen.region, recorder)
     world.network.conditions = chosen.network
     await world.start()
@@ -137,8 +132,10 @@ async def _run_single_region(seed: int, chosen: RunOptions, recorder: RunRecorde
 
 
 async def _run_multi_region(seed: int, mode: Mode, recorder: RunRecorder, report: RunReport) -> None:
-    began, global_run = recorder.now(), GlobalRun(seed, mode, recorder)
-    _fill_report(report, recorder, await global_run.run(report), began)
+    began = recorder.now()
+    global_run = GlobalRun(seed, mode, recorder)
+    history = await global_run.run(report)
+    _fill_report(report, recorder, history, began)
     global_run.regions.close()
 
 
@@ -152,6 +149,7 @@ def _fill_report(report: RunReport, recorder: RunRecorder, history: History, beg
 
 
 def _create_clients(world: World, profile: TrafficProfile, history: History) -> list[SimulatedClient]:
+    """Create the clients. A client prefers the first zone of its list, so the list is rotated to spread them out."""
     return [
         SimulatedClient(
             f"c{number}",

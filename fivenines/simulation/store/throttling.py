@@ -76,7 +76,8 @@ class ThrottlingWorkload:
 
     async def _write(self, router: RouterBack) -> None:
         try:
-            await router.write(await router.table(LIMITED.name) or await router.create_table(LIMITED), _KEY, _PUT)
+            table = await router.table(LIMITED.name) or await router.create_table(LIMITED)
+            await router.write(table, _KEY, _PUT)
         except Throttled as throttle:
             self._world.verdict.record_violation("within_limit_served", self._now(), f"{router.name}: {throttle}")
 

@@ -36,7 +36,7 @@ WORKLOADS: dict[str, tuple[float, Callable[[World], Workload]]] = {
 
 
 def choose_workloads(world: World) -> list[Workload]:
-    """Return the workloads that the world's seed selects."""
+    """Return the workloads that the run's seed selects."""
     return [
         make(world)
         for name, (probability, make) in WORKLOADS.items()
