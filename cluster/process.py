@@ -1,6 +1,11 @@
-"""One zone of the store as one OS process: routers, storage nodes, MemDS, transport, admin API (shell).
+"""Assemble and run one availability zone of the store as one OS process (shell).
 
-:func:`build` wires it; :func:`run` lets it listen, until it is cancelled.
+A zone has request routers, which serve clients, and storage nodes, which hold the replicas. It also has a metadata
+store (MemDS), a server for global admission control, an admin API and, if there are several regions, a gateway to the
+others. The components exchange messages through the zone's *hub*.
+
+:func:`run` is the entry point. :func:`build` only constructs the zone, and lets the simulation replace its I/O with
+other :class:`Ports`.
 """
 
 import asyncio
@@ -52,14 +57,14 @@ from cluster.zone.http import exposition, listening
 
 logger = logging.getLogger("cluster")
 
-READY_LOOK_SECONDS = 0.1
-PAUSED_LOOK_SECONDS = 0.1
+READY_POLL_SECONDS = 0.1
+PAUSED_POLL_SECONDS = 0.1
 Front = Callable[[Router, RouterBack, FaultSet], Coroutine[Any, Any, None]]
-"""Serves a router's front until cancelled."""
+"""Serves a router's front end, the API that clients call, until cancelled."""
 
 
 def http_front(config: ClusterConfig, topology: Topology) -> Front:
-    """The front that customers meet: DynamoDB's API over HTTP and HTTPS."""
+    """Return the front end that serves DynamoDB's API over HTTP and HTTPS."""
     paths = ensure(config, topology)
 
     async def serve(router: Router, store: RouterBack, faults: FaultSet) -> None:
@@ -70,12 +75,12 @@ def http_front(config: ClusterConfig, topology: Topology) -> Front:
 
 
 def tcp_carrier(config: ClusterConfig, topology: Topology, zone: str) -> Carrier:
-    """Connections with the other zones."""
-    return Connections(topology, zone, _secret(config.transport_token_file).encode())
+    """Return the TCP transport to the other zones."""
+    return Connections(topology, zone, _read_secret(config.transport_token_file).encode())
 
 
 def zone_formats(config: ClusterConfig, zone: str) -> Formats:
-    """The format that the data folder is marked with; raises OSError for one that this version cannot read."""
+    """Return the tracker of the data format's version. Raises OSError if this release cannot read the data folder."""
     return Formats(
         (other for other in config.zones if other != zone),
         writes=stored_format.check(config.data_dir),
@@ -84,7 +89,7 @@ def zone_formats(config: ClusterConfig, zone: str) -> Formats:
 
 
 def node_disk(config: ClusterConfig, node: str, faults: FaultSet) -> Disk:
-    """The node's folder."""
+    """Return the node's disk, which is a folder in the data directory."""
     return RealDisk(config.data_dir / node, node, faults)
 
 
@@ -94,7 +99,7 @@ async def metrics_page(node: StorageNode, faults: FaultSet, address: Address) ->
 
     async def page(_request: web.Request) -> web.StreamResponse:
         while node.paused:
-            await asyncio.sleep(PAUSED_LOOK_SECONDS)
+            await asyncio.sleep(PAUSED_POLL_SECONDS)
         if faults.metrics_muted(node.name):
             return web.Response(status=503, text="metrics are muted\n")
         return exposition(node.metrics.registry)
@@ -107,36 +112,44 @@ async def metrics_page(node: StorageNode, faults: FaultSet, address: Address) ->
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Ports:
-    """All that a zone touches of the world. A simulation has others; the zone is the same.
+    """Factories for the zone's sockets, disks, threads and clocks ("ports" as in ports and adapters).
 
-    ``front`` None: routers without listeners. ``worker``: by name, which is a node's, or a node's and ``-archive``.
+    The defaults are the real ones. The simulation substitutes its own, and runs the same zone code.
     """
 
     topology: Callable[[ClusterConfig], Topology] = load_topology
     carrier: Callable[[ClusterConfig, Topology, str], Carrier] = tcp_carrier
+    """The transport between the zones of a region."""
     gateway_carrier: Callable[[ClusterConfig, Topology, str], Carrier] = tcp_carrier
+    """The transport between regions."""
     formats: Callable[[ClusterConfig, str], Formats] = zone_formats
+    """Tracks the version of the data format, for rolling upgrades."""
     disk: Callable[[ClusterConfig, str, FaultSet], Disk] = node_disk
     worker: Callable[[str], Worker] = ThreadWorker
+    """Runs blocking I/O. Its argument is a node's name, with ``-archive`` appended for the archive's worker."""
     object_store: Callable[[ClusterConfig], ObjectStore | None] = open_configured
     front: Callable[[ClusterConfig, Topology], Front] | None = http_front
+    """If None, the routers open no sockets."""
     metrics: Callable[[StorageNode, FaultSet, Address], AbstractAsyncContextManager[None]] = metrics_page
     faults: Callable[[Mapping[str, str]], FaultSet] = FaultSet
     clock: Callable[[str], Callable[[], float]] = lambda _node: time.monotonic
     wall_clock: Callable[[], float] = time.time
     nonce: Callable[[], str] = lambda: secrets.token_hex(4)
+    """Returns the random suffix of a configured table's id."""
     watch: Watch | None = None
+    """An observer of the replicas, for the simulation's checkers."""
 
 
 class ZoneProcess:
-    """Everything of one zone, wired together; made by :func:`build`."""
+    """The components of one zone, connected to each other. Create it with :func:`build`."""
 
     def __init__(self, config: ClusterConfig, zone: str, topology: Topology, ports: Ports) -> None:
         self._config, self._ports = config, ports
         formats = ports.formats(config, zone)
-        self.zone = next(z for z in topology.zones if z.name == zone)
-        self._zone_of = {name: z.name for z in topology.zones for name in z.components}
-        self._memds = tuple(z.memds for z in sorted(topology.zones, key=lambda z: z.name != zone))
+        self.zone = next(each for each in topology.zones if each.name == zone)
+        self._zone_of = {name: each.name for each in topology.zones for name in each.components}
+        own_zone_first = sorted(topology.zones, key=lambda each: each.name != zone)
+        self._memds_names = tuple(each.memds for each in own_zone_first)
         self._catalogue = catalogue_table(config)
         self._object_store = ports.object_store(config)
         self._front = ports.front(config, topology) if ports.front else None
@@ -147,11 +160,12 @@ class ZoneProcess:
         self.memds = self._make_memds()
         self.gateway = self._make_gateway(topology) if len(config.regions) > 1 else None
         self.replicators: dict[str, Replicator] = {}
-        self._admission_servers = tuple(z.admission for z in topology.zones)
+        self._admission_servers = tuple(each.admission for each in topology.zones)
         self.admission = AdmissionServer(
             self.zone.admission, hub=self.hub, faults=self.faults, peak_after=config.admission.peak_after_seconds
         )
         self.stores: dict[str, RouterBack] = {}
+        """The back end of each running router, by name."""
         self.components = ZoneComponents(
             self.hub,
             self.faults,
@@ -169,12 +183,15 @@ class ZoneProcess:
             self.admin.registry.register(counts)
 
     def _make_gateway(self, topology: Topology) -> Gateway:
+        """Return the gateway, which relays between this zone's hub and a second hub that links the regions."""
         config = self._config
-        network, name = gateways(config, single=topology.single), f"{config.region}/{self.zone.name}"
+        network = gateways(config, single=topology.single)
+        name = f"{config.region}/{self.zone.name}"
         outer = Hub(network, name, carrier=self._ports.gateway_carrier(config, network, name))
         return Gateway(config, inner=self.hub, outer=outer, memds=self.memds)
 
     def _make_memds(self) -> MemDs:
+        """Return the zone's MemDS, which copies the catalogue of tables, preferably from the replica in this zone."""
         replicas = self._catalogue.partitions[0].replicas
         sources = tuple(sorted(replicas, key=lambda node: self._zone_of[node] != self.zone.name))
         return MemDs(self.zone.memds, hub=self.hub, sources=sources, readers=self.zone.nodes_and_routers)
@@ -229,9 +246,13 @@ class ZoneProcess:
     async def _serve_node(self, node: StorageNode) -> None:
         address = next(place.metrics for place in self.zone.nodes if place.name == node.name)
         async with self._ports.metrics(node, self.faults, address):
-            await (node.run() if self.gateway is None else self._run_replicated(node, self.gateway))
+            if self.gateway is None:
+                await node.run()
+            else:
+                await self._run_with_replicator(node, self.gateway)
 
-    async def _run_replicated(self, node: StorageNode, gateway: Gateway) -> None:
+    async def _run_with_replicator(self, node: StorageNode, gateway: Gateway) -> None:
+        """Run a node together with the replicator that sends its global tables' writes to other regions."""
         node.regions = gateway
         replicator = self.replicators[node.name] = Replicator(node, gateway, self._config.scrub.every_seconds)
         try:
@@ -247,7 +268,7 @@ class ZoneProcess:
             config=self._config,
             hub=self.hub,
             zone_of=self._zone_of,
-            memds=self._memds,
+            memds=self._memds_names,
             servers=self._admission_servers,
             faults=self.faults,
         )
@@ -263,9 +284,9 @@ class ZoneProcess:
     # --- running --------------------------------------------------------------------------------------------------------
 
     async def keep_tables(self) -> None:
-        """See to it that the catalogue holds the configured tables, while a node here leads it; until cancelled."""
-        here = {node.name for node in self.zone.nodes}
-        host = next((name for name in self._catalogue.partitions[0].replicas if name in here), "")
+        """Create the configured tables if a node in this zone leads the catalogue of tables, until cancelled."""
+        local_nodes = {node.name for node in self.zone.nodes}
+        host = next((name for name in self._catalogue.partitions[0].replicas if name in local_nodes), "")
         ports = self._ports
         await keep_tables(
             self._config,
@@ -278,15 +299,15 @@ class ZoneProcess:
     async def run(self, ready: asyncio.Event | None = None) -> None:
         """Listen until cancelled; ``ready`` is set when the zone can serve everything for the first time."""
         async with AsyncExitStack() as stack:
-            app = self.admin.app(_secret(self._config.admin_token_file) or None)
+            app = self.admin.app(_read_secret(self._config.admin_token_file) or None)
             await stack.enter_async_context(listening(app, self.zone.admin))
             tasks = await stack.enter_async_context(asyncio.TaskGroup())
-            listens = asyncio.Event()
-            background = [tasks.create_task(self.hub.run(listens)), tasks.create_task(self.memds.run())]
+            hub_is_listening = asyncio.Event()
+            background = [tasks.create_task(self.hub.run(hub_is_listening)), tasks.create_task(self.memds.run())]
             if self.gateway is not None:
                 background.append(tasks.create_task(self.gateway.run()))
             try:
-                await listens.wait()
+                await hub_is_listening.wait()
                 await self._run_components(ready)
             finally:
                 await self.components.close()
@@ -305,17 +326,17 @@ class ZoneProcess:
     async def _report_ready(self, ready: asyncio.Event) -> None:
         while (reason := self.admin.unready()) is not None:
             logger.debug("%s is not ready: %s", self.zone.name, reason)
-            await asyncio.sleep(READY_LOOK_SECONDS)
+            await asyncio.sleep(READY_POLL_SECONDS)
         logger.info("%s is ready", self.zone.name)
         ready.set()
 
 
-def _secret(path: Path | None) -> str:
+def _read_secret(path: Path | None) -> str:
     return path.read_text(encoding="utf-8-sig").strip() if path else ""
 
 
 def build(config: ClusterConfig, zone: str, ports: Ports | None = None) -> ZoneProcess:
-    """Wire a zone; nothing of it runs yet."""
+    """Construct a zone without starting it."""
     ports = ports or Ports()
     return ZoneProcess(config, zone, ports.topology(config), ports)
 
@@ -326,10 +347,10 @@ async def run(config: ClusterConfig, zone: str, ready: asyncio.Event | None = No
         await build(config, zone).run(ready)
     except BaseExceptionGroup as group:
         # Many parts may fail at once when one address is taken; one plain reason is what the caller can act upon.
-        raise _first_reason(group) from group
+        raise _first_error(group) from group
 
 
-def _first_reason(error: BaseException) -> BaseException:
+def _first_error(error: BaseException) -> BaseException:
     while isinstance(error, BaseExceptionGroup):
         error = error.exceptions[0]
     return error

@@ -1,4 +1,9 @@
-"""The catalogue: all tables, kept as the items of a table of its own, in one replication group over all zones (pure)."""
+"""The catalogue: an internal table with one item for each table's definition (pure).
+
+It has one replication group, across all zones. Functions such as :func:`creation` build the writes to it, and its
+leader runs them through :func:`evaluate`. The *ring* is the range of key hashes that a table's partitions divide. A
+partition's *epoch* is the log position of its latest membership change.
+"""
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Any
@@ -28,7 +33,10 @@ from cluster.replication.membership import Member, Members, storage
 NAME = "catalogue"
 GROUP = f"{NAME}/0"
 CREATE_SECONDS = 15.0
-"""A router waits so long for a new table's leaders. After that the table can be deleted, even if the router never reported back."""
+"""How long a router waits for a new table's leaders.
+
+After that the table can be deleted, even if the router never reported back.
+"""
 UPDATE_SECONDS = 1.0
 """A table is UPDATING for one polling interval of the routes."""
 _ATTRIBUTE = "table"
@@ -36,18 +44,18 @@ _CREATING_SINCE = "creating_since"
 
 
 def group_of(table: Table, partition: Partition) -> str:
-    """The replication group of a partition."""
+    """Return the replication group of a partition."""
     return f"{table.id}/{partition.id}"
 
 
 def members_of(partition: Partition) -> Members:
-    """The members of a partition's replication group as the catalogue has them."""
+    """Return the members of a partition's replication group as the catalogue has them."""
     storage = (Member(node, zone_of(node)) for node in partition.replicas)
     return (*storage, *(Member(node, zone_of(node), log_only=True) for node in partition.log_replicas))
 
 
 def catalogue_table(config: ClusterConfig) -> Table:
-    """The table that holds the tables: one partition, on the first storage node of each zone."""
+    """Return the table that holds the tables: one partition, on the first storage node of each zone."""
     partition = Partition("0", 0, RING_END, tuple(f"{zone}-node-1" for zone in config.zones))
     key = KeyAttribute("name", "S")
     return Table(name=NAME, id=NAME, hash_key=key, range_key=None, partitions=(partition,), created_at=0.0)
@@ -59,7 +67,7 @@ def item_key(table_name: str) -> ItemKey:
 
 
 def partition_of(table: Table, position: int) -> Partition:
-    """The partition that holds a position of the ring."""
+    """Return the partition that holds a position of the ring."""
     for partition in reversed(table.partitions):
         if partition.start <= position:
             return partition
@@ -67,25 +75,29 @@ def partition_of(table: Table, position: int) -> Partition:
 
 
 def locate(table: Table, partition_key: bytes) -> Partition:
-    """The partition that holds a partition key."""
+    """Return the partition that holds a partition key."""
     return partition_of(table, key_hash(partition_key))
 
 
 def creation(table: Table, partitions: int = 1) -> WriteRequest:
-    """The write that adds a table to the catalogue; one without partitions gets so many."""
+    """Return the write that adds a table. If it has no partitions yet, ``partitions`` is the number to create."""
     parameters = {_ATTRIBUTE: msgspec.to_builtins(table), "partitions": partitions}
     return WriteRequest(operation="CreateTable", parameters=parameters)
 
 
 def completion(table: Table) -> WriteRequest:
-    """The write that ends a table's creation. It is a CreateTable, because an older leader takes an unknown operation for a deletion."""
+    """Return the write that ends a table's creation.
+
+    It is a CreateTable, because a leader of an older release treats any unknown operation as a deletion.
+    """
     return WriteRequest(operation="CreateTable", parameters={"completed": table.id})
 
 
 def redefinition(expected: Table, changed: Table) -> WriteRequest:
-    """The write that replaces a table if it still equals ``expected``, members included; otherwise its condition fails.
+    """Return the write that replaces a table on condition that it still equals ``expected``, members included.
 
-    An older leader takes an unknown operation for a deletion. It takes this for the completion of no table, and refuses it.
+    A leader of an older release treats any unknown operation as a deletion. So this is a CreateTable with ``completed``
+    set to None, which such a leader safely refuses.
     """
     before = msgspec.structs.replace(expected, status="ACTIVE")
     after = msgspec.structs.replace(changed, status="ACTIVE", version=expected.version + 1)
@@ -94,18 +106,18 @@ def redefinition(expected: Table, changed: Table) -> WriteRequest:
 
 
 def deletion() -> WriteRequest:
-    """The write that takes a table out of the catalogue."""
+    """Return the write that takes a table out of the catalogue."""
     return WriteRequest(operation="DeleteTable", parameters={})
 
 
-def membership(group: str, word: MembersAre) -> WriteRequest:
-    """The write that puts a group's members into its table's item."""
-    parameters = {"group": group, "members": msgspec.to_builtins(word.members), "epoch": word.config_lsn}
+def membership(group: str, report: MembersAre) -> WriteRequest:
+    """Return the write that puts a group's members into its table's item."""
+    parameters = {"group": group, "members": msgspec.to_builtins(report.members), "epoch": report.config_lsn}
     return WriteRequest(operation="ChangeMembers", parameters=parameters)
 
 
 def with_members(table: Table, group: str, members: Members, epoch: int) -> Table:
-    """``table`` with the members of one of its groups, unless what it has is as new."""
+    """Return ``table`` with new members for one group, unless it already has that epoch or a later one."""
     changed = tuple(
         msgspec.structs.replace(
             partition,
@@ -123,7 +135,7 @@ def with_members(table: Table, group: str, members: Members, epoch: int) -> Tabl
 
 
 def _preferred_zones(partition: Partition, members: Members) -> tuple[str, ...]:
-    """The order of the members when they cover all the partition's zones: a move of the leader changes it."""
+    """Return the zones in the members' order, which a leader move changes, or the old order if the zones differ."""
     before = partition.zones or tuple(zone_of(node) for node in partition.replicas)
     now = tuple(zone_of(node) for node in storage(members))
     return now if sorted(now) == sorted(before) else before
@@ -140,11 +152,11 @@ def evaluate(
 ) -> WriteResult:
     """Apply a creation, a deletion or a change to a table's item; raise :class:`StoreError` if it is not allowed.
 
-    A new table that says only how many partitions it wants gets them on nodes of ``fleet``, beside those of ``tables``. ``table`` is the
-    catalogue's. ``at``: UTC seconds.
+    New partitions are placed on the nodes of ``fleet``, given the load of the existing ``tables``. ``table`` is the
+    catalogue itself, and ``at`` is in UTC seconds.
     """
     if request.operation == "ChangeMembers":
-        return _changed(request, old)
+        return _members_changed(request, old)
     if "expected" in request.parameters:
         return _redefined(request, old)
     if "completed" in request.parameters:
@@ -187,20 +199,20 @@ def _redefined(request: WriteRequest, old: Item | None) -> WriteResult:
 
 
 def _placed(
-    request: WriteRequest, own: Table, fleet: Mapping[str, FleetNode], tables: Callable[[], Sequence[Table]]
+    request: WriteRequest, catalogue: Table, fleet: Mapping[str, FleetNode], tables: Callable[[], Sequence[Table]]
 ) -> Table:
-    """The new table with its partitions on nodes."""
+    """Return the new table with its partitions on nodes."""
     new = msgspec.convert(request.parameters[_ATTRIBUTE], Table)
     if new.partitions:
         return new
-    zones = [zone_of(node) for node in own.partitions[0].replicas]
+    zones = [zone_of(node) for node in catalogue.partitions[0].replicas]
     partitions = placement.place(request.parameters["partitions"], zones, fleet, tables())
     if partitions is None:
         raise StoreError(ErrorKind.UNAVAILABLE, "fewer than three storage nodes are alive")
     return msgspec.structs.replace(new, partitions=partitions)
 
 
-def _changed(request: WriteRequest, old: Item | None) -> WriteResult:
+def _members_changed(request: WriteRequest, old: Item | None) -> WriteResult:
     if old is None:
         raise StoreError(ErrorKind.NO_SUCH_TABLE, "no such table")
     given = request.parameters
@@ -210,12 +222,12 @@ def _changed(request: WriteRequest, old: Item | None) -> WriteResult:
 
 
 def table_in(item: dict[str, Any]) -> Table:
-    """The table in an item of the catalogue."""
+    """Return the table in an item of the catalogue."""
     return msgspec.convert(item[_ATTRIBUTE], Table)
 
 
 def table_at(item: Item, at: float) -> Table:
-    """The table with its status at a time. The stored status is always ACTIVE, so a router that dies leaves no table stuck."""
+    """Return the table with its status at a time. The stored status is always ACTIVE, so a router that dies leaves no table stuck."""
     table = table_in(item)
     if _CREATING_SINCE in item and abs(at - item[_CREATING_SINCE]) < CREATE_SECONDS:
         return msgspec.structs.replace(table, status="CREATING")
@@ -225,7 +237,7 @@ def table_at(item: Item, at: float) -> Table:
 
 
 def missing(config: ClusterConfig, existing: Iterable[Table], *, at: float, nonce: str) -> list[Table]:
-    """Tables that the configuration wants from the start and the catalogue does not hold yet.
+    """Return tables that the configuration wants from the start and the catalogue does not hold yet.
 
     Their partitions go to all nodes, also to those that are not up yet.
     """

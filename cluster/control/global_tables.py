@@ -1,4 +1,8 @@
-"""The configuration of global tables, and the operations that they do not allow (pure)."""
+"""The configuration of global tables, and the operations that they do not allow (pure).
+
+A global table is replicated across regions. A *witness* region votes on a strongly consistent table's writes, but does
+not serve the table to clients.
+"""
 
 from collections.abc import Iterable
 
@@ -16,7 +20,10 @@ def configured(config: ClusterConfig, name: str) -> Replication | None:
 
 
 def visible(config: ClusterConfig, table: Table | None) -> Table | None:
-    """The table, unless this region is only its witness. Once the configuration drops it, it shows, so that it can be deleted."""
+    """Return the table, or None if this region is only its witness.
+
+    A table that is removed from the configuration becomes visible, so that it can be deleted.
+    """
     return None if config.region == config.witness and is_replicated(config, table) else table
 
 
@@ -26,7 +33,10 @@ def is_replicated(config: ClusterConfig, table: Table | None) -> bool:
 
 
 def refuse_if_strong(feature: str, tables: Iterable[Table]) -> None:
-    """Source: DynamoDB's developer guide, "How DynamoDB global tables work": no transactions and no time to live."""
+    """Raise UNSUPPORTED if any table is strongly consistent across regions.
+
+    Such tables have no transactions or time to live (DynamoDB's developer guide, "How DynamoDB global tables work").
+    """
     for table in tables:
         if table.replication is not None and table.replication.strong:
             problem = f"{table.name} has multi-Region strong consistency, which does not support {feature}"
@@ -34,6 +44,9 @@ def refuse_if_strong(feature: str, tables: Iterable[Table]) -> None:
 
 
 def refuse_deletion(config: ClusterConfig, table: Table | None) -> None:
-    """The configuration would bring it back empty, and an acceptor must never forget."""
+    """Raise UNSUPPORTED for a configured global table.
+
+    It would be recreated empty, and a Paxos acceptor must never forget what it has accepted.
+    """
     if table is not None and is_replicated(config, table):
         raise StoreError(ErrorKind.UNSUPPORTED, f"{table.name} is a global table: remove it from cluster.tables first")

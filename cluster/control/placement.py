@@ -11,7 +11,7 @@ from cluster.control.lineage import leaves
 
 
 def cuts(count: int) -> list[tuple[int, int]]:
-    """``count`` pieces of the ring, equal but for rounding; the last one holds the last position."""
+    """Divide the range of key hashes into ``count`` equal (start, end) ranges. The last includes its end."""
     starts = [i * (RING_END + 1) // count for i in range(count)]
     return list(zip(starts, [*starts[1:], RING_END], strict=True))
 
@@ -33,13 +33,13 @@ class _Load:
 def place(
     count: int, zones: Sequence[str], fleet: Mapping[str, FleetNode], tables: Iterable[Table] = ()
 ) -> tuple[Partition, ...] | None:
-    """``count`` partitions, each on three nodes that are alive, in three zones where there are.
+    """Return ``count`` new partitions, each on three healthy nodes, in three zones if possible.
 
-    None when fewer are alive, though the region has three. Leaders go round the zones, and round the nodes of a zone; of a zone's nodes the one
-    with the fewest replicas is taken. ``tables``: what is placed already.
+    Return None if too few nodes are healthy. Preferred leaders rotate over the zones, and over each zone's nodes.
+    Within a zone, the node with the fewest replicas is chosen, counting those of the existing ``tables``.
     """
-    able = [name for name, node in sorted(fleet.items()) if node.alive and not node.slow]
-    if len(able) < min(COPIES, len(fleet)):
+    healthy = [name for name, node in sorted(fleet.items()) if node.alive and not node.slow]
+    if len(healthy) < min(COPIES, len(fleet)):
         return None
     load = _Load(Counter(), Counter(), Counter())
     for table in tables:
@@ -49,22 +49,23 @@ def place(
     for index, (start, end) in enumerate(cuts(count)):
         first = min(range(len(zones)), key=lambda place: load.preferred[zones[place]])
         order = (*zones[first:], *zones[:first])
-        partition = Partition(str(index), start, end, _three(order, able, load, fleet), zones=order)
+        partition = Partition(str(index), start, end, _choose_nodes(order, healthy, load, fleet), zones=order)
         load.add(partition)
         partitions.append(partition)
     return tuple(partitions)
 
 
-def _three(order: Sequence[str], able: Sequence[str], load: _Load, fleet: Mapping[str, FleetNode]) -> tuple[str, ...]:
-    """The least loaded node of each zone in ``order``; where a zone has none left, the least loaded of all.
-
-    Where several carry as little, the first, which is to lead, is one that leads little; the others are not, so that it is left for the next.
-    """
+def _choose_nodes(
+    order: Sequence[str], healthy: Sequence[str], load: _Load, fleet: Mapping[str, FleetNode]
+) -> tuple[str, ...]:
+    """Return the least loaded node of each zone in ``order``, filling up from other zones if one has none."""
     chosen: list[str] = []
     for zone in order[:COPIES]:
+        # Break ties by leaderships. The first node will lead, so it should have few. Followers should have many, which
+        # leaves the nodes with few for the next partition.
         sign = -1 if chosen else 1
-        here = [name for name in able if fleet[name].zone == zone]
-        if here:
-            chosen.append(min(here, key=lambda name: (load.held[name], sign * load.led[name])))
-    rest = sorted((name for name in able if name not in chosen), key=lambda name: load.held[name])
+        in_zone = [name for name in healthy if fleet[name].zone == zone]
+        if in_zone:
+            chosen.append(min(in_zone, key=lambda name: (load.held[name], sign * load.led[name])))
+    rest = sorted((name for name in healthy if name not in chosen), key=lambda name: load.held[name])
     return tuple((chosen + rest)[:COPIES])

@@ -2,6 +2,8 @@
 
 DynamoDB cuts where the observed keys say, and splits neither for a single hot item nor for keys that are used in sequence (Elhemali
 et al., USENIX ATC 2022, §4.4).
+
+A *position* is the hash of a partition key. A partition is *hot* while it throttles requests.
 """
 
 from collections import Counter
@@ -12,14 +14,14 @@ from itertools import accumulate
 SMALLEST_SHARE = 0.2
 """Each half must get at least this share of the load or of the bytes."""
 COOL_SECONDS = 3.0
-"""A partition that throttles nothing for so long is no longer hot."""
+"""A partition is no longer hot after this long without throttling."""
 FEWEST_SAMPLES = 50
 MOST_SAMPLES = 2000
 RUNS = 80
 RUN_SAMPLES = 10
 """A sample is cut into about ``RUNS`` runs of at least ``RUN_SAMPLES``. The requests of one run count as simultaneous."""
 _GOLDEN = (5**0.5 - 1) / 2
-"""Its multiples modulo 1 are spread evenly, and fall into step with no client's loop."""
+"""The step between ranks. Its multiples modulo 1 are spread evenly, and do not align with a client's access pattern."""
 
 
 class Cause(StrEnum):
@@ -42,7 +44,11 @@ class NoSplit(StrEnum):
 
 
 class Heat:
-    """An even sample of a partition's reads, or of its writes, taken only while it throttles them. Times are monotonic seconds."""
+    """An even sample of a partition's reads, or of its writes, taken only while it throttles them. Times are monotonic seconds.
+
+    Each request gets a pseudo-random *rank* between 0 and 1, and is kept if that is below the sampled *share*. The
+    share is halved whenever the sample grows too large.
+    """
 
     def __init__(self) -> None:
         self.hot = False
@@ -52,13 +58,16 @@ class Heat:
         """Rank and ring position of the requests whose rank is below the share, oldest first."""
 
     def throttled(self, at: float) -> None:
-        """A request was throttled."""
+        """Record a throttled request, and start a new sample if the partition was not hot."""
         if not self.hot or at - self._throttled_at > COOL_SECONDS:
-            self.hot, self._since, self._share, self._kept = True, at, 1.0, []
+            self.hot = True
+            self._since = at
+            self._share = 1.0
+            self._kept = []
         self._throttled_at = at
 
     def saw(self, positions: Sequence[int]) -> None:
-        """A request for these positions came while it is ``hot``, whether or not it was admitted."""
+        """Sample the positions of a request that arrived while the partition is hot, admitted or not."""
         for position in positions:
             self._rank = (self._rank + _GOLDEN) % 1.0
             if self._rank < self._share:
@@ -68,7 +77,7 @@ class Heat:
             self._kept = [kept for kept in self._kept if kept[0] < self._share]
 
     def take(self, hot_seconds: float, at: float) -> list[int]:
-        """The sampled positions, once it has throttled for ``hot_seconds``; then it begins anew. Empty before that."""
+        """Return the sample and reset, once throttling has lasted ``hot_seconds``. Until then, return an empty list."""
         self.hot = self.hot and at - self._throttled_at <= COOL_SECONDS
         if not self.hot or len(self._kept) < FEWEST_SAMPLES or self._throttled_at - self._since < hot_seconds:
             return []
@@ -77,8 +86,9 @@ class Heat:
 
 
 def by_weight(weights: Mapping[int, int]) -> int | NoSplit:
-    """The first position of the upper half, midway between the two positions that divide the weight most evenly."""
+    """Return the first position of the upper half, midway between the two positions that divide the weight most evenly."""
     positions, total = sorted(weights), sum(weights.values())
+    # For a cut after each position, the weight of the smaller half.
     smaller = [min(below, total - below) for below in accumulate(weights[position] for position in positions)]
     if not total or max(smaller) < SMALLEST_SHARE * total:
         return NoSplit.SINGLE_KEY
@@ -87,12 +97,16 @@ def by_weight(weights: Mapping[int, int]) -> int | NoSplit:
 
 
 def by_heat(positions: Sequence[int]) -> int | NoSplit:
-    """As :func:`by_weight`, but both halves must be busy at the same time: load that moves from key to key would stay throttled."""
+    """Return a split point as :func:`by_weight` does, but only if both halves are busy at the same time.
+
+    Load that moves from key to key would still be throttled after a split.
+    """
     point = by_weight(Counter(positions))
     if isinstance(point, NoSplit):
         return point
     lower = [position < point for position in positions]
     length = max(RUN_SAMPLES, len(lower) // RUNS)
     runs = (lower[start : start + length] for start in range(0, len(lower), length))
+    # In each run, a split takes the requests of the quieter half away from the busier one.
     relieved = sum(min(sum(run), len(run) - sum(run)) for run in runs)
     return point if relieved >= SMALLEST_SHARE * len(positions) else NoSplit.SEQUENTIAL

@@ -1,8 +1,8 @@
-"""autoadmin: the control plane, at work on whichever node leads the catalogue's replication group (shell).
+"""Run autoadmin, the control plane, on the node that leads the catalogue's replication group (shell).
 
-It keeps the fleet's health, places new partitions, spreads replicas that healing has crowded, and writes into the catalogue what the
-groups' leaders say of their members. Its lasting state is the catalogue; the rest it learns anew within seconds, so a new leader of the
-catalogue is a new autoadmin.
+The *catalogue* holds all table definitions, and the *fleet* is all storage nodes. Autoadmin tracks the fleet's health,
+by which new partitions are placed. It also rebalances replicas, and records each group's members in the catalogue. It
+has no other durable state: a new leader of the catalogue learns the rest within seconds.
 """
 
 import asyncio
@@ -23,17 +23,17 @@ from cluster.transport.hub import Hub
 
 logger = logging.getLogger("cluster")
 
-TELL_SECONDS = 1.0
+BROADCAST_SECONDS = 1.0
 WRITE_SECONDS = 2.0
 SETTLED_SECONDS = 2.0
-"""So long after its election autoadmin has not heard of every node yet, and says nothing of those it has not heard."""
+"""A newly elected autoadmin waits this long before it broadcasts, so that every live node has reported to it."""
 
 BALANCE_SECONDS = 5.0
-"""How often it asks which replicas and leaders should move."""
+"""The interval at which the moves of replicas and leaders are recomputed."""
 
 
 class Autoadmin:
-    """On every node that may host the catalogue; idle unless it leads it."""
+    """The control plane. Every node has an instance, which is idle unless the node leads the catalogue."""
 
     def __init__(
         self,
@@ -50,8 +50,9 @@ class Autoadmin:
         self._moves: list[Move] = []
         self._balanced_at = float("-inf")
         self._fleet = Fleet()
-        self._words: dict[str, MembersAre] = {}
-        self._new = asyncio.Event()
+        self._unwritten: dict[str, MembersAre] = {}
+        """By group, the latest membership report that is still to be written to the catalogue."""
+        self._has_unwritten = asyncio.Event()
 
     def leads(self) -> bool:
         """Return True if this node is autoadmin now."""
@@ -59,47 +60,51 @@ class Autoadmin:
         return group is not None and group.leads()
 
     def reported(self, report: NodeReport) -> None:
-        """A storage node is alive."""
+        """Record a storage node's heartbeat."""
         self._fleet.take(report, self._clock())
 
-    def on_message(self, word: MembersAre) -> None:
-        """A group has changed its members."""
-        known = self._words.get(word.group)
-        if self.leads() and (known is None or word.config_lsn > known.config_lsn):
-            self._words[word.group] = word
-            self._new.set()
+    def on_message(self, report: MembersAre) -> None:
+        """Queue a group's new members to be written to the catalogue."""
+        known = self._unwritten.get(report.group)
+        if self.leads() and (known is None or report.config_lsn > known.config_lsn):
+            self._unwritten[report.group] = report
+            self._has_unwritten.set()
 
     async def run(self) -> None:
-        """Tell the nodes of each other, and keep the catalogue true; until cancelled."""
+        """Broadcast the fleet's health and write membership changes to the catalogue, until cancelled."""
         async with asyncio.TaskGroup() as tasks:
-            tasks.create_task(self._announce_members())
+            tasks.create_task(self._broadcast_fleet())
             tasks.create_task(self._keep_writing())
 
-    async def _announce_members(self) -> None:
+    async def _broadcast_fleet(self) -> None:
         led_since: float | None = None
         while True:
-            await asyncio.sleep(TELL_SECONDS)
+            await asyncio.sleep(BROADCAST_SECONDS)
             at = self._clock()
             led_since = (led_since or at) if self.leads() else None
             if led_since is not None and at - led_since > SETTLED_SECONDS:
                 fleet = self._fleet.nodes(at)
                 replica = self._groups[catalogue.GROUP].replica
                 moves = [(move.group, move.source, move.target) for move in self._next_moves(fleet, at)]
-                now = FleetNow(
-                    tuple((n, f.zone, f.alive, f.slow, f.groups) for n, f in fleet.items()),
+                message = FleetNow(
+                    tuple(
+                        (name, status.zone, status.alive, status.slow, status.groups) for name, status in fleet.items()
+                    ),
                     names(replica.members),
                     replica.config_lsn,
                     moves[0] if moves else None,
                     tuple(moves[1:]),
                 )
                 for node in self._nodes:
-                    self._hub.notify(self._node, node, now)
+                    self._hub.notify(self._node, node, message)
 
     def _next_moves(self, fleet: Mapping[str, FleetNode], at: float) -> list[Move]:
         """Return the moves to make now, which are recomputed every few seconds."""
         if at - self._balanced_at >= BALANCE_SECONDS:
-            before, self._moves, self._balanced_at = self._moves, [], at
-            with contextlib.suppress(CorruptItem):  # the scrub meets it as well, and has it mended
+            before = self._moves
+            self._moves = []
+            self._balanced_at = at
+            with contextlib.suppress(CorruptItem):  # the scrub will find and repair the item
                 self._moves = next_moves(self._tables(), fleet, before)
             if new := [move for move in self._moves if move not in before]:
                 logger.info("%s balances the nodes: %s", self._node, new)
@@ -107,16 +112,16 @@ class Autoadmin:
 
     async def _keep_writing(self) -> None:
         while True:
-            await self._new.wait()
-            self._new.clear()
-            while self._words:
-                await self._write(*self._words.popitem())
+            await self._has_unwritten.wait()
+            self._has_unwritten.clear()
+            while self._unwritten:
+                await self._write(*self._unwritten.popitem())
 
-    async def _write(self, name: str, word: MembersAre) -> None:
+    async def _write(self, name: str, report: MembersAre) -> None:
         group = self._groups.get(catalogue.GROUP)
         if group is None or not self.leads():
             return
-        request = WriteItem(catalogue.GROUP, catalogue.item_key(word.table), catalogue.membership(name, word))
+        request = WriteItem(catalogue.GROUP, catalogue.item_key(report.table), catalogue.membership(name, report))
         answer = await group.answer(request, asyncio.get_running_loop().time() + WRITE_SECONDS)
         if isinstance(answer, Refused):
             logger.info("%s: the members of %s are not in the catalogue yet: %s", self._node, name, answer.message)

@@ -1,7 +1,9 @@
-"""One step of a split's copy: what the parent offers a child, and what the child logs of it (shell).
+"""Copy rows from a partition that is being split (the parent) to one of its children, step by step (shell).
 
-A step has the parent's log entries since the last step, and then the next slice of its rows. Entries hold whole rows, so the child
-equals the parent once it has every slice and every entry. When the parent's log no longer reaches back, the slices begin again.
+The parent's leader builds each step with :func:`offer`. The child's leader writes it with :func:`to_log` and
+:func:`log_rows`. A step holds the parent's log entries since the last step, and then the next *slice* (batch) of its
+rows. Entries hold whole rows, so the child is complete once it has every slice and every entry. If the parent has
+already truncated entries that the child needs, the copy starts again.
 """
 
 import contextlib
@@ -25,21 +27,26 @@ SLICE_BYTES = 256 * 1024
 TAIL_ENTRIES = 2000
 TAIL_BYTES = 1024 * 1024
 Bodies = dict[Position, bytes | None]
-"""None deletes the row."""
+"""Row contents by (key hash, partition key, sort key). None deletes the row."""
 
 
 def offer(items: ItemTable, parent: HostedGroup, child: Partition, progress: CopyProgress | None) -> RowsToCopy:
-    """The step after ``progress``, from the parent's leader. Raises :class:`CorruptItem`."""
+    """Return the step that follows ``progress``. Raises :class:`CorruptItem`."""
     applied = parent.replica.applied_lsn
     if progress is None or progress.lsn + 1 < parent.replica.first_lsn:
         progress = CopyProgress(applied, (child.start, b"", b""))
     bodies, lsn = tail(parent, progress.lsn)
     after, sliced_after = progress.after, None
+    # ``after`` is the last row copied, or None once all slices are done.
     if after is not None and lsn == applied:
         rows = items.slice(parent.name, after, SLICE_ROWS, SLICE_BYTES)
         bodies |= {place_of(row): verified(row).body for row in rows if child.holds(row.hash)}
-        sliced_after, after = after, place_of(rows[-1]) if rows and child.holds(rows[-1].hash) else None
-    wanted = tuple(row for row in bodies.items() if child.holds(row[0][0]) and split_rows.is_copied(row[0]))
+        sliced_after = after
+        after = place_of(rows[-1]) if rows and child.holds(rows[-1].hash) else None
+    wanted = tuple(
+        (place, body) for place, body in bodies.items() if child.holds(place[0]) and split_rows.is_copied(place)
+    )
+    # A sealed parent accepts no more writes, so nothing can follow this step.
     final = after is None and lsn == applied and parent.cutover.stage() is Stage.SEALED
     return RowsToCopy(wanted, sliced_after, CopyProgress(lsn, after), final)
 
@@ -49,7 +56,9 @@ def tail(parent: HostedGroup, lsn: int) -> tuple[Bodies, int]:
     bodies: Bodies = {}
     size = 0
     for entry in parent.replica.entries(lsn + 1, lsn + TAIL_ENTRIES):
-        bodies |= {(c.hash, c.partition_key, c.sort_key): c.body for c in changes_of(entry.payload)}
+        bodies |= {
+            (change.hash, change.partition_key, change.sort_key): change.body for change in changes_of(entry.payload)
+        }
         lsn, size = entry.lsn, size + len(entry.payload)
         if size >= TAIL_BYTES:
             break
@@ -57,7 +66,7 @@ def tail(parent: HostedGroup, lsn: int) -> tuple[Bodies, int]:
 
 
 def progress_of(items: ItemTable, child: HostedGroup) -> CopyProgress | None:
-    """None: the copy begins, or begins again because the row is damaged."""
+    """Return the child's stored progress, or None if it is missing or damaged and the copy must start over."""
     position, *key = split_rows.place(child.partition.start, split_rows.PROGRESS)
     with contextlib.suppress(CorruptItem):
         if (body := items.get(child.name, position, ItemKey(*key))) is not None:
@@ -66,13 +75,17 @@ def progress_of(items: ItemTable, child: HostedGroup) -> CopyProgress | None:
 
 
 def to_log(items: ItemTable, child: HostedGroup, step: RowsToCopy) -> Bodies:
-    """The rows that differ, and the new progress. A repeated slice deletes the rows that the parent no longer has."""
+    """Return the rows that the child must write for a step: those that differ from its own, and its progress."""
     bodies, after, last = dict(step.rows), step.sliced_after, step.progress.after
     while after is not None:
         found = items.slice(child.name, after, SLICE_ROWS, SLICE_BYTES)
         rows = {place_of(row): row for row in found if last is None or place_of(row) <= last}
         for place, row in rows.items():
-            if split_rows.is_copied(place) and bodies.setdefault(place, None) == row.body and sound(row):
+            if not split_rows.is_copied(place):
+                continue
+            # If the copy started over, the child may have rows that the parent has since deleted.
+            parent_body = bodies.setdefault(place, None)
+            if parent_body == row.body and sound(row):
                 del bodies[place]
         after = max(rows, default=None)
     start = child.partition.start

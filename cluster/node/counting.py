@@ -1,4 +1,4 @@
-"""A replica counts one slice of its items for DescribeTable. That uses none of the customer's read units (shell)."""
+"""Count a replica's items for DescribeTable, in batches, without using the customer's read units (shell)."""
 
 import msgspec
 
@@ -16,10 +16,11 @@ SLICE_ITEMS = 250
 
 
 def count(stored: ItemTable, group: HostedGroup | None, after: ItemKey | None) -> Counted | Refused:
-    """The slice that follows ``after``."""
+    """Return the number and size of the next items after ``after``, and the key to continue from."""
     if group is None or group.kept is not ITEMS or not group.is_warm() or group.cutover.stage() is Stage.FILLING:
         return Refused(ErrorKind.UNAVAILABLE, "the replica holds no current items")
     page = stored.page(group.name, hash_=key_hash(after.partition_key) if after else 0, after=after, limit=SLICE_ITEMS)
     items = [msgspec.msgpack.decode(body) for body in page.bodies]
+    # The empty name stands for the table itself, as opposed to an index.
     sizes = {"": (len(items), sum(map(item_bytes, items)))}
     return Counted(sizes, key_of(group.table, key_part(group.table, items[-1])) if page.more else None)

@@ -1,6 +1,8 @@
 """Time to live: a partition's leader sweeps its items in slices, and deletes the expired ones through the log (shell).
 
 Source: DynamoDB's developer guide, "Using time to live (TTL) in DynamoDB".
+
+A *sweep* is one pass over a partition, and a *slice* is the batch of items that it reads at a time.
 """
 
 import asyncio
@@ -36,7 +38,7 @@ def expires_at(item: Item, attribute: str, at: float) -> float:
 
 
 def _deletion(table: Table, item: Item, attribute: str) -> WriteRequest:
-    """Its condition fails if the expiry has changed since ``item`` was read."""
+    """Return a conditional delete that fails if the expiry has changed since ``item`` was read."""
     parameters = {
         "Key": key_part(table, item),
         "ConditionExpression": "#expiry = :seen",
@@ -48,45 +50,59 @@ def _deletion(table: Table, item: Item, attribute: str) -> WriteRequest:
 
 @dataclass(slots=True)
 class _Sweep:
-    """One pass over a partition. ``began``: the table's version and the applied LSN at its start; ``after`` None: it has ended."""
+    """The progress of one pass over a partition."""
 
-    began: tuple[int, int] | None = None
+    state_at_start: tuple[int, int] | None = None
+    """The table's version and the applied LSN when the pass began."""
     after: ItemKey | None = None
+    """The last key examined; None between passes."""
     earliest_expiry: float = math.inf
     rests_until: float = -math.inf
 
 
 class Expiry:
-    """Of one storage node. It sets no timer unless a table has a time to live. ``resting``: whether the node is paused."""
+    """Deletes the expired items of one storage node.
+
+    It sets no timer unless a table has a time to live. ``resting`` returns True while the node is paused.
+    """
 
     def __init__(self, node: Host, groups: Mapping[str, HostedGroup], resting: Callable[[], bool]) -> None:
-        self._node, self._groups, self._resting = node, groups, resting
-        self._wanted = asyncio.Event()
+        self._node, self._groups, self._is_paused = node, groups, resting
+        self._has_ttl_tables = asyncio.Event()
 
     def take_routes(self, tables: Iterable[Table]) -> None:
         """Start or stop sweeping."""
         if any(table.ttl_attribute for table in tables):
-            self._wanted.set()
+            self._has_ttl_tables.set()
         else:
-            self._wanted.clear()
+            self._has_ttl_tables.clear()
 
     async def run(self) -> None:
         """Give each partition that this node leads one slice in turn, until cancelled."""
         sweeps: dict[HostedGroup, _Sweep] = {}
-        while await self._wanted.wait():
-            sweeps = {g: sweeps.get(g, _Sweep()) for g in self._groups.values() if g.table.ttl_attribute and g.serves()}
+        while await self._has_ttl_tables.wait():
+            sweeps = {
+                group: sweeps.get(group, _Sweep())
+                for group in self._groups.values()
+                if group.table.ttl_attribute and group.serves()
+            }
             for group, sweep in sweeps.items():
                 if (attribute := group.table.ttl_attribute) and self._is_due(group, sweep):
-                    await self._slice(group, sweep, attribute)
+                    await self._sweep_slice(group, sweep, attribute)
                     await asyncio.sleep(SLICE_SECONDS)
             await asyncio.sleep(SLICE_SECONDS if any(sweep.after for sweep in sweeps.values()) else REST_SECONDS)
 
     def _is_due(self, group: HostedGroup, sweep: _Sweep) -> bool:
-        if self._resting() or not group.serves() or asyncio.get_running_loop().time() < sweep.rests_until:
+        if self._is_paused() or not group.serves() or asyncio.get_running_loop().time() < sweep.rests_until:
             return False
-        return bool(sweep.after) or sweep.began != _state(group) or sweep.earliest_expiry < self._node.wall_clock()
+        # Continue a pass. Start a new one only if the partition has changed or an item has expired since the last.
+        return (
+            bool(sweep.after)
+            or sweep.state_at_start != _state(group)
+            or sweep.earliest_expiry < self._node.wall_clock()
+        )
 
-    async def _slice(self, group: HostedGroup, sweep: _Sweep, attribute: str) -> None:
+    async def _sweep_slice(self, group: HostedGroup, sweep: _Sweep, attribute: str) -> None:
         now = asyncio.get_running_loop().time()
         try:
             writes = self._expired(group, sweep, attribute, now)
@@ -95,7 +111,7 @@ class Expiry:
             sweep.rests_until = now + REST_SECONDS
         except TableDamaged as error:
             self._node.condemn(str(error))
-        except apsw.Error:  # the disk refuses the changes that a read writes first
+        except apsw.Error:  # a read first flushes pending changes, which can fail
             sweep.rests_until = now + REST_SECONDS
         else:
             # The next pass repeats a deletion that is refused.
@@ -106,12 +122,13 @@ class Expiry:
         position = key_hash(sweep.after.partition_key) if sweep.after else 0
         page = self._node.items.page(group.name, hash_=position, after=sweep.after, limit=SLICE_ITEMS)
         if sweep.after is None:
-            sweep.began, sweep.earliest_expiry = _state(group), math.inf
+            sweep.state_at_start, sweep.earliest_expiry = _state(group), math.inf
         table, at, cost_seconds = group.table, self._node.wall_clock(), 0.0
         writes = []
         for body in page.bodies:
             item = msgspec.msgpack.decode(body)
-            sweep.after, expiry = key_of(table, key_part(table, item)), expires_at(item, attribute, at)
+            sweep.after = key_of(table, key_part(table, item))
+            expiry = expires_at(item, attribute, at)
             sweep.earliest_expiry = min(sweep.earliest_expiry, expiry)
             if expiry < at:
                 writes.append(WriteItem(group.name, sweep.after, _deletion(table, item, attribute)))

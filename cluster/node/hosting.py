@@ -1,14 +1,17 @@
-"""The replicas of one storage node: founded, taught, rebuilt and dropped (shell).
+"""Create, recover, rebuild and drop the replicas of one storage node (shell).
 
-A replica comes to a node in two ways only: its table is new and the routes name the node (it takes part in the founding of its group), or
-the group's leader asks for it (it is taught the log, and becomes a member by a change of members). A node that finds itself named
-without remembering anything does not vote (``cluster.replication``), so a disk that was swapped does no harm.
+A node gets a replica in one of two ways. Either the *routes* (the table definitions from the catalogue) assign it a new
+partition, or a group's leader adds it as a *learner*, which receives the log and votes only after a membership change.
+A member that has lost its state does not vote (``cluster.replication``), so swapping a disk is safe.
+
+A *log replica* stores the log but no items. A *fact* is a named integer that is stored with the items. ``config_lsn``
+is the log position of a membership change. ``keeping.attempt`` runs a write, and returns False if the disk rejects it.
 """
 
 import asyncio
 import logging
 from collections.abc import Callable
-from functools import partial as bind
+from functools import partial
 from itertools import chain
 from typing import Protocol
 
@@ -38,13 +41,16 @@ logger = logging.getLogger("cluster")
 
 _DISK_REFUSES = "the disk refuses a new replica"
 BACKFILL_SECONDS = 60.0
-"""A new replica joins after this long even without its indexes: a damaged item stops a backfill, and only the log mends it."""
+"""A new replica joins after this long even without its indexes.
+
+A damaged item stops a backfill, and can only be repaired through the log.
+"""
 FORGOTTEN_SECONDS = 30.0
-"""A replica that the routes do not name, and that has heard no leader for so long, is dropped."""
+"""A replica that is not in the routes is dropped after this long without a message from a leader."""
 
 
 class HostingNode(Protocol):
-    """The node around its replicas."""
+    """The parts of the storage node that :class:`Replicas` uses."""
 
     name: str
     items: ItemTable
@@ -55,7 +61,7 @@ class HostingNode(Protocol):
 
 
 class Replicas:
-    """See the module. ``groups`` is what the node answers with."""
+    """The replicas on one node. ``groups`` holds them by the name of their replication group."""
 
     def __init__(
         self,
@@ -72,26 +78,26 @@ class Replicas:
         self._logs, self._clock, self._watch = logs, clock, watch
         self.groups: dict[str, HostedGroup] = {}
         self.rebuilding: set[str] = set()
-        """Groups whose items are not those of their log, and need a snapshot."""
+        """Groups whose items are missing or do not match their log, and must be fetched as a snapshot."""
         self._fetching: dict[str, asyncio.Task[None]] = {}
         self._routed: dict[str, Table] = {}
         """By group: its table in the latest routes."""
 
     # --- opening --------------------------------------------------------------------------------------------------------
 
-    def recover(self, founding: Table) -> None:
-        """Open everything that the files tell of; ``founding``: the catalogue's table, which is there from the start."""
+    def recover(self, catalogue_table: Table) -> None:
+        """Open every replica on disk, first creating the catalogue's if it belongs here and is missing."""
         items = self._node.items
-        for partition in founding.partitions:
+        for partition in catalogue_table.partitions:
             if self._node.name in partition.replicas and catalogue.GROUP not in items.groups():
-                items.host(catalogue.GROUP, founding)
+                items.host(catalogue.GROUP, catalogue_table)
         for group, table in items.groups().items():
             self._open(group, table)
 
     def _open(self, group: str, table: Table) -> None:
-        partition = next(p for p in table.hosted if catalogue.group_of(table, p) == group)
+        partition = next(partition for partition in table.hosted if catalogue.group_of(table, partition) == group)
         recovered, lost = self._recovered(group)
-        logs_only = self._node.items.fact(_log_only(group)) > 0
+        logs_only = self._node.items.fact(_log_only_fact(group)) > 0
         replica = Replica(
             group,
             self._node.name,
@@ -112,7 +118,12 @@ class Replicas:
             clock=self._clock,
             watch=self._watch,
         )
-        hosted.kept = Kept.LOG if logs_only else Kept.NOTHING if group in self.rebuilding else Kept.ITEMS
+        if logs_only:
+            hosted.kept = Kept.LOG
+        elif group in self.rebuilding:
+            hosted.kept = Kept.NOTHING
+        else:
+            hosted.kept = Kept.ITEMS
         self.groups[group] = hosted
         if self._watch is not None:
             self._watch.opened(hosted, recovered)
@@ -122,130 +133,140 @@ class Replicas:
         log, items = self._logs.pop(group, None), self._node.items
         applied, config = items.applied(group), items.config(group)
         if log is None:
-            taught = bool(config.members) and self._node.name not in names(config.members)
-            newcomer = self._newcomer(group, config) if taught and not applied else None
+            is_learner = bool(config.members) and self._node.name not in names(config.members)
+            newcomer = self._learner_state(group, config) if is_learner and not applied else None
             return newcomer, applied > 0 or group in self._node.lost
-        # What a log replica has followed looks like what a table has applied: that its items never came has to be remembered.
-        if (log.misses(applied) and not items.fact(_log_only(group))) or items.fact(_lacks_items(group)):
+        # A log replica advances its applied LSN too, so only a stored fact shows that its items never arrived.
+        if (log.misses(applied) and not items.fact(_log_only_fact(group))) or items.fact(_lacks_items_fact(group)):
             logger.warning("%s has lost items of %s: a snapshot is needed", self._node.name, group)
             self.rebuilding.add(group)
         recovered = log.recovered(applied, config, ballot=items.ballot(group), after=items.fact(snapshot_fact(group)))
-        return msgspec.structs.replace(recovered, born=items.fact(_born(group))), group in self._node.lost
+        return msgspec.structs.replace(recovered, born=items.fact(_born_fact(group))), group in self._node.lost
 
-    def _newcomer(self, group: str, config: Config) -> Recovered:
-        born = self._node.items.fact(_born(group))
+    def _learner_state(self, group: str, config: Config) -> Recovered:
+        born = self._node.items.fact(_born_fact(group))
         return Recovered(NO_BALLOT, 0, (), members=config.members, config_lsn=config.lsn, born=born)
 
-    # --- the leader's word ----------------------------------------------------------------------------------------------
+    # --- requests from a leader -----------------------------------------------------------------------------------------
 
-    async def host(self, order: HostReplica) -> Body:
-        """Keep a replica that a leader is going to teach. One that has lost its past, or never had one, begins anew."""
-        known = self.groups.get(order.group)
-        if known is not None and (known.replica.votes or known.replica.last_lsn) and order.group not in self._node.lost:
-            if not order.member.log_only and not self._node.keeping.attempt(bind(self._want_items, known)):
+    async def host(self, request: HostReplica) -> Body:
+        """Host a learner for a leader. An existing replica is reused, unless it is empty or has lost data."""
+        hosted = self.groups.get(request.group)
+        if (
+            hosted is not None
+            and (hosted.replica.votes or hosted.replica.last_lsn)
+            and request.group not in self._node.lost
+        ):
+            if not request.member.log_only and not self._node.keeping.attempt(partial(self._want_items, hosted)):
                 return Refused(ErrorKind.DISK_FULL, _DISK_REFUSES)
-            return Hosting(known.replica.born)
-        if known is not None and not self._node.keeping.attempt(bind(self.drop, order.group)):
+            return Hosting(hosted.replica.born)
+        if hosted is not None and not self._node.keeping.attempt(partial(self.drop, request.group)):
             return Refused(ErrorKind.DISK_FULL, _DISK_REFUSES)
-        if not self._node.keeping.attempt(bind(self._begin, order)) or not await self._node.keeping.make_durable():
+        if (
+            not self._node.keeping.attempt(partial(self._create_learner, request))
+            or not await self._node.keeping.make_durable()
+        ):
             return Refused(ErrorKind.DISK_FULL, _DISK_REFUSES)
-        begun = asyncio.get_running_loop().create_future()
-        self._node.log.add(WalRecord(order.group, NO_BALLOT, 0, lost=False), lambda: begun.set_result(None))
-        await begun
-        if order.group not in self.groups:
-            self._node.lost.discard(order.group)
-            logger.info("%s hosts %s as a learner", self._node.name, order.group)
-            self._open(order.group, order.table)
-        return Hosting(order.config_lsn)
+        logged = asyncio.get_running_loop().create_future()
+        self._node.log.add(WalRecord(request.group, NO_BALLOT, 0, lost=False), lambda: logged.set_result(None))
+        await logged
+        if request.group not in self.groups:
+            self._node.lost.discard(request.group)
+            logger.info("%s hosts %s as a learner", self._node.name, request.group)
+            self._open(request.group, request.table)
+        return Hosting(request.config_lsn)
 
-    def _begin(self, order: HostReplica) -> None:
+    def _create_learner(self, request: HostReplica) -> None:
         items = self._node.items
-        items.host(order.group, order.table)
-        items.set_fact(_log_only(order.group), int(order.member.log_only))
-        items.set_fact(_born(order.group), order.config_lsn)
-        items.set_config(order.group, Config(order.members, order.config_lsn))
+        items.host(request.group, request.table)
+        items.set_fact(_log_only_fact(request.group), int(request.member.log_only))
+        items.set_fact(_born_fact(request.group), request.config_lsn)
+        items.set_config(request.group, Config(request.members, request.config_lsn))
         items.commit()
 
-    def _want_items(self, known: HostedGroup) -> None:
-        """A log replica is to become a storage replica: its items come by snapshot."""
-        if self._node.items.fact(_log_only(known.name)):
-            self._node.items.set_fact(_log_only(known.name), 0)
-            self._node.items.set_fact(_lacks_items(known.name), 1)
-            self.rebuilding.add(known.name)
-            known.kept = Kept.NOTHING
+    def _want_items(self, hosted: HostedGroup) -> None:
+        """Start turning a log replica into a storage replica, which gets its items from a snapshot."""
+        if self._node.items.fact(_log_only_fact(hosted.name)):
+            self._node.items.set_fact(_log_only_fact(hosted.name), 0)
+            self._node.items.set_fact(_lacks_items_fact(hosted.name), 1)
+            self.rebuilding.add(hosted.name)
+            hosted.kept = Kept.NOTHING
 
-    def dropped(self, order: DropReplica) -> None:
-        """A leader says that this node is no member any more, as of a change that is newer than what is known here."""
-        known = self.groups.get(order.group)
-        if known is not None and known.replica.config_lsn <= order.config_lsn:
-            self.drop(order.group)
+    def dropped(self, request: DropReplica) -> None:
+        """Drop a replica that its leader has removed, unless it knows of a later membership change."""
+        hosted = self.groups.get(request.group)
+        if hosted is not None and hosted.replica.config_lsn <= request.config_lsn:
+            self.drop(request.group)
 
     def catalogue_is(self, members: tuple[str, ...], config_lsn: int) -> None:
         """Note the members of the catalogue's group, so that a replica that was removed while it was away is dropped."""
-        known = self.groups.get(catalogue.GROUP)
-        if known is None or self._node.name in (*members, *known.partition.replicas):
+        hosted = self.groups.get(catalogue.GROUP)
+        if hosted is None or self._node.name in (*members, *hosted.partition.replicas):
             return
-        if self._is_removed(known, config_lsn):
-            self.drop(known.name)
+        if self._is_removed(hosted, config_lsn):
+            self.drop(hosted.name)
 
     # --- the routes -----------------------------------------------------------------------------------------------------
 
     def take_routes(self, tables: tuple[Table, ...]) -> None:
-        """Found what is new, drop what is gone, and take each partition's definition as it is now."""
-        wanted = {catalogue.group_of(t, p): (t, p) for t in tables for p in t.hosted}
+        """Create the replicas of new partitions, drop those of removed ones, and update the others' definitions."""
+        wanted = {
+            catalogue.group_of(table, partition): (table, partition) for table in tables for partition in table.hosted
+        }
         self._routed = {group: table for group, (table, _) in wanted.items()}
-        for group in [g for g in self.groups if g not in wanted and g != catalogue.GROUP]:
+        for group in [name for name in self.groups if name not in wanted and name != catalogue.GROUP]:
             self.drop(group)
         for group, (table, partition) in wanted.items():
-            known = self.groups.get(group)
-            if known is not None:
-                known.partition = partition
-                self._take_definition(known, table)
+            hosted = self.groups.get(group)
+            if hosted is not None:
+                hosted.partition = partition
+                self._take_definition(hosted, table)
             elif self._node.name in partition.replicas and partition.epoch == 0:
                 logger.info("%s hosts %s (%s, partition %s)", self._node.name, group, table.name, partition.id)
                 self._node.items.host(group, table)
                 self._node.items.make_durable()
                 self._open(group, table)
 
-    def _take_definition(self, known: HostedGroup, table: Table) -> None:
-        """A replica's definition never goes backwards, not even across a power-off."""
+    def _take_definition(self, hosted: HostedGroup, table: Table) -> None:
+        """Adopt a table definition unless it is older. It is made durable, so that a power failure cannot undo it."""
         items = self._node.items
-        if table.version > known.table.version:
+        if table.version > hosted.table.version:
             # The stored partitions stay: they name the members with which the replica's log begins.
-            stored = items.groups()[known.name]
+            stored = items.groups()[hosted.name]
             items.host(
-                known.name, msgspec.structs.replace(table, partitions=stored.partitions, unrouted=stored.unrouted)
+                hosted.name, msgspec.structs.replace(table, partitions=stored.partitions, unrouted=stored.unrouted)
             )
             items.make_durable()
-        if table.version >= known.table.version:
-            known.table, known.cutover.clear = table, False
+        if table.version >= hosted.table.version:
+            hosted.table, hosted.cutover.clear = table, False
 
     def take_definitions(self) -> None:
-        """Update replicas that a leader founded here with an older definition than the routes have; called now and then."""
-        for group, known in self.groups.items():
-            if (table := self._routed.get(group)) is not None and table.version > known.table.version:
-                self._take_definition(known, table)
+        """Update replicas that a leader created with an older definition than the routes have. Called periodically."""
+        for group, hosted in self.groups.items():
+            if (table := self._routed.get(group)) is not None and table.version > hosted.table.version:
+                self._take_definition(hosted, table)
 
     def drop_removed(self) -> None:
-        """Drop what this node is no member of any more by the routes, if no leader has told it so; called now and then."""
-        for known in list(self.groups.values()):
-            partition = known.partition
-            named = known.name == catalogue.GROUP or self._node.name in (*partition.replicas, *partition.log_replicas)
-            if not named and self._is_removed(known, partition.epoch):
-                self.drop(known.name)
+        """Drop replicas that the routes no longer list, in case the leader's message was lost. Called periodically."""
+        for hosted in list(self.groups.values()):
+            partition = hosted.partition
+            named = hosted.name == catalogue.GROUP or self._node.name in (*partition.replicas, *partition.log_replicas)
+            if not named and self._is_removed(hosted, partition.epoch):
+                self.drop(hosted.name)
 
-    def _is_removed(self, known: HostedGroup, config_lsn: int) -> bool:
-        """Return True if the members as of ``config_lsn``, which exclude this node, are the latest.
+    def _is_removed(self, hosted: HostedGroup, config_lsn: int) -> bool:
+        """Return True if the membership at ``config_lsn``, which excludes this node, shows that it was removed.
 
-        Not for a replica that knows of a later change; nor, as of the change that it was hosted with, for one that is still to be taught.
+        The replica must know of no later change, and must not have heard from a leader recently.
+        A learner is not in the membership under which it was created (``born``), so that one does not remove it.
         """
-        replica = known.replica
+        replica = hosted.replica
         later = config_lsn > replica.config_lsn or config_lsn == replica.config_lsn > replica.born
-        return later and known.silent_seconds() > FORGOTTEN_SECONDS
+        return later and hosted.silent_seconds() > FORGOTTEN_SECONDS
 
     def drop(self, group: str) -> None:
-        """Keep a replica no longer. Nothing is changed when the disk refuses."""
-        for fact in (_log_only(group), _born(group), _lacks_items(group)):
+        """Delete a replica. Nothing changes if the disk rejects the write."""
+        for fact in (_log_only_fact(group), _born_fact(group), _lacks_items_fact(group)):
             self._node.items.set_fact(fact, 0)
         self._node.items.drop(group, lazily=self._hub.formats.writes == NEWEST)
         logger.info("%s drops %s", self._node.name, group)
@@ -260,7 +281,7 @@ class Replicas:
     # --- snapshots ------------------------------------------------------------------------------------------------------
 
     def rebuild(self) -> None:
-        """Ask for the items of groups that have lost theirs; called now and then."""
+        """Fetch snapshots for the groups that lack their items. Called periodically."""
         for group in sorted(self.rebuilding & self.groups.keys()):
             source = self._source(self.groups[group].replica.members, self.groups[group].replica.leader_hint)
             if source is not None:
@@ -271,7 +292,7 @@ class Replicas:
         return leader if leader in others else next(iter(others), None)
 
     def fetch(self, group: str, need: NeedSnapshot) -> None:
-        """Fetch a snapshot in the background, one at a time per group; a log replica needs none and goes on after the LSN."""
+        """Fetch a snapshot in the background, one at a time per group. A log replica only skips ahead to the LSN."""
         if group in self._fetching:
             return
         task = asyncio.get_running_loop().create_task(self._fetch(group, need))
@@ -289,64 +310,68 @@ class Replicas:
         lsn = snapshot.lsn if with_items else need.lsn
         if not await self._store(hosted, lsn, snapshot, with_items=with_items) or not await node.keeping.make_durable():
             return
-        await self._backfilled(hosted)
+        await self._wait_for_backfill(hosted)
         if self.groups.get(group) is not hosted:
             return
         node.metrics.snapshots.inc()
         logger.info("%s has %s from %s: %d items at LSN %d", node.name, group, need.source, len(snapshot.rows), lsn)
-        # From now on the log says that everything up to there is in the table: it will be noticed if the table loses it.
-        installed = bind(self._installed, hosted, lsn, snapshot.config, with_items=with_items)
+        # Record in the WAL that the item table is complete up to this LSN, so that recovery notices if it loses data.
+        installed = partial(self._installed, hosted, lsn, snapshot.config, with_items=with_items)
         node.log.add(WalRecord(group, NO_BALLOT, lsn, (), lsn), installed)
 
     async def _store(self, hosted: HostedGroup, lsn: int, snapshot: Snapshot, *, with_items: bool) -> bool:
-        """Write a snapshot, as long as it is of use. Only a replica that may answer reads needs it in one transaction."""
+        """Write a snapshot, and return False if that fails or is no longer needed.
+
+        Only a replica that may serve reads needs it in one transaction. Others write it in slices.
+        """
         items, attempt, group = self._node.items, self._node.keeping.attempt, hosted.name
-        if not self._needs(hosted, lsn, with_items=with_items):
+        if not self._needs_snapshot(hosted, lsn, with_items=with_items):
             return False
         slices, applied, after = snapshot.slices(), items.applied(group), None
         while len(slices) > 1 and (group in self.rebuilding or not hosted.replica.votes):
-            if not attempt(bind(items.preload, group, slices[0], after)):
+            if not attempt(partial(items.preload, group, slices[0], after)):
                 return False
             after = place_of(slices.pop(0)[-1])
             await asyncio.sleep(SLICE_SECONDS)
             # An entry that was applied meanwhile may have overwritten a newer row.
-            if not self._needs(hosted, lsn, with_items=with_items) or items.applied(group) != applied:
+            if not self._needs_snapshot(hosted, lsn, with_items=with_items) or items.applied(group) != applied:
                 return False
 
         def install() -> None:
-            # In one transaction: of the log up to here, nobody knows after a restart what was chosen and what was replaced.
+            # Store the LSN in the same transaction: after a restart, committed and superseded entries before it look
+            # alike.
             items.set_fact(snapshot_fact(group), lsn)
             items.install(group, chain(*slices), lsn, snapshot.config, after)
             if with_items:
-                items.set_fact(_lacks_items(group), 0)
+                items.set_fact(_lacks_items_fact(group), 0)
 
         return attempt(install)
 
-    async def _backfilled(self, hosted: HostedGroup) -> None:
-        """A new replica may lead as soon as it joins, and only a leader answers strong reads of an index."""
+    async def _wait_for_backfill(self, hosted: HostedGroup) -> None:
+        """Wait for a new replica's indexes: it may lead as soon as it joins, and must then serve strong index reads."""
         until, indexes = self._clock() + BACKFILL_SECONDS, self._node.items.indexes
         while not hosted.replica.votes and self._clock() < until:
             if all(build.cursor is None for build in indexes.builds() if build.group == hosted.name):
                 return
             await asyncio.sleep(SLICE_SECONDS)
 
-    def _needs(self, hosted: HostedGroup, lsn: int, *, with_items: bool) -> bool:
+    def _needs_snapshot(self, hosted: HostedGroup, lsn: int, *, with_items: bool) -> bool:
         if self.groups.get(hosted.name) is not hosted or lsn < hosted.replica.first_lsn - 1:
             return False
-        # Items that are not there yet may come as of an LSN that the log has passed: they are brought up to it.
+        # A replica without items can use a snapshot that its log has passed, because it replays the later entries.
         return with_items if hosted.name in self.rebuilding else lsn > self._node.items.applied(hosted.name)
 
     def _installed(self, hosted: HostedGroup, lsn: int, config: Config, *, with_items: bool) -> None:
         if self.groups.get(hosted.name) is not hosted:
             return
         hosted.step(SnapshotInstalled(lsn, config.members))
-        goes_on = hosted.replica.first_lsn <= self._node.items.applied(hosted.name) + 1
-        if hosted.name in self.rebuilding and with_items and goes_on:
+        log_has_no_gap = hosted.replica.first_lsn <= self._node.items.applied(hosted.name) + 1
+        if hosted.name in self.rebuilding and with_items and log_has_no_gap:
             self.rebuilding.discard(hosted.name)
             hosted.has_items()
 
     def snapshot_part(self, group: HostedGroup, wanted: FetchSnapshot) -> Body:
-        """Some of the group's items, for a replica elsewhere that has none; or only how far they go, and the members."""
+        """Return the next part of a snapshot for another node, or only the LSN and members if it wants no items."""
         config = Config(group.replica.members, group.replica.config_lsn)
         if not wanted.items:
             return SnapshotPart(group.replica.applied_lsn, (), more=False, config=config)
@@ -356,7 +381,7 @@ class Replicas:
         return SnapshotPart(self._node.items.applied(group.name), rows, more, config)
 
     def all_rows(self, group: str) -> tuple[int, tuple[Row, ...]] | None:
-        """All rows of a group here, and the LSN they are as of; None when there are none (a log replica)."""
+        """Return a group's applied LSN and all its rows, or None if this replica has no items."""
         if self.groups[group].kept is not Kept.ITEMS:
             return None
         found: list[Row] = []
@@ -368,24 +393,25 @@ class Replicas:
         return self._node.items.applied(group), tuple(found)
 
     def close(self) -> None:
-        """Ask for nothing any more."""
+        """Cancel the snapshot fetches."""
         for task in self._fetching.values():
             task.cancel()
 
 
 def snapshot_fact(group: str) -> str:
-    """The fact that remembers the LSN of the last snapshot that was installed for ``group``."""
+    """Return the name of the fact that holds the LSN of the last installed snapshot."""
     return f"snapshot:{group}"
 
 
-def _born(group: str) -> str:
+def _born_fact(group: str) -> str:
+    """Return the name of the fact that holds the ``config_lsn`` at which the replica was created."""
     return f"born:{group}"
 
 
-def _lacks_items(group: str) -> str:
-    """The fact that the replica's items are still to be fetched."""
+def _lacks_items_fact(group: str) -> str:
+    """Return the name of the fact that is 1 while the replica's items are still to be fetched."""
     return f"lacks_items:{group}"
 
 
-def _log_only(group: str) -> str:
+def _log_only_fact(group: str) -> str:
     return f"log_only:{group}"

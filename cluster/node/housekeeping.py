@@ -17,16 +17,18 @@ logger = logging.getLogger("cluster")
 COMMIT_SECONDS = 1.0
 HOUSEKEEPING_SECONDS = 5.0
 COMPACT_BYTES = 8 * 1024 * 1024
-"""The WAL is tidied when it has grown so large (or twice as large as after the last time)."""
+"""The write-ahead log (WAL) is compacted once it exceeds both this size and twice its size after the last time."""
 TEACHING_ENTRIES = 100_000
-"""A leader keeps so many more entries for a new replica, which needs all that follow its snapshot."""
+"""The extra entries that a leader keeps for a new replica, which needs all that follow its snapshot."""
 CHECKPOINT_PAGES = 2048
-"""SQLite's own log is folded into the items when it has so many pages (8 MB): each change writes whole pages there, and whoever starts
-again, or scrubs, reads all of it."""
+"""SQLite's own log is checkpointed at this many pages (8 MB).
+
+Each change writes whole pages to it, and a restart or a scrub reads all of it.
+"""
 
 
 class Housekeeping:
-    """Of one node. ``resting``: whether the node is paused."""
+    """The periodic disk work of one node. ``resting`` returns True while the node is paused."""
 
     def __init__(
         self,
@@ -40,30 +42,31 @@ class Housekeeping:
         resting: Callable[[], bool],
     ) -> None:
         self._name, self._items, self._log, self._keeping = name, items, log, keeping
-        self._groups, self._archive, self._resting = groups, archive, resting
+        self._groups, self._archive, self._is_paused = groups, archive, resting
         self._durable: dict[str, int] = {}
         self._compacted_size = 0
-        self._forgotten = 0
+        self._truncated = 0
+        """The sum of the LSNs up to which the last compaction truncated the groups' logs."""
 
     async def run(self) -> None:
-        """Until cancelled."""
+        """Commit, sync and compact until cancelled."""
         async with asyncio.TaskGroup() as tasks:
             tasks.create_task(self._keep_committing())
-            tasks.create_task(self._keep_house())
+            tasks.create_task(self._sync_and_compact())
 
     async def _keep_committing(self) -> None:
         while True:
             await asyncio.sleep(COMMIT_SECONDS)
-            if not self._resting():
+            if not self._is_paused():
                 self._keeping.attempt(self._items.sweep)
                 self._keeping.commit()
 
-    async def _keep_house(self) -> None:
-        # Each node at a moment of its own: its disk is busy then, and a write needs two of three.
+    async def _sync_and_compact(self) -> None:
+        # Stagger the nodes: this work keeps a disk busy, and a write needs two of three disks.
         await asyncio.sleep(HOUSEKEEPING_SECONDS * crc32(self._name.encode()) / 2**32)
         while True:
             await asyncio.sleep(HOUSEKEEPING_SECONDS)
-            if self._resting():
+            if self._is_paused():
                 continue
             if self._items.changed_since_durable:
                 applied = {group: self._items.applied(group) for group in self._groups}
@@ -72,12 +75,12 @@ class Housekeeping:
                 self._durable = applied
             if self._items.log_pages >= CHECKPOINT_PAGES:
                 await self._keeping.checkpoint()
-            keep_after = {group: self._may_forget(group) for group in self._groups}
+            keep_after = {group: self._truncatable_lsn(group) for group in self._groups}
             if self._worth_compacting(sum(keep_after.values())):
                 await self._compact(keep_after)
 
-    def _may_forget(self, group: str) -> int:
-        """The LSN up to which a group's log is needed by nobody: durable in the table, archived, and old."""
+    def _truncatable_lsn(self, group: str) -> int:
+        """Return the LSN up to which a group's entries can be dropped: durable in the table, archived, and old."""
         durable = self._durable.get(group, 0)
         if self._groups[group].replica.teaches and not (self._archive and self._archive.is_tight):
             durable -= TEACHING_ENTRIES
@@ -85,14 +88,14 @@ class Housekeeping:
             return self._archive.may_forget(group, durable)
         return max(0, durable - backlog.KEEP_ENTRIES)
 
-    def _worth_compacting(self, forgettable: int) -> bool:
+    def _worth_compacting(self, truncatable: int) -> bool:
         """Return True if the log has grown, or if its budget is tight and some of it has been archived."""
         if self._log.size > max(COMPACT_BYTES, 2 * self._compacted_size):
             return True
-        return self._archive is not None and self._archive.is_tight and forgettable > self._forgotten
+        return self._archive is not None and self._archive.is_tight and truncatable > self._truncated
 
     async def _compact(self, keep_after: dict[str, int]) -> None:
-        self._forgotten = sum(keep_after.values())
+        self._truncated = sum(keep_after.values())
         for name, upto in keep_after.items():
             if name in self._groups:
                 self._groups[name].replica.truncate(upto)

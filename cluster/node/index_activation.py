@@ -1,4 +1,4 @@
-"""autoadmin makes a new index ACTIVE when most replicas of every partition have backfilled it (shell)."""
+"""Make a new index ACTIVE once a majority of each partition's replicas have backfilled it (shell)."""
 
 import asyncio
 import contextlib
@@ -17,40 +17,46 @@ ASK_SECONDS = 0.5
 
 
 class IndexActivation:
-    """On every node. It acts while ``leads`` says that the node is autoadmin, and has no timer unless an index is CREATING."""
+    """Polls the replicas while an index is CREATING.
+
+    Every node has an instance, which acts only while ``leads`` says that the node leads the catalogue of tables.
+    """
 
     def __init__(self, node: str, hub: Hub, leads: Callable[[], bool]) -> None:
         self._node, self._hub, self._leads = node, hub, leads
         self._tables: list[Table] = []
-        self._wanted = asyncio.Event()
+        self._has_new_indexes = asyncio.Event()
 
     def take_routes(self, tables: Sequence[Table]) -> None:
-        """The catalogue has changed."""
+        """Note which of the current tables have an index that is CREATING."""
         self._tables = [table for table in tables if any(index.status == "CREATING" for index in table.indexes)]
         if self._tables:
-            self._wanted.set()
+            self._has_new_indexes.set()
         else:
-            self._wanted.clear()
+            self._has_new_indexes.clear()
 
     async def run(self) -> None:
-        """Until cancelled."""
-        while await self._wanted.wait():
+        """Activate the indexes that are ready, until cancelled."""
+        while await self._has_new_indexes.wait():
             await asyncio.sleep(POLL_SECONDS)
             if self._leads():
                 await asyncio.gather(*map(self._activate, self._tables))
 
     async def _activate(self, table: Table) -> None:
-        ready = set.intersection(*await asyncio.gather(*(self._ready(table, part) for part in table.hosted)))
+        by_partition = await asyncio.gather(
+            *(self._complete_on_majority(table, partition) for partition in table.hosted)
+        )
+        ready = set.intersection(*by_partition)
         indexes = tuple(replace(index, status="ACTIVE") if index.id in ready else index for index in table.indexes)
         if indexes != table.indexes:
             await redefine(self._hub, self._node, [self._node], table, replace(table, indexes=indexes, updated_at=None))
 
-    async def _ready(self, table: Table, partition: Partition) -> set[str]:
+    async def _complete_on_majority(self, table: Table, partition: Partition) -> set[str]:
         group = catalogue.group_of(table, partition)
-        answers = await asyncio.gather(*(self._complete(node, group) for node in partition.replicas))
+        answers = await asyncio.gather(*(self._complete_on_node(node, group) for node in partition.replicas))
         return {index.id for index in table.indexes if 2 * sum(index.id in ids for ids in answers) > len(answers)}
 
-    async def _complete(self, node: str, group: str) -> set[str]:
+    async def _complete_on_node(self, node: str, group: str) -> set[str]:
         with contextlib.suppress(Unreachable, NoAnswer):
             answer = await self._hub.ask(self._node, node, WhatIndexes(group), timeout_seconds=ASK_SECONDS)
             if isinstance(answer, IndexesAre):

@@ -1,4 +1,10 @@
-"""A storage node: its disk, the replicas it hosts, and the timers that drive them (shell)."""
+"""A storage node: its disk, the replicas it hosts, and the timers that drive them (shell).
+
+The node passes each message from the hub (the zone's transport) to the right replica or background task. Its replicas
+share one write-ahead log and one item table. A *group* is a partition's replication group. The *catalogue* is the group
+that stores all table definitions, or *routes*, which nodes fetch from MemDS, the metadata store. *Autoadmin* is the
+control plane, and runs on the catalogue's leader.
+"""
 
 import asyncio
 import contextlib
@@ -78,15 +84,15 @@ logger = logging.getLogger("cluster")
 
 TICK_SECONDS = 0.05
 _CLOCK_SECONDS = 0.001
-"""What a timer of the event loop may be early."""
+"""How early a timer of the event loop may fire."""
 ROUTES_SECONDS = 1.0
 REPORT_SECONDS = 1.0
 HAND_OVER_SECONDS = 1.0
-"""A planned stop waits so long for others to take over."""
+"""How long a planned stop waits for other nodes to take over leadership."""
 
 
 class StorageNode:
-    """Opened from its files, run until cancelled, closed or crashed; then a new one may be opened from the same files."""
+    """One run of a storage node. The constructor recovers its state from disk, so a restart makes a new instance."""
 
     regions: Regions | None = None
     """The zone's gateway, if there are several regions."""
@@ -113,14 +119,14 @@ class StorageNode:
         self._barrier = ReadBarrier(settings.name, hub)
         self._routes_version = -1
         self._fsyncs: list[float] = []
-        self._look_for_routes = asyncio.Event()
+        self._routes_changed = asyncio.Event()
         wal = Wal(disk)
         recovery = wal.recover()
         self.items = ItemTable(disk)
         self.log = GroupCommit(wal, worker, took=self._fsync_took, name=settings.name)
         self.keeping = TableKeeping(settings.name, items=self.items, log=self.log, disk=disk)
         self.lost = recovery.lost_among(self.items.groups())
-        """Groups that may have lost promises or entries of theirs to a damaged disk."""
+        """Groups that may have lost Paxos promises or log entries to disk damage."""
         wal.settle(self.lost)
         self.replicas = Replicas(
             self,
@@ -140,7 +146,7 @@ class StorageNode:
         self._make_background_work(settings, hub)
 
     def _make_background_work(self, settings: NodeSettings, hub: Hub) -> None:
-        self._house = Housekeeping(
+        self._housekeeping = Housekeeping(
             settings.name, items=self.items, log=self.log, keeping=self.keeping, groups=self.groups,
             archive=self.archive, resting=lambda: self.paused,
         )  # fmt: skip
@@ -179,7 +185,7 @@ class StorageNode:
         )
 
     def _make_archive(self, archive: Archive) -> NodeArchive:
-        made = NodeArchive(
+        node_archive = NodeArchive(
             self.name,
             archive,
             groups=self.groups,
@@ -190,17 +196,20 @@ class StorageNode:
             stalled=lambda: self._faults.archive_stalled(self.name),
             resting=lambda: self.paused,
         )
-        self.metrics.show_archive(made.views, lambda: made.spent)
-        return made
+        self.metrics.show_archive(node_archive.views, lambda: node_archive.spent)
+        return node_archive
 
     async def run(self) -> None:
-        """Serve until cancelled; raises :class:`TableDamaged` (in a group): close it then, and open it anew from its files."""
+        """Serve until cancelled.
+
+        If this raises an exception group with :class:`TableDamaged`, close the node and open it again.
+        """
         self._hub.attach(self.name, self, at_once=self.answered_at_once, begin=self.begin)
         try:
             async with asyncio.TaskGroup() as tasks:
                 for work in (
-                    self.log.run, self._tick, self._keep_hosting, self.keeping.fall,
-                    self._house.run, self._transactions.run, self._expiry.run, self._activation.run,
+                    self.log.run, self._tick, self._follow_routes, self.keeping.fall,
+                    self._housekeeping.run, self._transactions.run, self._expiry.run, self._activation.run,
                     self._keep_reporting, self.autoadmin.run, self._heal, self.scrub.run,
                     self.split_planner.run, self._splitter.run,
                 ):  # fmt: skip
@@ -211,21 +220,21 @@ class StorageNode:
             self._hub.detach(self.name)
 
     async def hand_over(self) -> None:
-        """Give up leadership of every group, as far as others can take it, before a planned stop: nobody waits for a lease then."""
+        """Transfer leadership where possible before a planned stop, so that no group waits for a lease to expire."""
         at = self._clock()
         leads = [group for group in self.groups.values() if group.leads()]
         for group in leads:
             health = group.replica.health(at)
-            able = [node for node, peer in health.peers.items() if peer.holds_items] if health is not None else []
-            if health is not None and able:
-                successor = min(able, key=lambda node: (health.peers[node].silent_seconds, node))
+            candidates = [node for node, peer in health.peers.items() if peer.holds_items] if health is not None else []
+            if health is not None and candidates:
+                successor = min(candidates, key=lambda node: (health.peers[node].silent_seconds, node))
                 group.step(HandOver(successor))
         give_up_at = at + HAND_OVER_SECONDS
         while any(group.leads() for group in leads) and self._clock() < give_up_at:
             await asyncio.sleep(TICK_SECONDS)
 
     async def close(self, *, crash: bool = False) -> None:
-        """Let go of the files; a ``crash`` loses what was neither fsynced nor committed. :meth:`run` must have ended."""
+        """Close the files after :meth:`run` has ended. A ``crash`` loses what was neither fsynced nor committed."""
         self.replicas.close()
         if self.archive is not None:
             await self.archive.close()
@@ -233,7 +242,7 @@ class StorageNode:
         self.keeping.close(crash=crash)
 
     def condemn(self, reason: str) -> None:
-        """The item table is damaged: the node is to be opened anew, with another one."""
+        """Mark the item table as damaged, so that the node restarts with a new one."""
         self.keeping.condemn(reason)
 
     def sheds_writes(self) -> bool:
@@ -241,26 +250,26 @@ class StorageNode:
         return self.archive is not None and self.archive.sheds
 
     def wall_clock(self) -> float:
-        """UTC epoch seconds as this node believes."""
+        """Return this node's time in UTC epoch seconds, including any injected skew."""
         return self._faults.wall_clock(self.name)
 
-    # --- the transport's side -------------------------------------------------------------------------------------------
+    # --- messages and requests ------------------------------------------------------------------------------------------
 
-    def _up(self, name: str) -> HostedGroup | None:
-        """The replica of this group here, unless a fault holds it down."""
+    def _live_group(self, name: str) -> HostedGroup | None:
+        """Return this node's replica of a group, or None if it has none or an injected fault has taken it down."""
         group = self.groups.get(name)
         if group is None or self._faults.quiet:
             return group
         return None if self._faults.replica_down(self.name, group.table.name, group.partition.id) else group
 
     def on_message(self, sender: str, body: Body) -> None:
-        """Replication, or a nudge."""
+        """Dispatch a one-way message."""
         if isinstance(body, Replicate):
             for name, message in body.messages:
-                if (group := self._up(name)) is not None:
+                if (group := self._live_group(name)) is not None:
                     group.receive(sender, message)
         elif isinstance(body, RoutesChanged):
-            self._look_for_routes.set()
+            self._routes_changed.set()
         elif isinstance(body, FleetNow):
             self.healer.fleet_is(body)
             self.keeping.attempt(partial(self.replicas.catalogue_is, body.catalogue, body.config_lsn))
@@ -274,10 +283,10 @@ class StorageNode:
             self.keeping.attempt(partial(self.replicas.dropped, body))
 
     def answered_at_once(self, body: Body) -> Body | None:
-        """The answer to a read of one item, which nothing has to be waited for; None: it is to be asked in the usual way."""
+        """Answer a read of one item or of the commit LSN without waiting, or return None to use :meth:`on_request`."""
         if type(body) is not ReadItem:
-            return committed_in(self._up(body.group)) if type(body) is WhatCommitted else None
-        group = self._up(body.group)
+            return committed_in(self._live_group(body.group)) if type(body) is WhatCommitted else None
+        group = self._live_group(body.group)
         if group is None or (not body.strong and self._barrier.holds(group, body)):
             return None
         if not self._faults.quiet and self._faults.node_fails(self.name, "read", group.table.name):
@@ -285,7 +294,7 @@ class StorageNode:
         return group.requests.answer_at_once(body)
 
     def begin(self, body: Body, reply: Callable[[Body], None]) -> bool:
-        """Begin a write that depends on nothing, without a task; False: it is to be asked in the usual way."""
+        """Start an unconditional write without a task, or return False to use :meth:`on_request`."""
         if type(body) is not Overwrite or not self._faults.quiet or (group := self.groups.get(body.group)) is None:
             return False
         return group.requests.begin(body, reply)
@@ -302,28 +311,28 @@ class StorageNode:
             return Refused(ErrorKind.CORRUPT, str(error))
 
     async def _answer(self, body: Body, deadline: float) -> Body:
-        if isinstance(body, WriteItem | Overwrite) and (group := self._up(body.group)) is not None:
-            return await self._asked_of(group, body, deadline)
+        if isinstance(body, WriteItem | Overwrite) and (group := self._live_group(body.group)) is not None:
+            return await self._serve_item_request(group, body, deadline)
         if isinstance(body, WhatRoutes):
             return self._routes(body.known)
         if isinstance(body, WhatIndexes):
             return self._indexes(body.group)
         if isinstance(body, CountItems):
-            return count(self.items, self._up(body.group), body.after)
+            return count(self.items, self._live_group(body.group), body.after)
         if isinstance(body, HostReplica):
             return await self.replicas.host(body)
         if isinstance(body, WhatDigest | WhatPrints | WhatRow):
             return await self.scrub.answer(body, deadline)
         if isinstance(body, SplitRequest):
-            return await self._splitter.answer(self._up(body.group), body)
+            return await self._splitter.answer(self._live_group(body.group), body)
         if not isinstance(body, ItemRequest | FetchSnapshot):
             return Refused(ErrorKind.INTERNAL, "not a request for a storage node")
-        group = self._up(body.group)
+        group = self._live_group(body.group)
         if group is None:
             return self._not_hosted(body)
         if isinstance(body, FetchSnapshot):
             return self.replicas.snapshot_part(group, body)
-        return await self._asked_of(group, body, deadline)
+        return await self._serve_item_request(group, body, deadline)
 
     def _not_hosted(self, body: ItemRequest | FetchSnapshot) -> Body:
         if (redirect := self._splitter.redirect(body.group)) is not None:
@@ -332,18 +341,18 @@ class StorageNode:
             return Refused(ErrorKind.UNAVAILABLE, f"{self.name} does not host {body.group}")
         return NotLeader(None, "not_hosted")
 
-    async def _asked_of(self, group: HostedGroup, body: ItemRequest, deadline: float) -> Body:
+    async def _serve_item_request(self, group: HostedGroup, body: ItemRequest, deadline: float) -> Body:
         operation = "write" if isinstance(body, WRITING) else "read"
         if self._faults.node_fails(self.name, operation, group.table.name):
             return group.requests.refuse(body)
         if self._barrier.holds(group, body):
             await self._barrier.wait(group)
-            if self._up(group.name) is not group:
+            if self._live_group(group.name) is not group:
                 return self._not_hosted(body)
         return await group.answer(body, deadline)
 
     def _indexes(self, name: str) -> Body:
-        if (group := self._up(name)) is None or group.kept is not Kept.ITEMS:
+        if (group := self._live_group(name)) is None or group.kept is not Kept.ITEMS:
             return Refused(ErrorKind.UNAVAILABLE, f"{self.name} has no items of {name}")
         return index_sizes(self.items, name)
 
@@ -356,7 +365,7 @@ class StorageNode:
         return Routes(version, None if version == known else self.tables())
 
     def tables(self) -> tuple[Table, ...]:
-        """The catalogue as its replica here has it."""
+        """Return all tables in this node's replica of the catalogue."""
         _, rows = self.replicas.all_rows(catalogue.GROUP) or (0, ())
         return tuple(catalogue.table_in(msgspec.msgpack.decode(row.body)) for row in rows)
 
@@ -371,7 +380,7 @@ class StorageNode:
             self._hub.notify(self.name, self._settings.memds, RoutesChanged())
 
     def members_changed(self, group: str, members: Members) -> None:
-        """A change of members was committed here; the next look of the healer tells autoadmin."""
+        """Log a committed membership change. The healer reports it to autoadmin on its next round."""
         logger.info("%s: %s consists of %s", self.name, group, ", ".join(names(members)))
 
     # --- timers ---------------------------------------------------------------------------------------------------------
@@ -379,12 +388,12 @@ class StorageNode:
     async def _tick(self) -> None:
         loop = asyncio.get_running_loop()
         while True:
-            # All nodes of a machine at the same time: what they have to say then leaves together.
+            # All nodes of a machine tick at the same moment, so that their messages are sent together.
             await asyncio.sleep(TICK_SECONDS - loop.time() % TICK_SECONDS + _CLOCK_SECONDS)
             if self.paused:
                 continue
             at = self._clock()
-            for group in filter(None, map(self._up, list(self.groups))):
+            for group in filter(None, map(self._live_group, list(self.groups))):
                 group.tick(at)
             self._outgoing.hurry()
 
@@ -392,6 +401,7 @@ class StorageNode:
         await self.healer.run(lambda: self.paused)
 
     async def _keep_reporting(self) -> None:
+        """Send autoadmin a heartbeat every second, and run the checks that have no timer of their own."""
         while True:
             if not self.paused:
                 took, self._fsyncs = self._fsyncs, []
@@ -411,12 +421,12 @@ class StorageNode:
         self._fsyncs.append(seconds)
 
     def _evaluate_catalogue(self, request: WriteRequest, table: Table, old: Item | None) -> WriteResult:
-        """As the catalogue does, with new partitions placed by autoadmin, which is here if the write is."""
+        """Evaluate a write to the catalogue. Only its leader does, so this node is autoadmin and places partitions."""
         return catalogue.evaluate(
             request, table, old, fleet=self.healer.fleet(), tables=self.tables, at=self.wall_clock()
         )
 
-    async def _keep_hosting(self) -> None:
+    async def _follow_routes(self) -> None:
         while True:
             with contextlib.suppress(Unreachable, NoAnswer):
                 answer = await self._hub.ask(
@@ -424,17 +434,17 @@ class StorageNode:
                 )
                 if isinstance(answer, Routes) and answer.tables is not None:
                     self.keeping.attempt(partial(self._take_routes, answer.version, answer.tables))
-            self._look_for_routes.clear()
+            self._routes_changed.clear()
             # Not wait_for: in Python 3.11 it swallows a cancellation that comes just when the event does.
             with contextlib.suppress(TimeoutError):
                 async with asyncio.timeout(ROUTES_SECONDS):
-                    await self._look_for_routes.wait()
+                    await self._routes_changed.wait()
 
     def _take_routes(self, version: int, tables: tuple[Table, ...]) -> None:
         # A zone's catalogue may be behind what this node has acted upon: an old list must not drop a new table.
         if version < self.items.fact("routes_version"):
             return
-        # Written down before anything is hosted: after a power-off, no older list may drop what was hosted by this one.
+        # Store the version first, so that after a power failure an older list cannot drop what this one created.
         self.items.set_fact("routes_version", version)
         self.replicas.take_routes(tables)
         self._expiry.take_routes(tables)
@@ -449,8 +459,8 @@ class StorageNode:
         """Fetch a snapshot in the background."""
         self.replicas.fetch(group, need)
 
-    # --- for people -----------------------------------------------------------------------------------------------------
+    # --- status ---------------------------------------------------------------------------------------------------------
 
     def views(self) -> list[GroupView]:
-        """The state of every replica here."""
+        """Return the state of every replica here."""
         return [group.view() for group in self.groups.values()]

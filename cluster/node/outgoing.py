@@ -8,18 +8,19 @@ from cluster.transport.hub import Hub
 
 
 class Outgoing:
-    """Of the node ``name``."""
+    """The outgoing replication messages of the node ``name``."""
 
     def __init__(self, name: str, hub: Hub) -> None:
         self._name, self._hub = name, hub
         self._now: dict[str, list[tuple[str, PeerMessage]]] = defaultdict(list)
         self._later: dict[str, dict[str, Committed]] = defaultdict(dict)
-        """By node and group: the newest of what waits for company."""
+        """By node and group, the latest commit notice that has been deferred."""
 
     def send(self, to: str, group: str, message: PeerMessage) -> None:
-        """Gather what goes to the same node during one turn of the loop.
+        """Queue a message. All messages to one node in one iteration of the event loop are sent together.
 
-        A :class:`Committed`, which nobody waits for, goes at the next :meth:`hurry`, unless an Accept says as much before then.
+        A :class:`Committed` is not urgent, so it waits for the next :meth:`hurry`. An :class:`Accept` before then
+        replaces it, because that carries the commit position too.
         """
         if type(message) is Committed:
             self._later[to][group] = message

@@ -24,20 +24,23 @@ from cluster.replication.messages import Ballot, Committed
 from cluster.transport.hub import Hub, NoAnswer, Outcome
 
 WAIT_SECONDS = 0.1
-"""The longest wait. Routers are more patient, so the read stays in its zone."""
+"""The longest wait. It is below the router's timeout, so the read is not retried in another zone."""
 SEARCHED_ENTRIES = 64
 """With more unapplied entries, a read waits without searching them for its key."""
 
 
 class ReadBarrier:
-    """Of the storage node ``name``."""
+    """Delays eventual reads on the storage node ``name`` until its replicas have caught up."""
 
     def __init__(self, name: str, hub: Hub) -> None:
         self._name, self._hub = name, hub
         self._waiting: dict[asyncio.Event, tuple[HostedGroup, int]] = {}
         """Each waiting read, with the LSN that its replica must apply."""
         self._stalled: WeakKeyDictionary[HostedGroup, tuple[Ballot, int]] = WeakKeyDictionary()
-        """What a read has waited for in vain. No other read waits until the replica applies it, or follows a new leader."""
+        """The ballot and LSN for which a read timed out.
+
+        No other read waits until the replica applies that LSN, or follows a new leader.
+        """
 
     def holds(self, group: HostedGroup, body: Body) -> bool:
         """Return True if ``body`` is an eventual read that could miss an acknowledged write, and should :meth:`wait`."""
@@ -51,46 +54,46 @@ class ReadBarrier:
             return False
         if isinstance(body, ReadPage | ReadIndex) or unapplied > SEARCHED_ENTRIES:
             return True
-        # An entry contains the partition keys that it changes. A match elsewhere in it only costs a question.
+        # An entry's bytes contain the partition keys that it changes. A false match only costs a request to the leader.
         key = body.key.partition_key if isinstance(body, ReadItem) else body.partition_key
         return any(key in entry.payload for entry in replica.unapplied())
 
     async def wait(self, group: HostedGroup) -> None:
         """Return when the replica has applied the committed part of its log, or after ``WAIT_SECONDS``."""
-        replica, passed = group.replica, asyncio.Event()
+        replica, released = group.replica, asyncio.Event()
         leader, ballot, last = replica.leader_hint, replica.ballot, replica.last_lsn
         assert leader is not None
 
-        def on_outcome(came: Outcome) -> None:
-            if passed not in self._waiting or isinstance(came, NoAnswer):
+        def on_outcome(outcome: Outcome) -> None:
+            if released not in self._waiting or isinstance(outcome, NoAnswer):
                 return
-            if isinstance(came, CommittedIs):
-                self._waiting[passed] = group, min(last, came.committed.committed)
-                group.receive(leader, came.committed)
+            if isinstance(outcome, CommittedIs):
+                self._waiting[released] = group, min(last, outcome.committed.committed)
+                group.receive(leader, outcome.committed)
                 self.applied()
             else:
-                passed.set()
+                released.set()
 
-        self._waiting[passed] = group, last
+        self._waiting[released] = group, last
         try:
             self._hub.ask_then(self._name, leader, WhatCommitted(group.name), on_outcome, timeout_seconds=WAIT_SECONDS)
             with contextlib.suppress(TimeoutError):
                 async with asyncio.timeout(WAIT_SECONDS):
-                    await passed.wait()
+                    await released.wait()
         finally:
-            del self._waiting[passed]
-        if not passed.is_set():
+            del self._waiting[released]
+        if not released.is_set():
             self._stalled[group] = ballot, last
 
     def applied(self) -> None:
         """Release the reads whose replicas have applied enough."""
-        for passed, (group, lsn) in self._waiting.items():
+        for released, (group, lsn) in self._waiting.items():
             if group.replica.applied_lsn >= lsn:
-                passed.set()
+                released.set()
 
 
 def committed_in(group: HostedGroup | None) -> Body:
-    """The answer to :class:`WhatCommitted`. Only a ballot's leader may say which of its entries are committed."""
+    """Return the answer to :class:`WhatCommitted`. Only a ballot's leader may say which of its entries are committed."""
     if group is None or not group.leads():
         return NotLeader(None, "not_leader")
     return CommittedIs(Committed(group.replica.ballot, group.replica.commit_lsn))

@@ -12,7 +12,11 @@ ASK_SECONDS = 1.0
 
 
 async def redefine(hub: Hub, sender: str, replicas: Sequence[str], expected: Table, changed: Table) -> bool:
-    """Ask the catalogue's ``replicas`` once. False: not done, or unknown; try again with the table that the routes bring."""
+    """Replace the definition ``expected`` with ``changed`` (compare-and-set), and return True on success.
+
+    Each of the catalogue's ``replicas`` is tried once, to find the leader. After False the write may or may not have
+    happened: retry with the table's next known definition.
+    """
     write = WriteItem(catalogue.GROUP, catalogue.item_key(expected.name), catalogue.redefinition(expected, changed))
     nodes = list(replicas)
     for node in nodes:

@@ -19,7 +19,7 @@ class NodeSettings:
     timing: Timing
     catalogue: Table
     nodes: tuple[str, ...]
-    """All storage nodes of the region: where replicas may go."""
+    """All storage nodes of the region."""
     patience: HealingTimeouts
     scrub: ScrubSettings = dataclasses.field(default_factory=ScrubSettings)
     splits: SplitConfig = dataclasses.field(default_factory=SplitConfig)

@@ -1,4 +1,8 @@
-"""Finds a node's hot and large partitions, and plans their splits in the catalogue (shell)."""
+"""Finds a node's hot and large partitions, and plans their splits in the catalogue (shell).
+
+A partition is *hot* while it throttles requests. To *weigh* it is to add up its bytes by key hash. A plan adds two
+child partitions to the table's definition in the catalogue, and ``splitter.py`` carries it out.
+"""
 
 import asyncio
 import logging
@@ -25,14 +29,17 @@ from cluster.storage.table import TableDamaged
 logger = logging.getLogger("cluster")
 
 WEIGH_SECONDS = 60.0
-"""A partition that changes is weighed so often, once its node's file is larger than the limit of one partition."""
+"""The interval at which changed partitions are weighed, once the node's file exceeds the limit of one partition."""
 SLICE_SECONDS = 0.02
 WEIGHED_RANGES = 4096
-"""Bytes are added up in so many equal ranges of a partition."""
+"""The number of equal hash ranges in which a partition's bytes are added up."""
 
 
 class SplitPlanner:
-    """Of one node. It has no timer: the node calls :meth:`look` every second. ``redefine`` compares and sets a table."""
+    """Plans the splits of one node, which calls :meth:`look` every second.
+
+    ``redefine`` is a compare-and-set of a table's definition. ``fleet`` returns the health of all storage nodes.
+    """
 
     def __init__(
         self,
@@ -47,15 +54,18 @@ class SplitPlanner:
         self._node, self._config, self._groups = node, config, groups
         self._formats, self._fleet, self._redefine = formats, fleet, redefine
         self.tables: Sequence[Table] = ()
-        """The routes, as the node last heard them."""
+        """The latest table definitions that the node has received."""
         self._due: asyncio.Queue[tuple[HostedGroup, list[int]]] = asyncio.Queue()
-        """Groups with their sample of requested positions; without one they are to be weighed."""
+        """The groups to examine, each with a sample of requested key hashes. An empty sample means: check the size."""
         self._weigh_at = float("-inf")
         self._small_at: WeakKeyDictionary[HostedGroup, int] = WeakKeyDictionary()
         """The LSN at which a group was last found below the limit."""
 
     def look(self, at: float) -> None:
-        """Queue what is due. A follower counts as well when it is hot, because eventual reads may throttle only there."""
+        """Queue the groups that are hot or due for weighing.
+
+        Hot followers count too, because eventual reads may be throttled only there.
+        """
         if at >= self._weigh_at and self._due.empty():
             self._weigh_at = at + WEIGH_SECONDS
             if self._config.enabled and self._node.items.file_bytes() > self._config.partition_bytes:
@@ -67,7 +77,7 @@ class SplitPlanner:
                     self._due.put_nowait((group, sample))
 
     async def run(self) -> None:
-        """Until cancelled."""
+        """Decide whether to split each queued group, until cancelled."""
         while True:
             group, sample = await self._due.get()
             try:
@@ -111,11 +121,16 @@ class SplitPlanner:
             return NoSplit.DISABLED
         if len(lineage.leaves(table)) >= self._config.max_partitions:
             return NoSplit.PARTITION_LIMIT
+        # The children replace the parent, so its replicas do not count as load.
         others = [lineage.rerouted(each, parent.id, ()) if each.id == table.id else each for each in self.tables]
         zones = order_of(parent)
         placed = placement.place(len(lineage.HALVES), zones, self._fleet(), others)
-        if placed is None or any({*map(zone_of, c.replicas)} != {*c.zones[: len(c.replicas)]} for c in placed):
+        if placed is None:
             return NoSplit.ZONE_UNAVAILABLE
+        for child in placed:
+            wanted_zones = set(child.zones[: len(child.replicas)])
+            if {zone_of(node) for node in child.replicas} != wanted_zones:
+                return NoSplit.ZONE_UNAVAILABLE
         try:
             self._formats.require("partition splits")
         except StoreError:
@@ -126,6 +141,8 @@ class SplitPlanner:
 
 def _may_split(group: HostedGroup) -> bool:
     """Return True for a serving, routed partition of an ordinary table that has no split planned."""
-    table, own = group.table, group.partition.id
-    routed = any(partition.id == own for partition in table.partitions) and not lineage.planned(table, own)
+    table, partition_id = group.table, group.partition.id
+    routed = any(partition.id == partition_id for partition in table.partitions) and not lineage.planned(
+        table, partition_id
+    )
     return routed and group.name != catalogue.GROUP and not group.stopped and group.cutover.is_open()

@@ -1,6 +1,11 @@
-"""Carries out planned splits for the groups that a node leads: fill, seal, publish, retire (shell).
+"""Carry out the planned partition splits of the groups that a node leads (shell).
 
-Every step follows from the catalogue and the group's rows, so whoever leads next goes on. docs/dynamodb/partitions.md has the whole sequence.
+A split has four steps. Two child partitions *fill* themselves with their parent's rows. The parent is *sealed*, and
+accepts no more writes. The children are *published* in the catalogue of tables, so that routers use them. Finally the
+parent is *retired*.
+
+The next step always follows from the catalogue and the group's rows, so a new leader can continue a split.
+docs/dynamodb/partitions.md has the whole sequence.
 """
 
 import asyncio
@@ -29,17 +34,22 @@ logger = logging.getLogger("cluster")
 ASK_SECONDS = 1.5
 RETRY_SECONDS = 0.25
 SLICE_SECONDS = 0.05
-"""The pause after a slice, which leaves the loop and the disk to customers."""
+"""The pause after each batch of rows, which leaves the event loop and the disk to customers."""
 COPY_BYTES_PER_SECOND = 512 * 1024
-"""Of one child. Logs, tables and the archive write each byte many times; a faster copy can fill the disk's queue until requests time out."""
+"""The limit for one child.
+
+Logs, tables and the archive write each byte many times, so a faster copy can fill the disk's queue until requests time
+out.
+"""
 SIBLING_SECONDS = 0.2
-"""A child that has caught up waits so long at the parent for its sibling. The parent is sealed only while both wait."""
+"""How long a child that has caught up waits for its sibling. The parent is sealed only while both wait."""
 
 
 class Splitter:
-    """Of one node. It has no timer unless a table is being split.
+    """Runs the splits of one node. It has no timer unless a table is being split.
 
-    ``redefine`` compares and sets a table; ``archived``: whether a group's whole log is in the archive; ``resting``: the node is paused.
+    ``redefine`` is a compare-and-set of a table's definition. ``archived`` returns True if a group's whole log is in
+    the archive, and ``resting`` while the node is paused.
     """
 
     def __init__(
@@ -53,32 +63,32 @@ class Splitter:
         resting: Callable[[], bool],
     ) -> None:
         self._node, self._groups, self._time = node, groups, hub.time
-        self._redefine, self._archived, self._resting = redefine, archived, resting
+        self._redefine, self._archived, self._is_paused = redefine, archived, resting
         self._leaders = Leaders(node.name, hub=hub, patience=ASK_SECONDS)
         self._tables: dict[str, Table] = {}
-        self._wanted = asyncio.Event()
+        self._has_splits = asyncio.Event()
         self._busy: set[str] = set()
         self._waiting: WeakKeyDictionary[HostedGroup, dict[str, float]] = WeakKeyDictionary()
         """By parent: until when each child waits."""
 
     def take_routes(self, tables: Sequence[Table]) -> None:
-        """The catalogue has changed."""
+        """Record the current table definitions, and start or stop working on splits."""
         self._tables = {table.id: table for table in tables}
         if any(table.unrouted for table in tables):
-            self._wanted.set()
+            self._has_splits.set()
         else:
-            self._wanted.clear()
+            self._has_splits.clear()
 
     def redirect(self, group: str) -> NotLeader | None:
-        """For a request to a group that is not here: its successors, however long ago it was split."""
+        """Return a redirect to the partitions that replaced a group, however long ago, or None if it was not split."""
         table_id, _, partition_id = group.rpartition("/")
         successors = lineage.successors(self._tables[table_id], partition_id) if table_id in self._tables else ()
         return NotLeader(None, "split", successors) if successors else None
 
     async def run(self) -> None:
-        """Until cancelled."""
+        """Advance every split in which this node leads a group, until cancelled."""
         async with asyncio.TaskGroup() as tasks:
-            while await self._wanted.wait():
+            while await self._has_splits.wait():
                 for name, group in self._groups.items():
                     if name not in self._busy and self._leads(group) and not group.cutover.is_open():
                         self._busy.add(name)
@@ -86,7 +96,7 @@ class Splitter:
                 await asyncio.sleep(RETRY_SECONDS)
 
     def _leads(self, group: HostedGroup) -> bool:
-        return group.leads() and not self._resting()
+        return group.leads() and not self._is_paused()
 
     async def _advance(self, group: HostedGroup) -> None:
         try:
@@ -94,7 +104,7 @@ class Splitter:
                 while self._leads(group) and group.cutover.stage() is Stage.FILLING and await self._fill(group):
                     pass
                 if group.cutover.stage() is Stage.SEALED:
-                    await self._leave(group)
+                    await self._publish_or_retire(group)
         except TableDamaged as error:
             self._node.condemn(str(error))
         self._busy.discard(group.name)
@@ -108,8 +118,8 @@ class Splitter:
         if parent is None or node.log.full or node.sheds_writes():
             return False
         progress = copying.progress_of(node.items, child)
-        question = WhatToCopy(group_of(table, parent), child.partition, progress)
-        step = (await self._leaders.ask(table, parent, question)).body
+        request = WhatToCopy(group_of(table, parent), child.partition, progress)
+        step = (await self._leaders.ask(table, parent, request)).body
         if not isinstance(step, RowsToCopy) or not child.leads():
             return False
         child.requests.forget(split=True)
@@ -126,21 +136,21 @@ class Splitter:
 
     # --- the parent -----------------------------------------------------------------------------------------------------
 
-    async def answer(self, group: HostedGroup | None, question: WhatToCopy | WhetherFilled) -> Body:
+    async def answer(self, group: HostedGroup | None, request: WhatToCopy | WhetherFilled) -> Body:
         """Answer the leader of a child or of a parent. Raises :class:`CorruptItem`."""
         if group is None:
             return NotLeader(None, "not_hosted")
-        if isinstance(question, WhetherFilled):
+        if isinstance(request, WhetherFilled):
             if group.cutover.stage() not in (Stage.FILLING, Stage.UNKNOWN):
                 return Filled()
         elif group.leads():
-            if _has_caught_up(group, question):
-                await self._meet(group, question.child.id)
+            if _has_caught_up(group, request):
+                await self._seal_or_wait(group, request.child.id)
             if group.leads():
-                return copying.offer(self._node.items, group, question.child, question.progress)
+                return copying.offer(self._node.items, group, request.child, request.progress)
         return NotLeader(group.replica.leader_hint, "not_leader")
 
-    async def _meet(self, parent: HostedGroup, child: str) -> None:
+    async def _seal_or_wait(self, parent: HostedGroup, child: str) -> None:
         """Seal the parent if the sibling waits too; otherwise wait for it."""
         waiting, now = self._waiting.setdefault(parent, {}), self._time()
         until = waiting[child] = now + SIBLING_SECONDS
@@ -151,7 +161,7 @@ class Splitter:
             await asyncio.sleep(POLL_SECONDS)
 
     async def _seal(self, parent: HostedGroup) -> None:
-        """Requests are held back before the seal is proposed, so no write follows it in the log."""
+        """Write the seal to the parent's log. Requests are held back first, so that no write follows it."""
         parent.cutover.sealing, parent.cutover.clear = True, False
         seal = {split_rows.place(parent.partition.start, split_rows.SEALED): split_rows.SEALED}
         if await copying.log_rows(self._node, parent, seal, parent.replica.ballot):
@@ -160,23 +170,24 @@ class Splitter:
             parent.requests.forget(split=True)
         parent.cutover.sealing = False
 
-    async def _leave(self, parent: HostedGroup) -> None:
+    async def _publish_or_retire(self, parent: HostedGroup) -> None:
         """Route to the children. Later, when they and the archive have everything, have the parent dropped."""
-        table, own = parent.table, parent.partition.id
-        successors = lineage.successors(table, own)
-        if not successors and lineage.planned(table, own):
-            await self._redefine(table, lineage.publish(table, own))
+        table, parent_id = parent.table, parent.partition.id
+        successors = lineage.successors(table, parent_id)
+        if not successors and lineage.planned(table, parent_id):
+            await self._redefine(table, lineage.publish(table, parent_id))
         elif successors and self._archived(parent):
             for successor in successors:
                 answer = await self._leaders.ask(table, successor, WhetherFilled(group_of(table, successor)))
                 if not isinstance(answer.body, Filled):
                     return
-            await self._redefine(table, lineage.retire(table, own))
+            await self._redefine(table, lineage.retire(table, parent_id))
 
 
-def _has_caught_up(parent: HostedGroup, question: WhatToCopy) -> bool:
+def _has_caught_up(parent: HostedGroup, request: WhatToCopy) -> bool:
     """Return True if one more step would complete the child's copy."""
-    progress, replica = question.progress, parent.replica
+    progress, replica = request.progress, parent.replica
     if progress is None or progress.after is not None or progress.lsn + 1 < replica.first_lsn:
         return False
-    return copying.tail(parent, progress.lsn)[1] == replica.applied_lsn
+    _, reached_lsn = copying.tail(parent, progress.lsn)
+    return reached_lsn == replica.applied_lsn

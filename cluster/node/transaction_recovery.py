@@ -1,4 +1,8 @@
-"""A node's leaders finish the intents that coordinators left behind, and delete the records of expired tokens (shell)."""
+"""Finish the transactions whose coordinator has failed, and delete expired transaction records (shell).
+
+An *intent* is a prepared write that locks its item. A transaction's *record*, stored under the client's token, says
+whether it committed. Each partition's leader looks for overdue intents, and applies or drops them as the record says.
+"""
 
 import asyncio
 import contextlib
@@ -20,16 +24,16 @@ from cluster.transport.hub import Hub
 
 ASK_SECONDS = 1.5
 EXPIRED_AT_ONCE = 500
-"""Records of one partition in one round."""
+"""The most records that one partition deletes in one round."""
 
 
 class TransactionRecovery:
-    """Of one node. It has no timer: the node calls :meth:`look` every second."""
+    """Recovers transactions on one node, which calls :meth:`look` every second."""
 
     def __init__(self, node: Host, *, hub: Hub, groups: Mapping[str, HostedGroup], catalogue: Table) -> None:
         self._node, self._groups = node, groups
         self.tables: tuple[Table, ...] = ()
-        """The routes, as the node last heard them."""
+        """The latest table definitions that the node has received."""
         self._coordinator = Coordinator(Leaders(node.name, hub=hub, patience=ASK_SECONDS).ask, self._find, catalogue)
         self._due: asyncio.Queue[HostedGroup] = asyncio.Queue()
         self._busy: set[str] = set()
@@ -42,7 +46,7 @@ class TransactionRecovery:
                 self._due.put_nowait(group)
 
     async def run(self) -> None:
-        """Until cancelled."""
+        """Run a round of recovery for each queued group, until cancelled."""
         async with asyncio.TaskGroup() as tasks:
             while True:
                 tasks.create_task(self._round(await self._due.get()))
@@ -51,7 +55,7 @@ class TransactionRecovery:
         return next((table for table in self.tables if table.name == name), None)
 
     async def _round(self, group: HostedGroup) -> None:
-        with self._trying(group):
+        with self._handling_errors(group):
             if group.serves() and group.table.id == records.TABLE.id:
                 expired = group.requests.participant.rows.older_than(records.TOKEN_SECONDS)[:EXPIRED_AT_ONCE]
                 await asyncio.gather(*(self._expire(group, place) for place in expired))
@@ -63,19 +67,21 @@ class TransactionRecovery:
         rows, table = group.requests.participant.rows, group.table
         held: dict[Attempt, list[Vote]] = {}
         for place in rows.older_than(intents.OVERDUE_SECONDS):
-            with self._trying(group):
+            with self._handling_errors(group):
                 if (intent := rows.read(place, intents.Intent)) is not None:
-                    held.setdefault(intent.attempt, []).append(Vote(table.name, table.id, place[0], intent.stamp))
+                    key_hash = place[0]
+                    vote = Vote(table.name, table.id, key_hash, intent.stamp)
+                    held.setdefault(intent.attempt, []).append(vote)
         return held
 
     async def _recover(self, group: HostedGroup, attempt: Attempt, held: list[Vote]) -> None:
-        with self._trying(group):
+        with self._handling_errors(group):
             await self._coordinator.recover(attempt, held)
 
     async def _expire(self, group: HostedGroup, place: Position) -> None:
-        """An intent without a record counts as aborted, so a committed record stays until all its intents are applied."""
+        """Delete a record once all its intents are applied. An intent without a record would count as aborted."""
         participant = group.requests.participant
-        with self._trying(group):
+        with self._handling_errors(group):
             record = participant.rows.read(place, records.Record) if group.serves() else None
             if record is not None and await self._coordinator.finish(record.attempt, record.votes, record.votes):
                 await participant.expire(place, record)
@@ -83,8 +89,8 @@ class TransactionRecovery:
                 participant.rows.postpone(place)
 
     @contextlib.contextmanager
-    def _trying(self, group: HostedGroup) -> Iterator[None]:
-        """A later round repeats what fails."""
+    def _handling_errors(self, group: HostedGroup) -> Iterator[None]:
+        """Report damaged data, and ignore failures that a later round will retry."""
         try:
             with contextlib.suppress(StoreError, NotLogged, apsw.Error):
                 yield

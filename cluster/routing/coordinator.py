@@ -1,6 +1,10 @@
-"""Coordinates transactions: begin, prepare, decide, finish (shell).
+"""Coordinate transactions by two-phase commit (shell).
 
-A coordinator keeps nothing that matters. When it dies, the leaders that hold its intents run :meth:`Coordinator.recover`.
+A write transaction *begins* by creating a record under the client's token. Each partition then *prepares* its writes as
+*intents*, which lock their items; a *vote* identifies one prepared intent. The coordinator *decides* by storing the
+votes in the record (no votes means abort), and *finishes* by having the intents applied or dropped.
+
+A coordinator has no durable state. If it dies, the leaders that hold its intents run :meth:`Coordinator.recover`.
 """
 
 import asyncio
@@ -54,11 +58,11 @@ from cluster.transactions import records
 
 T = TypeVar("T")
 READ_TRIES = 3
-"""A read that meets a write starts again, before the customer hears of a conflict."""
+"""How often a read that conflicts with a write is tried before the client gets the conflict."""
 
 
 class _Share(NamedTuple):
-    """The actions of one partition, by their numbers in the request."""
+    """One partition's share of a transaction. ``numbers`` are the indexes of its actions in the request."""
 
     table: Table
     partition: Partition
@@ -67,12 +71,16 @@ class _Share(NamedTuple):
 
 
 _Places = dict[int, tuple[Table, int]]
-"""Table and ring position, by the number in the request."""
-_Question = Callable[[_Share], ItemRequest]
+"""The table and key hash of each action, by its index in the request."""
+_MakeRequest = Callable[[_Share], ItemRequest]
 
 
 class Coordinator:
-    """``ask`` asks a partition's leader; ``find`` looks a table up in routes that may be behind the ``catalogue_table``."""
+    """Runs transactions for a router, or recovers them for a storage node.
+
+    ``ask`` sends a request to a partition's leader. ``find`` looks a table up in a cache that may be stale;
+    ``catalogue_table`` holds the current definitions.
+    """
 
     def __init__(
         self,
@@ -83,19 +91,24 @@ class Coordinator:
         self._ask_leader, self._find, self._catalogue = ask, find, catalogue_table
 
     async def write(self, actions: Sequence[Action], token: str, fingerprint: bytes) -> TransactionAnswer:
-        """As :meth:`cluster.contract.store.Store.transact_write`."""
-        answer = await self._ask_home(token, lambda home: BeginTransaction(home.group, token, fingerprint))
+        """Apply all actions or none; see :meth:`cluster.contract.store.Store.transact_write`."""
+        answer = await self._ask_record_partition(
+            token, lambda share: BeginTransaction(share.group, token, fingerprint)
+        )
         begun = _expect(answer, TransactionIs)
         if begun.votes:
+            # An earlier request with this token has already committed.
             return TransactionAnswer(tuple(vote.size for vote in begun.votes), None, answer.via)
         attempt, writes = begun.attempt, [(action.key, action.request) for action in actions]
         positions = [key_hash(action.key.partition_key) for action in actions]
         places = dict(enumerate(zip((action.table for action in actions), positions, strict=True)))
-        shares, answers = await self._ask_all(places, lambda s: PrepareIntents(s.group, attempt, _part(writes, s)))
+        shares, answers = await self._ask_all(
+            places, lambda share: PrepareIntents(share.group, attempt, _part(writes, share))
+        )
         votes, results = _prepared(shares, answers, positions)
         try:
             _all_agree(shares, answers, IntentsPrepared)
-            _must_fit(votes)
+            _check_size(votes)
         except (StoreError, TransactionCancelled, InvalidWrite):
             # Only this coordinator could commit, so the intents need not wait for the record.
             await asyncio.gather(self._abort(attempt), self.finish(attempt, votes, ()))
@@ -120,14 +133,15 @@ class Coordinator:
         except StoreError:
             return False
         places = [(table, position) for table, position in found if table is not None]
-        positions, stamps = [position for _, position in places], tuple(dict.fromkeys(v.stamp for v in committed))
+        positions = [position for _, position in places]
+        stamps = tuple(dict.fromkeys(vote.stamp for vote in committed))
         _, answers = await self._ask_all(
-            dict(enumerate(places)), lambda s: FinishIntents(s.group, attempt, _part(positions, s), stamps)
+            dict(enumerate(places)), lambda share: FinishIntents(share.group, attempt, _part(positions, share), stamps)
         )
         return all(isinstance(answer.body, Written) for answer in answers)
 
     async def read(self, items: Sequence[tuple[Table, ItemKey]]) -> list[ReadAnswer]:
-        """As :meth:`cluster.contract.store.Store.transact_read`."""
+        """Read the items as of one moment; see :meth:`cluster.contract.store.Store.transact_read`."""
         places = dict(enumerate((table, key_hash(key.partition_key)) for table, key in items))
         keys = [key for _, key in items]
         for _ in range(READ_TRIES - 1):
@@ -139,11 +153,16 @@ class Coordinator:
         return await self._read(places, keys)
 
     async def _read(self, places: _Places, keys: Sequence[ItemKey]) -> list[ReadAnswer]:
-        """Read all, then check that none has changed or is about to: they were all so at the moment between the two rounds."""
-        shares, answers = await self._ask_all(places, lambda s: ReadTogether(s.group, _part(keys, s)))
+        """Read all items, then check that none has changed or is locked.
+
+        If so, they all had these values at the moment between the two rounds.
+        """
+        shares, answers = await self._ask_all(places, lambda share: ReadTogether(share.group, _part(keys, share)))
         parts = list(zip(shares, _all_agree(shares, answers, ItemsTogether), strict=True))
         if len(shares) > 1:
-            checks = (self._ask(s, ReadTogether(s.group, _part(keys, s), part.lsn)) for s, part in parts)
+            checks = (
+                self._ask(share, ReadTogether(share.group, _part(keys, share), part.lsn)) for share, part in parts
+            )
             try:
                 _all_agree(shares, await asyncio.gather(*checks), ItemsTogether)
             except PartitionSplit:  # the parent's LSN means nothing to its children
@@ -156,47 +175,55 @@ class Coordinator:
         return [found[number] for number in range(len(keys))]
 
     async def _decide(self, attempt: Attempt, votes: tuple[Vote, ...] | None) -> tuple[Vote, ...]:
-        answer = await self._ask_home(attempt.token, lambda home: DecideTransaction(home.group, attempt, votes))
+        """Commit with ``votes``, abort if they are empty, or with None abort only if abandoned.
+
+        Return the committed votes.
+        """
+        answer = await self._ask_record_partition(
+            attempt.token, lambda share: DecideTransaction(share.group, attempt, votes)
+        )
         return _expect(answer, TransactionIs).votes
 
     async def _abort(self, attempt: Attempt) -> None:
         with contextlib.suppress(StoreError):  # then it is aborted later, as abandoned
             await self._decide(attempt, ())
 
-    async def _ask_home(self, token: str, question: _Question) -> Answered:
+    async def _ask_record_partition(self, token: str, request: _MakeRequest) -> Answered:
         """Ask the partition of a token's record."""
         table = await self._table(records.TABLE.name, records.TABLE.id)
         if table is None:
             raise StoreError(ErrorKind.UNAVAILABLE, "the table of transactions is not there yet")
-        _, (answer,) = await self._ask_all({0: (table, records.place_of(token)[0])}, question)
+        _, (answer,) = await self._ask_all({0: (table, records.place_of(token)[0])}, request)
         return answer
 
     async def _table(self, name: str, table_id: str) -> Table | None:
-        """None only when the catalogue's leader says that the table is gone."""
+        """Return the table, or None only if the catalogue's leader confirms that it is gone."""
         table = await self._find(name)
         if table is None or table.id != table_id:
-            question = ReadItem(catalogue.GROUP, catalogue.item_key(name), strong=True)
-            answer = await self._ask_leader(self._catalogue, self._catalogue.partitions[0], question)
+            request = ReadItem(catalogue.GROUP, catalogue.item_key(name), strong=True)
+            answer = await self._ask_leader(self._catalogue, self._catalogue.partitions[0], request)
             item = item_in(_expect(answer, ItemIs).body)
             table = None if item is None else catalogue.table_in(item)
         return table if table is not None and table.id == table_id else None
 
-    async def _ask_all(self, places: _Places, question: _Question) -> tuple[list[_Share], list[Answered]]:
+    async def _ask_all(self, places: _Places, request: _MakeRequest) -> tuple[list[_Share], list[Answered]]:
         """Ask every partition for its share, at once. The share of one that was split is divided among its successors."""
 
         async def ask(share: _Share) -> tuple[list[_Share], list[Answered]]:
             try:
-                return [share], [await self._ask(share, question(share))]
+                return [share], [await self._ask(share, request(share))]
             except PartitionSplit as split:
                 table = split.routes(share.table)
-                return await self._ask_all({number: (table, places[number][1]) for number in share.numbers}, question)
+                return await self._ask_all({number: (table, places[number][1]) for number in share.numbers}, request)
 
         asked = await asyncio.gather(*map(ask, _shares(places)))
-        return [share for shares, _ in asked for share in shares], [each for _, answers in asked for each in answers]
+        all_shares = [share for shares, _ in asked for share in shares]
+        all_answers = [answer for _, answers in asked for answer in answers]
+        return all_shares, all_answers
 
-    async def _ask(self, share: _Share, question: ItemRequest) -> Answered:
+    async def _ask(self, share: _Share, request: ItemRequest) -> Answered:
         try:
-            return await self._ask_leader(share.table, share.partition, question)
+            return await self._ask_leader(share.table, share.partition, request)
         except PartitionSplit:
             raise
         except StoreError as error:
@@ -225,7 +252,10 @@ def _expect(answer: Answered, kind: type[T]) -> T:
 
 
 def _all_agree(shares: Sequence[_Share], answers: Sequence[Answered], kind: type[T]) -> list[T]:
-    """The answers, if all are of ``kind``. A failure goes before a cancellation, whose reasons would be incomplete."""
+    """Return the responses if all are of ``kind``, and raise otherwise.
+
+    A failure takes precedence over a cancellation, whose reasons would be incomplete.
+    """
     agreed = [_expect(answer, kind) for answer in answers if not isinstance(answer.body, Cancelled)]
     if len(agreed) == len(answers):
         return agreed
@@ -240,7 +270,7 @@ def _all_agree(shares: Sequence[_Share], answers: Sequence[Answered], kind: type
 def _prepared(
     shares: Sequence[_Share], answers: Sequence[Answered], positions: Sequence[int]
 ) -> tuple[tuple[Vote, ...], tuple[WriteResult, ...]]:
-    """The votes and results of the actions that were prepared, in the request's order."""
+    """Return the votes and results of the actions that were prepared, in the request's order."""
     votes, results = {}, {}
     for share, (body, _) in zip(shares, answers, strict=True):
         if isinstance(body, IntentsPrepared):
@@ -251,6 +281,6 @@ def _prepared(
     return tuple(votes[number] for number in order), tuple(results[number] for number in order)
 
 
-def _must_fit(votes: Sequence[Vote]) -> None:
+def _check_size(votes: Sequence[Vote]) -> None:
     if sum(vote.size for vote in votes) > MAX_BYTES:
         raise InvalidWrite(TOO_LARGE)

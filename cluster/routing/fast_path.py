@@ -1,6 +1,7 @@
-"""A router asks the one replica that should know, without a task: the way of nearly all requests for one item (shell).
+"""Send a single-item request straight to the expected replica, with a callback instead of a task (shell).
 
-What that replica cannot settle is left to :class:`cluster.routing.router.RouterBack`, which searches for the leader or asks another.
+Nearly all such requests take this path. The callback ``then`` gets the result, an error, or None. After None the caller
+falls back to :mod:`cluster.routing.router`, which searches for the leader or tries another replica.
 """
 
 from collections.abc import Callable, Mapping
@@ -21,7 +22,11 @@ _encode = msgspec.msgpack.Encoder().encode
 
 
 class FastPath:
-    """Of the router ``name``. ``leaders`` by group and ``suspects`` are the router's own, and kept by it. ``patience``: seconds."""
+    """The fast path of the router ``name``.
+
+    It shares the router's ``leaders`` (by group) and ``suspects`` (nodes that recently failed to respond). ``patience``
+    is the request timeout in seconds.
+    """
 
     def __init__(
         self,
@@ -34,38 +39,38 @@ class FastPath:
         patience: float,
     ) -> None:
         self._name, self._hub, self._zone_of, self._zone = name, hub, zone_of, zone_of[name]
-        self._leaders, self._suspects, self._patience = leaders, suspects, patience
+        self._leaders, self._suspects, self._timeout_seconds = leaders, suspects, patience
         self._vias: dict[tuple[str, str], Via] = {}
 
     def read(
         self, table: Table, key: ItemKey, *, strong: bool, then: Callable[[ReadAnswer | StoreError | None], None]
     ) -> None:
-        """One item, from its leader or (not ``strong``) from the own zone; ``then`` hears None when another has to be asked."""
+        """Read one item from the leader if ``strong``, and otherwise from the replica in this zone."""
         position = key_hash(key.partition_key)
         partition = catalogue.partition_of(table, position)
         group = catalogue.group_of(table, partition)
-        node = self._trusted(self._leaders.get(group) if strong else self._near(partition), partition)
+        node = self._trusted(self._leaders.get(group) if strong else self._local_replica(partition), partition)
         if node is None:
             then(None)
             return
 
-        def on_outcome(came: Outcome) -> None:
-            if type(came) is ItemIs:
+        def on_outcome(outcome: Outcome) -> None:
+            if type(outcome) is ItemIs:
                 self._suspects.clear(node)
-                item = None if came.body is None else _decode(came.body)
+                item = None if outcome.body is None else _decode(outcome.body)
                 then(ReadAnswer(item=item, via=self._via(node, partition)))
-            elif isinstance(came, Refused) and came.kind != ErrorKind.THROTTLED:
+            elif isinstance(outcome, Refused) and outcome.kind != ErrorKind.THROTTLED:
                 then(None)
             else:
-                trouble = self._trouble(node, partition, came)
-                then(trouble if strong or isinstance(came, Refused) else None)
+                error = self._error_for(node, partition, outcome)
+                then(error if strong or isinstance(outcome, Refused) else None)
 
-        patience = self._patience if strong else EVENTUAL_SECONDS
-        question = ReadItem(group, key, strong, position)
-        self._hub.ask_then(self._name, node, question, on_outcome, timeout_seconds=patience)
+        patience = self._timeout_seconds if strong else EVENTUAL_SECONDS
+        request = ReadItem(group, key, strong, position)
+        self._hub.ask_then(self._name, node, request, on_outcome, timeout_seconds=patience)
 
     def put(self, table: Table, key: ItemKey, item: Item, *, then: Callable[[Via | StoreError | None], None]) -> None:
-        """Make ``item`` what is there; ``then`` hears None when that is certainly not done, and another has to be asked."""
+        """Write ``item`` unconditionally. ``then`` gets None only if the write certainly did not happen."""
         position = key_hash(key.partition_key)
         partition = catalogue.partition_of(table, position)
         group = catalogue.group_of(table, partition)
@@ -74,46 +79,45 @@ class FastPath:
             then(None)
             return
 
-        def on_outcome(came: Outcome) -> None:
-            if type(came) is Written:
+        def on_outcome(outcome: Outcome) -> None:
+            if type(outcome) is Written:
                 self._suspects.clear(node)
                 then(self._via(node, partition))
             else:
-                then(self._trouble(node, partition, came))
+                then(self._error_for(node, partition, outcome))
 
-        question = Overwrite(group, key, position, _encode(item))
-        self._hub.ask_then(self._name, node, question, on_outcome, timeout_seconds=self._patience)
+        request = Overwrite(group, key, position, _encode(item))
+        self._hub.ask_then(self._name, node, request, on_outcome, timeout_seconds=self._timeout_seconds)
 
     def _trusted(self, node: str | None, partition: Partition) -> str | None:
-        """The node, if it has the partition and has not failed to answer a moment ago."""
+        """Return the node, if it has the partition and has not failed to answer a moment ago."""
         if node is None or node not in partition.replicas:
             return None
         return None if self._suspects.until and self._suspects.suspected(node, self._hub.time()) else node
 
-    def _near(self, partition: Partition) -> str | None:
-        """The replica in the own zone."""
+    def _local_replica(self, partition: Partition) -> str | None:
+        """Return the replica in the router's zone."""
         return next((node for node in partition.replicas if self._zone_of.get(node) == self._zone), None)
 
     def _via(self, node: str, partition: Partition) -> Via:
+        """Return the cached record of which node and partition served a request."""
         via = self._vias.get((node, partition.id))
         if via is None:
             via = self._vias[node, partition.id] = Via(node=node, partition=partition.id)
         return via
 
-    def _trouble(self, node: str, partition: Partition, came: Outcome) -> StoreError | None:
+    def _error_for(self, node: str, partition: Partition, outcome: Outcome) -> StoreError | None:
         """Return the error for the customer, or None if the node did nothing and another may be tried."""
         via = self._via(node, partition)
-        if isinstance(came, Refused):
-            return StoreError(came.kind, came.message, via=via)
-        if isinstance(came, NotLeader):
+        if isinstance(outcome, Refused):
+            return StoreError(outcome.kind, outcome.message, via=via)
+        if isinstance(outcome, NotLeader):
             return None
         self._suspects.add(node, self._hub.time())
-        if isinstance(came, Unreachable):
-            return (
-                StoreError(ErrorKind.UNREACHABLE, f"{node} went down during the request", via=via)
-                if came.sent
-                else None
-            )
-        if isinstance(came, NoAnswer):
+        if isinstance(outcome, Unreachable):
+            if not outcome.sent:
+                return None
+            return StoreError(ErrorKind.UNREACHABLE, f"{node} went down during the request", via=via)
+        if isinstance(outcome, NoAnswer):
             return StoreError(ErrorKind.TIMEOUT, f"{node} did not answer in time", via=via)
-        return StoreError(ErrorKind.INTERNAL, f"unexpected {type(came).__name__}", via=via)
+        return StoreError(ErrorKind.INTERNAL, f"unexpected {type(outcome).__name__}", via=via)

@@ -21,8 +21,8 @@ Ask = Callable[[Table, Partition, ReadIndex], Awaitable[tuple[Body, Via]]]
 SPARE_ROWS = 4
 """Added to each share of a limit, so that a small page seldom needs a second round."""
 MAX_REFILLS = 64
-"""A page ends early after so many further questions. That takes a narrow projection of very large items."""
-_ROWS_A_TURN = 512
+"""A page ends early after this many further requests, which happens only with a narrow projection of large items."""
+_ROWS_BETWEEN_YIELDS = 512
 _decode = msgspec.msgpack.Decoder(dict).decode
 
 
@@ -32,6 +32,7 @@ class _Source:
     def __init__(self, ask: Ask, table: Table, index: Index, partition: Partition, wanted: IndexRange) -> None:
         self._ask, self._table, self._index, self._partition, self._wanted = ask, table, index, partition, wanted
         self._share = 1.0 if wanted.partition_key is not None else 1.25 / len(table.partitions)
+        """The fraction of a page to request next. It starts a little above an even share."""
         self.rows: deque[IndexRow] = deque()
         self.more = True
         self.via = Via()
@@ -44,13 +45,13 @@ class _Source:
         limit = self._wanted.limit
         if limit is not None:
             limit = min(limit - merged_rows, int(limit * self._share) + SPARE_ROWS)
-        question = ReadIndex(
+        request = ReadIndex(
             catalogue.group_of(self._table, self._partition),
             self._index.id,
             msgspec.structs.replace(self._wanted, limit=limit),
             min(PAGE_BYTES - merged_bytes, int(PAGE_BYTES * self._share)),
         )
-        answer, self.via = await self._ask(self._table, self._partition, question)
+        answer, self.via = await self._ask(self._table, self._partition, request)
         if isinstance(answer, Refused):
             raise StoreError(answer.kind, answer.message, via=self.via)
         if not isinstance(answer, IndexRowsAre):
@@ -62,7 +63,7 @@ class _Source:
 
 
 async def read_index(ask: Ask, table: Table, index: Index, wanted: IndexRange) -> RangeAnswer:
-    """A page of about 1 MB. It fails when any partition does: a page never has gaps."""
+    """Return a page of about 1 MB. It fails when any partition does: a page never has gaps."""
     key = wanted.partition_key
     partitions = table.partitions if key is None else (catalogue.locate(table, key),)
     sources = [_Source(ask, table, index, partition, wanted) for partition in partitions]
@@ -83,6 +84,6 @@ async def read_index(ask: Ask, table: Table, index: Index, wanted: IndexRange) -
             await source.fill(merged_rows=len(items), merged_bytes=size)
         if source.rows:
             heapq.heappush(heap, source)
-        if len(items) % _ROWS_A_TURN == 0:
+        if len(items) % _ROWS_BETWEEN_YIELDS == 0:
             await asyncio.sleep(0)
     return RangeAnswer(items=tuple(items), more=False, via=via)

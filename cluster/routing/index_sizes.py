@@ -13,9 +13,9 @@ ASK_SECONDS = 0.3
 
 
 async def index_sizes(hub: Hub, router: str, table: Table, leaders: Mapping[str, str]) -> Sizes:
-    """Items and bytes by index id. A partition counts when any of its replicas answers with a complete index."""
+    """Return items and bytes by index id. A partition counts when any of its replicas answers with a complete index."""
 
-    async def of(partition: Partition) -> Sizes:
+    async def sizes_of(partition: Partition) -> Sizes:
         group = catalogue.group_of(table, partition)
         sizes: Sizes = {}
         for node in sorted(partition.replicas, key=lambda node: node != leaders.get(group)):
@@ -28,8 +28,8 @@ async def index_sizes(hub: Hub, router: str, table: Table, leaders: Mapping[str,
         return sizes
 
     totals: Sizes = {}
-    for sizes in await asyncio.gather(*map(of, table.partitions)):
+    for sizes in await asyncio.gather(*map(sizes_of, table.partitions)):
         for index, (count, size) in sizes.items():
-            before = totals.get(index, (0, 0))
-            totals[index] = before[0] + count, before[1] + size
+            total_count, total_size = totals.get(index, (0, 0))
+            totals[index] = total_count + count, total_size + size
     return totals

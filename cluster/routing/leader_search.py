@@ -1,6 +1,7 @@
-"""A router's search for the leader: follow hints, try the other nodes, and give up in time (pure).
+"""Choose the nodes to try in a search for a partition's leader (pure).
 
-One search per request. The router asks :meth:`Search.next_node` whom to ask, and tells what came of it.
+Each request has its own search. The router calls :meth:`Search.next_node`, and reports each rejection with
+:meth:`Search.not_leader`. A rejection may carry a *hint*: the node that its sender believes to be the leader.
 """
 
 from collections.abc import Iterable, Mapping
@@ -18,11 +19,11 @@ class Suspects:
     until: dict[str, float] = field(default_factory=dict)
 
     def add(self, node: str, at: float) -> None:
-        """``node`` did not answer."""
+        """Record that ``node`` did not respond."""
         self.until[node] = at + SUSPECT_SECONDS
 
     def clear(self, node: str) -> None:
-        """``node`` has answered."""
+        """Record that ``node`` has responded."""
         self.until.pop(node, None)
 
     def suspected(self, node: str, at: float) -> bool:
@@ -30,36 +31,38 @@ class Suspects:
         return self.until.get(node, 0.0) > at
 
     def last(self, nodes: Iterable[str], at: float) -> list[str]:
-        """``nodes`` in their order, those under suspicion at the end."""
+        """Return ``nodes`` with the suspected ones moved to the end."""
         return sorted(nodes, key=lambda node: self.suspected(node, at))
 
 
 def for_leader(partition: Partition, leader: str | None, suspects: Suspects, at: float) -> list[str]:
-    """The known leader first, then the others in the order of preference."""
-    nodes = dict.fromkeys([*([leader] if leader in partition.replicas else []), *partition.replicas])
+    """Return the replicas to try: the known leader first, then the others by preference, and suspects last."""
+    first = [leader] if leader in partition.replicas else []
+    nodes = dict.fromkeys([*first, *partition.replicas])
     return suspects.last([node for node in nodes if node], at)
 
 
 def for_eventual_read(
     partition: Partition, zone: str, zone_of: Mapping[str, str], suspects: Suspects, at: float
 ) -> list[str]:
-    """The own zone's replica first."""
+    """Return the replicas to try: the one in ``zone`` first, and suspects last."""
     return suspects.last(sorted(partition.replicas, key=lambda node: zone_of.get(node) != zone), at)
 
 
 MAX_HINTS = 2
 ROUND_PAUSE_SECONDS = 0.1
 SEARCH_SHARE = 0.4
-"""So much of the router's patience goes into looking for a leader; then the client is told that there is none."""
+"""The share of the request timeout after which a search gives up, and the client is told that there is no leader."""
 
 
 @dataclass(slots=True)
 class Search:
-    """``nodes``: in the order to try; ``believed``: who was said to lead, the router's own memory first."""
+    """The state of one search, which tries ``nodes`` in order, round after round."""
 
     nodes: list[str]
     give_up_at: float
     believed: list[str] = field(default_factory=list)
+    """The presumed leaders: the one that the router had cached, then each hint."""
     hints: int = 0
     tried: set[str] = field(default_factory=set)
     answered: set[str] = field(default_factory=set)
@@ -69,13 +72,13 @@ class Search:
         """Return the next node to try, or None if all were tried in this round."""
         node, self.hinted = self.hinted, None
         if node is None:
-            node = next((n for n in self.nodes if n not in self.tried), None)
+            node = next((candidate for candidate in self.nodes if candidate not in self.tried), None)
         if node is not None:
             self.tried.add(node)
         return node
 
     def not_leader(self, node: str, hint: str | None) -> None:
-        """``node`` does not lead, and believes that ``hint`` does."""
+        """Record that ``node`` is not the leader, and try its ``hint`` next if the round allows."""
         self.answered.add(node)
         if hint is None:
             return

@@ -1,4 +1,4 @@
-"""Asks a partition's leader, and searches for it when it has changed (shell)."""
+"""Send a request to a partition's leader, and search for the leader if it has changed (shell)."""
 
 import asyncio
 from collections.abc import Callable
@@ -33,27 +33,30 @@ from cluster.transport.hub import Hub, NoAnswer, Unreachable
 
 
 class Answered(NamedTuple):
-    """An answer, and who gave it."""
+    """A response, with the node and partition that it came from."""
 
     body: Body
     via: Via
 
 
 class Leaders:
-    """Of the component ``name``. ``patience``: seconds for one question; ``heard`` sees each leader's answer."""
+    """The client through which the component ``name`` reaches leaders.
+
+    ``patience`` is the request timeout in seconds. ``heard`` is called with every response from a leader.
+    """
 
     def __init__(
         self, name: str, *, hub: Hub, patience: float, heard: Callable[[Table, Body], None] = lambda _table, _body: None
     ) -> None:
-        self._name, self._hub, self._patience, self._heard = name, hub, patience, heard
+        self._name, self._hub, self._timeout_seconds, self._on_response = name, hub, patience, heard
         self.known: dict[str, str] = {}
         """By group: the node that last answered as its leader."""
         self.suspects = Suspects()
 
-    async def ask(self, table: Table, partition: Partition, question: ItemRequest | SplitRequest) -> Answered:
-        """The leader's answer; raises :class:`StoreError`. A question that may have arrived is never asked again."""
+    async def ask(self, table: Table, partition: Partition, request: ItemRequest | SplitRequest) -> Answered:
+        """Return the leader's response, or raise :class:`StoreError`. A request that may have run is never resent."""
         started = self._hub.time()
-        presumed = self.known.get(question.group)
+        presumed = self.known.get(request.group)
         search: Search | None = None
         if presumed is not None and presumed in partition.replicas and not self.suspects.suspected(presumed, started):
             node: str | None = presumed  # nearly every request ends here, and needs no search
@@ -67,13 +70,15 @@ class Leaders:
                 continue
             assert node is not None
             try:
-                answer = await self.ask_node(node, partition, question, started + self._patience - self._hub.time())
+                answer = await self.ask_node(
+                    node, partition, request, started + self._timeout_seconds - self._hub.time()
+                )
             except NotAsked:
                 search = search or self._search(partition, presumed, started, asked=presumed)
                 continue
             if not isinstance(answer.body, NotLeader):
-                self.known[question.group] = node
-                self._heard(table, answer.body)
+                self.known[request.group] = node
+                self._on_response(table, answer.body)
                 return answer
             search = search or self._search(partition, presumed, started, asked=presumed)
             search.not_leader(node, answer.body.leader)
@@ -81,10 +86,10 @@ class Leaders:
         raise StoreError(ErrorKind.NO_LEADER, "no leader answers for the partition", via=via)
 
     def _search(self, partition: Partition, presumed: str | None, at: float, *, asked: str | None = None) -> Search:
-        """A search for the leader, for a request that came at ``at``; ``asked``: who was asked already."""
+        """Start a search for a request that arrived at ``at``. ``asked`` is a node that was already tried."""
         search = Search(
             for_leader(partition, presumed, self.suspects, at),
-            at + self._patience * SEARCH_SHARE,
+            at + self._timeout_seconds * SEARCH_SHARE,
             [presumed] if presumed else [],
         )
         if asked is not None:
@@ -92,12 +97,12 @@ class Leaders:
         return search
 
     async def ask_node(
-        self, node: str, partition: Partition, question: ItemRequest | SplitRequest, patience: float
+        self, node: str, partition: Partition, request: ItemRequest | SplitRequest, patience: float
     ) -> Answered:
         """Ask one node; raises NotAsked or PartitionSplit (certainly not done) or StoreError (perhaps done)."""
         via = Via(node=node, partition=partition.id)
         try:
-            body = await self._hub.ask(self._name, node, question, timeout_seconds=max(patience, 0.001))
+            body = await self._hub.ask(self._name, node, request, timeout_seconds=max(patience, 0.001))
         except Unreachable as error:
             self.suspects.add(node, asyncio.get_running_loop().time())
             if not error.sent:
@@ -113,7 +118,7 @@ class Leaders:
 
 
 class NotAsked(StoreError):
-    """The node could not be reached at all: another may be asked without harm."""
+    """The request never reached the node, so it is safe to try another."""
 
 
 def refuse(answer: Answered) -> NoReturn:
@@ -124,5 +129,5 @@ def refuse(answer: Answered) -> NoReturn:
 
 
 def item_in(body: bytes | None) -> Item | None:
-    """A stored item, decoded."""
+    """Decode a stored item."""
     return None if body is None else msgspec.msgpack.decode(body, type=dict)

@@ -1,6 +1,7 @@
-"""MemDS: every route of the region in the memory of one node per zone (shell).
+"""MemDS, the metadata store: an in-memory copy of all the region's routes, one in each zone (shell).
 
-Fed from the catalogue's replica of its zone, or of another while that is away; asked by routers and storage nodes.
+The *routes* are the table definitions, with each partition's nodes. MemDS polls them from the *catalogue*, the
+replicated table that stores them, and serves them to routers and storage nodes.
 """
 
 import asyncio
@@ -31,25 +32,28 @@ ASK_SECONDS = 0.5
 
 
 class MemDs:
-    """``sources``: the catalogue's replicas, the own zone's first; ``readers``: who is told that routes have changed."""
+    """One zone's MemDS.
+
+    ``sources`` are the catalogue's replicas, this zone's first. ``readers`` are notified when the routes change.
+    """
 
     def __init__(self, name: str, *, hub: Hub, sources: tuple[str, ...], readers: tuple[str, ...]) -> None:
         self.name = name
         self._hub, self._sources, self._readers = hub, sources, readers
-        self._look = asyncio.Event()
+        self._routes_changed = asyncio.Event()
         self._table_of: dict[str, Table] = {}
         self.lookups = Counts("store_memds_lookups", "Tables looked up for routers", ("cache",))
         self.batches = Counts("store_memds_batches", "Messages that carried those lookups", ())
         self.version = -1
-        """The catalogue's LSN that is held; -1: nothing yet."""
+        """The catalogue's LSN as of this copy, or -1 before the first successful poll."""
 
     def on_message(self, sender: str, body: Body) -> None:  # noqa: ARG002 (any replica may nudge)
-        """A nudge."""
+        """Poll at once when a replica reports that the catalogue has changed."""
         if isinstance(body, RoutesChanged):
-            self._look.set()
+            self._routes_changed.set()
 
     def _look_up(self, body: Body) -> Body | None:
-        """Hits and misses are the same work."""
+        """Answer a router's batch of lookups. Its cache hits cost as much as its misses, which keeps the load constant."""
         if not isinstance(body, LookUp) or self.version < 0:
             return None
         self.batches.of().value += 1
@@ -58,7 +62,7 @@ class MemDs:
         return LookedUp({name: self._table_of.get(name) for name in body.hits + body.misses})
 
     async def on_request(self, sender: str, body: Body, deadline: float) -> Body:  # noqa: ARG002 (answers at once)
-        """Routes, all or one."""
+        """Return the routes of one table or of all."""
         if self.version < 0:
             return Refused(ErrorKind.UNAVAILABLE, "no routes yet")
         if isinstance(body, WhatTable):
@@ -71,15 +75,15 @@ class MemDs:
         return Refused(ErrorKind.INTERNAL, "not a request for MemDS")
 
     def table(self, name: str) -> Table | None:
-        """The table, also if the region is only its witness."""
+        """Return a table, even one that clients cannot see because this region is only its witness."""
         return self._table_of.get(name)
 
     def names(self) -> set[str]:
-        """All table names."""
+        """Return all table names."""
         return set(self._table_of)
 
     def groups_on(self, zone_of: Mapping[str, str], zone: str) -> set[str]:
-        """The replication groups that should have a replica in ``zone``."""
+        """Return the replication groups that should have a replica in ``zone``."""
         return {
             group_of(table, partition)
             for table in self._table_of.values()
@@ -92,12 +96,12 @@ class MemDs:
         self._hub.attach(self.name, self, at_once=self._look_up)
         try:
             while True:
-                self._look.clear()
+                self._routes_changed.clear()
                 await self._poll()
                 # Not wait_for: in Python 3.11 it swallows a cancellation that comes just when the event does.
                 with contextlib.suppress(TimeoutError):
                     async with asyncio.timeout(POLL_SECONDS):
-                        await self._look.wait()
+                        await self._routes_changed.wait()
         finally:
             self._hub.detach(self.name)
 
@@ -106,10 +110,10 @@ class MemDs:
             with contextlib.suppress(Unreachable, NoAnswer):
                 answer = await self._hub.ask(self.name, source, WhatRoutes(self.version), timeout_seconds=ASK_SECONDS)
                 if isinstance(answer, Routes):
-                    self._take(answer)
+                    self._update_routes(answer)
                     return
 
-    def _take(self, routes: Routes) -> None:
+    def _update_routes(self, routes: Routes) -> None:
         if routes.tables is None or routes.version < self.version:
             return
         before, self._table_of = self._table_of, {table.name: table for table in routes.tables}

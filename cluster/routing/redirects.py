@@ -18,12 +18,15 @@ class PartitionSplit(StoreError):
         self._partition, self._successors = partition, successors
 
     def routes(self, table: Table) -> Table:
-        """The table to try again with. It serves one request only: caches learn of the split from the catalogue."""
+        """Return the table to try again with. It serves one request only: caches learn of the split from the catalogue."""
         return lineage.rerouted(table, self._partition.id, self._successors)
 
 
 def follows_splits(method: Method) -> Method:
-    """For a method whose first argument is a table. The retries end, because each leads to smaller partitions."""
+    """Decorate a method whose first argument is a table, so that it is retried after a split.
+
+    The retries end, because each leads to smaller partitions.
+    """
 
     @functools.wraps(method)
     async def following(self: object, table: Table, *args: Any, **kwargs: Any) -> Any:

@@ -1,4 +1,9 @@
-"""The back of a router: finds the partition, asks the right replica, answers or raises (shell)."""
+"""The back end of a request router: find the partition, and send the request to the right replica (shell).
+
+The front end (``cluster.api``) has already parsed the request. Writes and strong reads go to the partition's leader,
+and eventual reads to any replica. Table definitions are items in an internal table, the *catalogue*, so tables are
+created and changed by writes to it.
+"""
 
 import asyncio
 import logging
@@ -67,7 +72,7 @@ from cluster.transport.hub import Hub
 logger = logging.getLogger("cluster")
 
 DESCRIBE_SECONDS = 0.3
-"""A description waits so long for the catalogue."""
+"""How long DescribeTable waits for the catalogue before it uses the cache."""
 
 
 class RouterBack:
@@ -85,9 +90,9 @@ class RouterBack:
     ) -> None:
         self.name = name
         self._config, self._hub, self._zone_of = config, hub, zone_of
-        self._patience = config.timing.request_timeout_seconds
+        self._timeout_seconds = config.timing.request_timeout_seconds
         self._tables = TableCache(name, hub=hub, memds=memds, mode=config.metadata_cache, faults=faults)
-        self._leaders = Leaders(name, hub=hub, patience=self._patience, heard=self._forget)
+        self._leaders = Leaders(name, hub=hub, patience=self._timeout_seconds, heard=self._drop_stale_route)
         self._sizes = TableSizes(name, hub)
         self._suspects = self._leaders.suspects
         self._fast_path = FastPath(
@@ -96,7 +101,7 @@ class RouterBack:
             zone_of=zone_of,
             leaders=self._leaders.known,
             suspects=self._suspects,
-            patience=self._patience,
+            patience=self._timeout_seconds,
         )
         self._catalogue = catalogue.catalogue_table(config)
         self._coordinator = Coordinator(self._leaders.ask, self._tables.find, self._catalogue)
@@ -106,11 +111,11 @@ class RouterBack:
     # --- tables ---------------------------------------------------------------------------------------------------------
 
     async def table(self, name: str) -> Table | None:
-        """The table, or None; raises UNAVAILABLE when nobody knows the routes."""
+        """Return the table, or None if it does not exist. Raises UNAVAILABLE if no MemDS can answer."""
         return global_tables.visible(self._config, await self._tables.find(name))
 
     async def tables(self) -> list[str]:
-        """All table names, sorted."""
+        """Return all table names, sorted."""
         return sorted(
             table.name
             for table in await self._tables.all()
@@ -137,6 +142,7 @@ class RouterBack:
         return placed
 
     async def _usable(self, table: Table, partition: Partition) -> None:
+        """Wait until the partition has a leader."""
         while True:
             try:
                 await self._leaders.ask(
@@ -150,7 +156,7 @@ class RouterBack:
                 return
 
     async def definition(self, name: str, *, at: float) -> Table | None:
-        """The table as the catalogue's leader has it; from the cache while that does not answer.
+        """Return the table as the catalogue's leader has it; from the cache while that does not answer.
 
         A settled table that was never changed always comes from the cache, so probing it does not depend on the catalogue.
         """
@@ -168,7 +174,7 @@ class RouterBack:
         return global_tables.visible(self._config, catalogue.table_at(found.item, at))
 
     async def redefine(self, name: str, change: Callable[[Table], Table], *, at: float) -> Table:
-        """Compare and set, until no other change comes between."""
+        """Apply ``change`` to a table's definition by compare-and-set, and retry after a conflict."""
         key = catalogue.item_key(name)
         item = (await self.read(self._catalogue, key, strong=True)).item
         while item is not None and global_tables.visible(self._config, catalogue.table_in(item)):
@@ -189,11 +195,11 @@ class RouterBack:
         raise StoreError(ErrorKind.NO_SUCH_TABLE, "no such table")
 
     async def sizes(self, table: Table) -> Sizes:
-        """The latest count."""
+        """Return the latest item counts and sizes of the table and its indexes."""
         return await self._sizes.of(table) | await index_sizes(self._hub, self.name, table, self._leaders.known)
 
     async def delete_table(self, name: str) -> Table:
-        """Take it out of the catalogue; the nodes drop it within a second."""
+        """Remove a table from the catalogue. The nodes drop its replicas within a second."""
         if self._config.regions:
             global_tables.refuse_deletion(self._config, await self._tables.find(name))
         answer = await self.write(self._catalogue, catalogue.item_key(name), catalogue.deletion())
@@ -205,30 +211,30 @@ class RouterBack:
 
     @follows_splits
     async def read(self, table: Table, key: ItemKey, *, strong: bool) -> ReadAnswer:
-        """One item."""
+        """Read one item."""
         partition = catalogue.locate(table, key.partition_key)
-        question = ReadItem(catalogue.group_of(table, partition), key, strong)
-        answer = await self._ask(table, partition, question)
+        read_request = ReadItem(catalogue.group_of(table, partition), key, strong)
+        answer = await self._ask(table, partition, read_request)
         if not isinstance(answer.body, ItemIs):
             refuse(answer)
         return ReadAnswer(item=item_in(answer.body.body), via=answer.via)
 
     def known(self, name: str) -> Table | None:
-        """The table, if it is in the cache."""
+        """Return the table, if it is in the cache."""
         table = self._tables.known(name)
         return table if self._config.witness is None else global_tables.visible(self._config, table)
 
     def begin_read(
         self, table: Table, key: ItemKey, *, strong: bool, then: Callable[[ReadAnswer | StoreError | None], None]
     ) -> None:
-        """As :meth:`read`, without a task; ``then`` hears None when the leader is not known, or is no leader any more."""
+        """Start a read on the fast path. ``then`` gets None if the caller must fall back to :meth:`read`."""
         self._fast_path.read(table, key, strong=strong, then=then)
         self._tables.hit(table.name)
 
     def begin_put(
         self, table: Table, key: ItemKey, item: Item, *, then: Callable[[Via | StoreError | None], None]
     ) -> None:
-        """As :meth:`write`, without a task; ``then`` hears None when the leader is not known, or is no leader any more."""
+        """Start a put on the fast path. ``then`` gets None if the caller must fall back to :meth:`write`."""
         self._fast_path.put(table, key, item, then=then)
         self._tables.hit(table.name)
 
@@ -244,9 +250,9 @@ class RouterBack:
         limit: int | None,
         after: bytes | None,
     ) -> RangeAnswer:
-        """Items of one partition key."""
+        """Return items of one partition key."""
         partition = catalogue.locate(table, partition_key)
-        question = ReadRange(
+        read_request = ReadRange(
             group=catalogue.group_of(table, partition),
             partition_key=partition_key,
             bounds=bounds,
@@ -255,7 +261,7 @@ class RouterBack:
             limit=limit,
             after=after,
         )
-        answer = await self._ask(table, partition, question)
+        answer = await self._ask(table, partition, read_request)
         if not isinstance(answer.body, ItemsAre):
             refuse(answer)
         return RangeAnswer(items=_items(answer.body.bodies), more=answer.body.more, via=answer.via)
@@ -264,22 +270,23 @@ class RouterBack:
     async def scan(
         self, table: Table, *, strong: bool, limit: int | None, after: ItemKey | None, segment: Segment = WHOLE_RING
     ) -> RangeAnswer:
-        """Items of a segment in ring order: partition after partition until the page is full."""
-        lowest = catalogue.partition_of(table, segment[0])
+        """Return a page of a segment's items in key hash order, reading one partition after another."""
+        segment_start, segment_end = segment
+        lowest = catalogue.partition_of(table, segment_start)
         first = catalogue.locate(table, after.partition_key) if after else table.partitions[0]
         found: list[bytes] = []
         size = 0
         via = Via()
         for partition in table.partitions[table.partitions.index(first) :]:
-            if not lowest.start <= partition.start <= segment[1]:
+            if not lowest.start <= partition.start <= segment_end:
                 continue
-            left = None if limit is None else limit - len(found)
-            if size >= PAGE_BYTES or left == 0:
+            remaining = None if limit is None else limit - len(found)
+            if size >= PAGE_BYTES or remaining == 0:
                 return RangeAnswer(items=_items(tuple(found)), more=True, via=via)
             group = catalogue.group_of(table, partition)
             start = after if partition is first else None
             answer = await self._ask(
-                table, partition, ReadPage(group=group, strong=strong, limit=left, after=start, segment=segment)
+                table, partition, ReadPage(group=group, strong=strong, limit=remaining, after=start, segment=segment)
             )
             if not isinstance(answer.body, ItemsAre):
                 refuse(answer)
@@ -292,15 +299,15 @@ class RouterBack:
 
     @follows_splits
     async def read_index(self, table: Table, index: Index, wanted: IndexRange) -> RangeAnswer:
-        """Items in the order of a secondary index."""
+        """Return items in the order of a secondary index."""
         return await read_index(self._ask, table, index, wanted)
 
     @follows_splits
     async def write(self, table: Table, key: ItemKey, request: WriteRequest) -> WriteAnswer:
-        """Apply one write; asked of one leader, and never again once it may have been made."""
+        """Send one write to the leader. It is never resent once it may have been applied."""
         partition = catalogue.locate(table, key.partition_key)
-        question = WriteItem(catalogue.group_of(table, partition), key, request)
-        answer = await self._leaders.ask(table, partition, question)
+        write = WriteItem(catalogue.group_of(table, partition), key, request)
+        answer = await self._leaders.ask(table, partition, write)
         body = answer.body
         if isinstance(body, ConditionFalse):
             raise ConditionFailed(item_in(body.body))
@@ -326,30 +333,30 @@ class RouterBack:
         return await self._coordinator.write(actions, token, fingerprint)
 
     async def transact_read(self, items: Sequence[tuple[Table, ItemKey]]) -> list[ReadAnswer]:
-        """The items as they all were at one moment."""
+        """Return the items as they all were at one moment."""
         global_tables.refuse_if_strong("transactions", (table for table, _ in items))
         return await self._coordinator.read(items)
 
     # --- asking ---------------------------------------------------------------------------------------------------------
 
     async def _ask(
-        self, table: Table, partition: Partition, question: ReadItem | ReadRange | ReadPage | ReadIndex
+        self, table: Table, partition: Partition, read_request: ReadItem | ReadRange | ReadPage | ReadIndex
     ) -> Answered:
-        if question.strong:
-            return await self._leaders.ask(table, partition, question)
-        return await self._from_any(table, partition, question)
+        if read_request.strong:
+            return await self._leaders.ask(table, partition, read_request)
+        return await self._ask_any_replica(table, partition, read_request)
 
-    async def _from_any(self, table: Table, partition: Partition, question: ItemRequest) -> Answered:
-        """Another replica at once when one fails; only the last is given all the time that is left."""
+    async def _ask_any_replica(self, table: Table, partition: Partition, read_request: ItemRequest) -> Answered:
+        """Try the replicas in turn. Each gets a short timeout, except the last, which gets all the remaining time."""
         loop = asyncio.get_running_loop()
-        give_up_at = loop.time() + self._patience
+        give_up_at = loop.time() + self._timeout_seconds
         nodes = for_eventual_read(partition, self._zone_of[self.name], self._zone_of, self._suspects, loop.time())
         error = StoreError(ErrorKind.UNREACHABLE)
         for index, node in enumerate(nodes):
-            left = give_up_at - loop.time()
-            patience = left if index == len(nodes) - 1 else min(left, EVENTUAL_SECONDS)
+            remaining = give_up_at - loop.time()
+            patience = remaining if index == len(nodes) - 1 else min(remaining, EVENTUAL_SECONDS)
             try:
-                answer = await self._leaders.ask_node(node, partition, question, patience)
+                answer = await self._leaders.ask_node(node, partition, read_request, patience)
             except PartitionSplit:
                 raise
             except StoreError as failed:
@@ -359,12 +366,12 @@ class RouterBack:
                 error = StoreError(answer.body.kind, answer.body.message, via=answer.via)
                 continue
             return answer
-        self._forget(table, error)
+        self._drop_stale_route(table, error)
         raise error
 
-    def _forget(self, table: Table, sign: Body | StoreError) -> None:
-        """A node that does not host the partition: the route may be out of date."""
-        if isinstance(sign, Refused | StoreError) and sign.kind == ErrorKind.UNAVAILABLE:
+    def _drop_stale_route(self, table: Table, outcome: Body | StoreError) -> None:
+        """Evict a cached table after UNAVAILABLE, which may mean that the node no longer hosts the partition."""
+        if isinstance(outcome, Refused | StoreError) and outcome.kind == ErrorKind.UNAVAILABLE:
             self._tables.forget(table.name)
 
 

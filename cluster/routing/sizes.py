@@ -20,7 +20,7 @@ REMEMBERED_TABLES = 4096
 
 
 def reuse_seconds(items: int, size: int) -> float:
-    """For how long a count is reused: at most DynamoDB's six hours (API reference, TableDescription)."""
+    """Return how long a count is reused: at most DynamoDB's six hours (API reference, TableDescription)."""
     return min(1 + items / 100 + size / 1_000_000, 6 * 3600)
 
 
@@ -29,19 +29,20 @@ class _Count:
     sizes: Sizes = field(default_factory=dict)
     due_at: float = -math.inf
     quick: bool = True
-    """Whether the last count was worth waiting for."""
+    """True if the last count finished within ``WAIT_SECONDS``, so that the next is worth waiting for."""
     task: asyncio.Task[None] | None = None
 
 
 class TableSizes:
-    """Of one router."""
+    """One router's cache of item counts and table sizes."""
 
     def __init__(self, router: str, hub: Hub) -> None:
         self._router, self._hub = router, hub
         self._counts: dict[str, _Count] = {}
 
     async def of(self, table: Table) -> Sizes:
-        """The latest complete count. One that is due starts now, and goes on in the background if it is slow."""
+        """Return the latest complete count. One that is due starts now, and goes on in the background if it is slow."""
+        # Reinsert the entry, so that the least recently used table comes first and is evicted.
         count = self._counts[table.id] = self._counts.pop(table.id, _Count())
         if len(self._counts) > REMEMBERED_TABLES:
             del self._counts[next(iter(self._counts))]
@@ -56,23 +57,24 @@ class TableSizes:
         sizes: Sizes = {}
         with contextlib.suppress(StoreError):
             for partition in table.partitions:
-                await self._add(sizes, table, partition)
+                await self._add_partition(sizes, table, partition)
             count.sizes = sizes
         count.quick = self._hub.time() - began < WAIT_SECONDS
-        count.due_at = self._hub.time() + reuse_seconds(*sizes.get("", (0, 0)))
+        items, size = sizes.get("", (0, 0))  # the empty name stands for the table itself
+        count.due_at = self._hub.time() + reuse_seconds(items, size)
 
-    async def _add(self, sizes: Sizes, table: Table, partition: Partition) -> None:
+    async def _add_partition(self, sizes: Sizes, table: Table, partition: Partition) -> None:
         after, nodes = None, list(partition.replicas)
         while nodes:
-            question, answer = CountItems(group_of(table, partition), after), None
+            request, answer = CountItems(group_of(table, partition), after), None
             with contextlib.suppress(Unreachable, NoAnswer):
-                answer = await self._hub.ask(self._router, nodes[0], question, timeout_seconds=ASK_SECONDS)
+                answer = await self._hub.ask(self._router, nodes[0], request, timeout_seconds=ASK_SECONDS)
             if not isinstance(answer, Counted):
                 del nodes[0]
                 continue
             for name, (items, size) in answer.sizes.items():
-                before = sizes.get(name, (0, 0))
-                sizes[name] = before[0] + items, before[1] + size
+                total_items, total_size = sizes.get(name, (0, 0))
+                sizes[name] = total_items + items, total_size + size
             if (after := answer.last) is None:
                 return
             await asyncio.sleep(SLICE_SECONDS)

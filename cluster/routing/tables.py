@@ -1,4 +1,4 @@
-"""A router's cache of tables, kept true by MemDS (shell).
+"""A router's cache of table definitions, refreshed from MemDS, the metadata store (shell).
 
 Constant work: every request is one lookup at MemDS. Hits and misses travel in the same batches, and differ only in that a miss
 waits for the answer. So MemDS has the same load whether caches are warm or cold. A ``bimodal`` cache sends only its misses.
@@ -30,27 +30,27 @@ GATHER_SECONDS = 0.02
 
 
 class TableCache:
-    """``memds``: whom to ask, the own zone's first."""
+    """The cache of one router. ``memds`` names the MemDS nodes to try, this zone's first."""
 
     def __init__(self, router: str, *, hub: Hub, memds: tuple[str, ...], mode: str, faults: FaultSet) -> None:
         self._router, self._hub, self._memds, self._mode, self._faults = router, hub, memds, mode, faults
         self._cached: dict[str, Table] = {}
         self._hits: list[str] = []
         self._misses: list[tuple[str, asyncio.Future[Body | None]]] = []
-        self._gathering = False
+        self._batch_is_scheduled = False
         self._sent_at = self._flushed_at = -math.inf
 
     def on_message(self, sender: str, body: Body) -> None:  # noqa: ARG002 (any MemDS is as good as another)
-        """MemDS says that the cache is out of date."""
+        """Empty the cache when MemDS reports a change."""
         if isinstance(body, RoutesChanged):
             self._cached.clear()
 
     async def on_request(self, sender: str, body: Body, deadline: float) -> Body:  # noqa: ARG002
-        """Nobody asks a router."""
+        """Refuse the request: routers serve only clients."""
         return Refused(ErrorKind.INTERNAL, "routers serve no internal requests")
 
     def put(self, table: Table | None, *, name: str | None = None) -> None:
-        """Store a table's definition, unless a newer one is already known."""
+        """Store a table's definition unless a newer one is cached. If ``table`` is None, evict ``name``."""
         if table is not None:
             known = self._cached.get(table.name)
             if known is None or known.id != table.id or known.version <= table.version:
@@ -59,23 +59,23 @@ class TableCache:
             self._cached.pop(name, None)
 
     def forget(self, name: str) -> None:
-        """Ask again next time."""
+        """Evict a table."""
         self._cached.pop(name, None)
 
     def known(self, name: str) -> Table | None:
-        """The table, if it is in the cache. Call :meth:`hit` when a request is routed by it."""
+        """Return the table, if it is in the cache. Call :meth:`hit` when a request is routed by it."""
         return self._cached.get(name)
 
     def hit(self, name: str) -> None:
         """Look the table up in the background."""
-        switched = None if self._faults.quiet else self._faults.newest(FaultKind.METADATA_CACHE)
-        if (switched.mode if switched else self._mode) == "constant":
+        mode_fault = None if self._faults.quiet else self._faults.newest(FaultKind.METADATA_CACHE)
+        if (mode_fault.mode if mode_fault else self._mode) == "constant":
             self._hits.append(name)
-            if not self._gathering:
-                self._gather()
+            if not self._batch_is_scheduled:
+                self._schedule_batch()
 
     async def find(self, name: str) -> Table | None:
-        """The table, or None; raises UNAVAILABLE."""
+        """Return the table, or None; raises UNAVAILABLE."""
         if not self._faults.quiet:
             self._flush_if_due()
         if (cached := self.known(name)) is not None:
@@ -83,8 +83,8 @@ class TableCache:
             return cached
         waiting: asyncio.Future[Body | None] = self._hub.loop.create_future()
         self._misses.append((name, waiting))
-        if not self._gathering:
-            self._gather()
+        if not self._batch_is_scheduled:
+            self._schedule_batch()
         if isinstance(answer := await waiting, LookedUp):
             return answer.tables[name]
         # An older zone's MemDS takes no batches.
@@ -94,6 +94,7 @@ class TableCache:
         raise StoreError(ErrorKind.UNAVAILABLE, "no routes are known")
 
     def _flush_if_due(self) -> None:
+        """Empty the cache periodically while the cold-cache fault is injected."""
         fault, now = self._faults.newest(FaultKind.COLD_CACHE), self._hub.time()
         if fault is not None:
             period = 1.0 if fault.ms is None else fault.ms / 1000
@@ -101,17 +102,17 @@ class TableCache:
                 self._cached.clear()
                 self._flushed_at = now
 
-    def _gather(self) -> None:
+    def _schedule_batch(self) -> None:
         wait = self._sent_at + GATHER_SECONDS - self._hub.time()
         if wait > 0:
-            self._gathering = True
+            self._batch_is_scheduled = True
             self._hub.loop.call_later(wait, self._send)
         else:
             self._send()
 
     def _send(self) -> None:
         hits, misses = self._hits, self._misses
-        self._hits, self._misses, self._gathering, self._sent_at = [], [], False, self._hub.time()
+        self._hits, self._misses, self._batch_is_scheduled, self._sent_at = [], [], False, self._hub.time()
 
         def answered(answer: Body | None) -> None:
             if isinstance(answer, LookedUp):
@@ -125,13 +126,13 @@ class TableCache:
         ask_in_turn(self._hub, self._router, self._memds, batch, answered, timeout_seconds=ASK_SECONDS)
 
     async def all(self) -> tuple[Table, ...]:
-        """Every table; raises UNAVAILABLE."""
+        """Return every table; raises UNAVAILABLE."""
         answer = await self._ask(WhatRoutes(-1))
         if not isinstance(answer, Routes):
             raise StoreError(ErrorKind.UNAVAILABLE, "no routes are known")
         return answer.tables or ()
 
-    async def _ask(self, question: WhatTable | WhatRoutes) -> Body | None:
+    async def _ask(self, request: WhatTable | WhatRoutes) -> Body | None:
         answers: asyncio.Queue[Body | None] = asyncio.Queue()
-        ask_in_turn(self._hub, self._router, self._memds, question, answers.put_nowait, timeout_seconds=ASK_SECONDS)
+        ask_in_turn(self._hub, self._router, self._memds, request, answers.put_nowait, timeout_seconds=ASK_SECONDS)
         return await answers.get()

@@ -1,1 +1,4 @@
-"""Messages between the zones' processes."""
+"""Messages and requests between the store's components, within a zone and across zones.
+
+Read ``hub.py`` first. ``connections.py`` links the zones over TCP, and ``frames.py`` is the wire format.
+"""

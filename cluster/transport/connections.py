@@ -1,4 +1,4 @@
-"""The connections of a zone process: one with each other zone, greeted, kept alive, and made again whenever it is lost (shell)."""
+"""Keep one authenticated TCP connection to each other zone, with heartbeats and reconnection (shell)."""
 
 import asyncio
 import contextlib
@@ -33,9 +33,11 @@ _HELLO_BYTES = 1024
 
 
 class Link(asyncio.Protocol):
-    """A connection; ``opened`` once the peer has proved the secret, ``closed`` once it is gone.
+    """One connection. ``dials`` is True on the side that initiated it.
 
-    Frames sent during two turns of the loop leave in one write. A queue of more than ``QUEUE_BYTES`` refuses more.
+    It calls ``opened`` once the peer has proved that it has the secret, ``received`` for each frame, and ``closed`` at
+    the end. Frames from two iterations of the event loop are sent in one write. Frames are refused while more than
+    ``QUEUE_BYTES`` are queued.
     """
 
     def __init__(
@@ -63,7 +65,7 @@ class Link(asyncio.Protocol):
         self.heard_at = self._loop.time()
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
-        """The acceptor speaks first: a challenge."""
+        """Start the handshake, in which the accepting side first sends a challenge."""
         # uvloop transports are no subclasses of asyncio ones.
         self._transport = cast("asyncio.Transport", transport)
         self._transport.set_write_buffer_limits(high=QUEUE_BYTES)
@@ -79,26 +81,27 @@ class Link(asyncio.Protocol):
         self._closed(self, self.reason)
 
     def data_received(self, data: bytes) -> None:
-        """Frames, or steps of the handshake before the peer is known; anything else ends the connection."""
+        """Process handshake messages until the peer is known, and then frames. Abort on invalid data."""
         self._buffer += data
         self.heard_at = self._loop.time()
         try:
             while self.peer is None and (steps := split(self._buffer, limit=_HELLO_BYTES, at_most=1)):
-                self._greet(decode_hello(steps[0]))
+                self._handshake(decode_hello(steps[0]))
             if self.peer is not None:
                 for payload in split(self._buffer):
-                    self._take(payload)
+                    self._deliver(payload)
         except BadFrame as error:
             logger.warning("transport %s: refused the peer's bytes: %s", self.peer or "hello", error)
             self.abort("bad_frame")
 
-    def _take(self, payload: bytes) -> None:
+    def _deliver(self, payload: bytes) -> None:
         for frame in decode_frames(payload) if payload else ():
             if self._transport is None:
                 return
             self._received(frame)
 
-    def _greet(self, hello: Hello) -> None:
+    def _handshake(self, hello: Hello) -> None:
+        """Handle one handshake message. After the challenge, the dialling side proves the secret, and then the other."""
         if self._transport is None:
             return
         if self._dials and not self._challenge:
@@ -127,11 +130,11 @@ class Link(asyncio.Protocol):
             self.abort("unknown_zone")
 
     def send(self, frame: Frame | None) -> bool:
-        """Queue it; False when the queue is full or the connection gone."""
+        """Queue a frame, or a heartbeat for None. Return False if the queue is full or the connection is closed."""
         if self._transport is None or self._transport.get_write_buffer_size() > QUEUE_BYTES:
             return False
         if not self._outgoing:
-            # Once more round the loop: what the sockets that are ready now give rise to leaves in the same write.
+            # Wait one more iteration, so that frames caused by sockets that are ready now join the same write.
             self._loop.call_soon(self._loop.call_soon, self._flush)
         if frame is not None:
             self._outgoing.append(encode_frame(frame))
@@ -154,11 +157,11 @@ SILENCE_SECONDS = 3.0
 
 
 class Connections:
-    """A :class:`cluster.transport.hub.Carrier` over TCP. ``secret``: what the zones prove to each other."""
+    """The hub's transport between zones, over TCP. The zones authenticate each other with the shared ``secret``."""
 
     def __init__(self, topology: Topology, zone: str, secret: bytes) -> None:
         self._zone, self._secret = zone, secret
-        self._zones: dict[str, Address] = {z.name: z.transport for z in topology.zones}
+        self._zones: dict[str, Address] = {each.name: each.transport for each in topology.zones}
         self._links: dict[str, Link] = {}
         self._arrive: Callable[[Frame], None] = lambda _: None
         self._lost: Callable[[str | None, str], None] = lambda *_: None
@@ -169,18 +172,18 @@ class Connections:
         self._arrive, self._lost, self._formats = arrive, lost, formats
 
     def connected(self) -> frozenset[str]:
-        """The other zones that can be reached now."""
+        """Return the other zones that can be reached now."""
         return frozenset(self._links)
 
     def send(self, zone: str, frame: Frame) -> str | None:
-        """Queue it on the zone's connection."""
+        """Queue a frame for a zone. Return None, or the reason why it was not sent."""
         link = self._links.get(zone)
         if link is None:
             return "unreachable"
         if link.send(frame):
             return None
         if frame.kind == FrameKind.FORMAT:
-            link.abort("queue_full")  # Nothing may overtake it. The next connection begins with it.
+            link.abort("queue_full")  # No frame may overtake a format change. Reconnecting sends it first.
         return "queue_full"
 
     # --- links ----------------------------------------------------------------------------------------------------------
@@ -232,7 +235,7 @@ class Connections:
             async with asyncio.TaskGroup() as tasks:
                 for zone in earlier:
                     tasks.create_task(self._dial(zone))
-                tasks.create_task(self._show_life())
+                tasks.create_task(self._send_heartbeats())
         finally:
             server.close()
             for link in list(self._links.values()):
@@ -250,7 +253,7 @@ class Connections:
                 wait = 0.05
             await asyncio.sleep(max(wait, 0.1) * random.uniform(0.8, 1.2))
 
-    async def _show_life(self) -> None:
+    async def _send_heartbeats(self) -> None:
         loop = asyncio.get_running_loop()
         while True:
             await asyncio.sleep(LIFE_SIGN_SECONDS)

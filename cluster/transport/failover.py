@@ -1,4 +1,4 @@
-"""Asks equivalent servers one after the other, without a task (shell)."""
+"""Send a request to equivalent servers in turn until one answers, using callbacks instead of a task (shell)."""
 
 from collections.abc import Callable, Sequence
 
@@ -15,7 +15,10 @@ def ask_in_turn(
     *,
     timeout_seconds: float,
 ) -> None:
-    """Call ``then`` with the first answer that is no refusal, or with None; perhaps before this returns."""
+    """Call ``then`` with the first response that is not a refusal, or None if all fail.
+
+    The call may happen before this function returns.
+    """
 
     def answered(answer: Outcome) -> None:
         if isinstance(answer, Refused | Unreachable | NoAnswer):

@@ -1,7 +1,7 @@
-"""Frames between zone processes: length, checksum, msgpack; and the hello that proves a shared secret (pure).
+"""The wire format between zones: frames, and the handshake that proves a shared secret (pure).
 
-``length:u32 crc32:u32 payload``, big-endian. An empty payload is a sign of life; any other is an array of frames, all that were sent
-during a turn of the loop: checked and decoded together, they cost little more than one.
+The layout is ``length:u32 crc32:u32 payload``, big-endian. An empty payload is a heartbeat. After the handshake, any
+other is a MessagePack array of frames, because checking and decoding a batch costs little more than one frame.
 """
 
 import hmac
@@ -24,24 +24,27 @@ class BadFrame(Exception):
 
 
 class FrameKind:
-    """``GONE``: the ask was never looked at (no such component now); ``LOST``: its component fell while serving it.
+    """The kinds of frame. ``TELL`` is a one-way message, ``ASK`` a request, and ``ANSWER`` its response.
 
-    Plain numbers: each message is asked several times what it is, and a member of an Enum takes 0.1 µs to find (Python 3.11).
+    These are plain integers because each frame's kind is tested several times, and looking up an Enum member takes 0.1
+    µs (Python 3.11).
     """
 
     TELL = 0
     ASK = 1
     ANSWER = 2
     GONE = 3
+    """The request was not processed, because its receiver is not running."""
     LOST = 4
+    """The receiver stopped while serving the request, so the outcome is unknown."""
     FORMAT = 5
     """From zone to zone: the region writes the format ``id`` from now on."""
     LEAVING = 6
-    """From zone to zone: the sender stops in a moment. It answers what is under way; ask it nothing more."""
+    """From zone to zone: the sender is about to stop. It finishes open requests, but must be sent no new ones."""
 
 
 class Frame(msgspec.Struct, array_like=True, frozen=True, gc=False):
-    """One message from component to component. ``id`` pairs ask and answer; ``seconds`` is the asker's patience."""
+    """One message between components. ``id`` pairs a response with its request, and ``seconds`` is the timeout."""
 
     kind: int
     id: int
@@ -67,7 +70,7 @@ _hellos = msgspec.msgpack.Decoder(Hello)
 
 
 def encode_frame(frame: Frame) -> bytes:
-    """A frame as :func:`join` takes it; raises :class:`BadFrame`."""
+    """Encode a frame for :func:`join`; raises :class:`BadFrame`."""
     encoded = _encoder.encode(frame)
     if len(encoded) > MAX_FRAME_BYTES - _ARRAY.size:
         raise BadFrame("too long")
@@ -75,7 +78,7 @@ def encode_frame(frame: Frame) -> bytes:
 
 
 def join(frames: list[bytes]) -> bytes:
-    """Encoded frames in a payload with its header; in several, when they are too long for one. None at all are a sign of life."""
+    """Pack encoded frames into one payload with its header, or several if too long. No frames make a heartbeat."""
     if len(frames) > 1 and sum(map(len, frames)) > MAX_FRAME_BYTES - _ARRAY.size:
         half = len(frames) // 2
         return join(frames[:half]) + join(frames[half:])
@@ -83,7 +86,7 @@ def join(frames: list[bytes]) -> bytes:
 
 
 def encode_hello(hello: Hello) -> bytes:
-    """A step of the handshake with its header."""
+    """Encode a handshake message with its header."""
     return _with_header(_encoder.encode(hello))
 
 
@@ -92,27 +95,27 @@ def _with_header(payload: bytes) -> bytes:
 
 
 def split(buffer: bytearray, *, limit: int = MAX_FRAME_BYTES, at_most: int | None = None) -> list[bytes]:
-    """Whole payloads (``at_most`` so many) at the front of ``buffer``, removed from it; raises :class:`BadFrame`."""
+    """Remove and return up to ``at_most`` complete payloads from the front of ``buffer``; raises :class:`BadFrame`."""
     payloads: list[bytes] = []
-    at = 0
-    while len(buffer) - at >= _HEADER.size and (at_most is None or len(payloads) < at_most):
-        length, checksum = _HEADER.unpack_from(buffer, at)
+    offset = 0
+    while len(buffer) - offset >= _HEADER.size and (at_most is None or len(payloads) < at_most):
+        length, checksum = _HEADER.unpack_from(buffer, offset)
         if length > limit:
             raise BadFrame("too long")
-        end = at + _HEADER.size + length
+        end = offset + _HEADER.size + length
         if len(buffer) < end:
             break
-        payload = bytes(memoryview(buffer)[at + _HEADER.size : end])
+        payload = bytes(memoryview(buffer)[offset + _HEADER.size : end])
         if zlib.crc32(payload) != checksum:
             raise BadFrame("checksum")
         payloads.append(payload)
-        at = end
-    del buffer[:at]
+        offset = end
+    del buffer[:offset]
     return payloads
 
 
 def decode_frames(payload: bytes) -> tuple[Frame, ...]:
-    """The frames of a payload; raises :class:`BadFrame`."""
+    """Return the frames of a payload; raises :class:`BadFrame`."""
     try:
         return _frames.decode(payload)
     except msgspec.MsgspecError as error:
@@ -120,7 +123,7 @@ def decode_frames(payload: bytes) -> tuple[Frame, ...]:
 
 
 def decode_hello(payload: bytes) -> Hello:
-    """A step of the handshake; raises :class:`BadFrame`."""
+    """Return a step of the handshake; raises :class:`BadFrame`."""
     try:
         return _hellos.decode(payload)
     except msgspec.MsgspecError as error:

@@ -1,8 +1,8 @@
 """Deliver messages between components, within a zone or across zones (shell).
 
-A component sends to a component by name; where that lives is the hub's business. Faults act here, on the path from sender
-to receiver, whether or not the path has a socket in it. Between zones frames are taken by a :class:`Carrier`: connections
-in production, a simulated network in the simulation.
+A *component*, such as a router or a storage node, addresses another by name: :meth:`Hub.notify` sends a one-way
+message, and :meth:`Hub.ask` a request. Injected network faults are applied here, so they also work within a process.
+Between zones, frames travel through a :class:`Carrier`: TCP in production, a simulated network in the simulation.
 """
 
 import asyncio
@@ -25,15 +25,15 @@ from cluster.transport.replies import Begin, Reply
 logger = logging.getLogger("cluster")
 
 MAX_SERVING = 1024
-"""Asks that one component serves at the same time; more are refused."""
-LOOK_SECONDS = 0.02
-"""An ask that is not answered fails so much later, at most, than it was to."""
+"""The most requests that one component serves at a time; more are refused."""
+TIMEOUT_CHECK_SECONDS = 0.02
+"""The interval at which requests are checked for timeouts."""
 LEAVING_SECONDS = 5.0
-"""A zone that says it stops is not asked until its connection ends, or for this long."""
-LAST_ASKS_SECONDS = 0.05
-"""Time for that notice to arrive, and for the asks that crossed it."""
+"""A zone that announces its stop gets no requests until its connection ends, or for this long."""
+DRAIN_SECONDS = 0.05
+"""The time allowed for that announcement, and for requests already in flight, to arrive."""
 REDIRECT_SECONDS = 2.0
-"""An older zone reads no such notice. Its routers get this long to learn the new leaders by asking."""
+"""A zone of an older release cannot read the announcement. Its routers get this long to find the new leaders."""
 MAX_HELD = 10_000
 """Frames kept for a paused component; older ones are lost."""
 
@@ -49,7 +49,7 @@ class Paths(Protocol):
     """A hub's interface to the installed faults."""
 
     def fate(self, sender: str, receiver: str) -> Fate:
-        """The fate of one message about to be sent."""
+        """Return whether a message that is about to be sent is lost or delayed."""
         ...
 
     def severed(self, sender: str, receiver: str) -> bool:
@@ -76,39 +76,40 @@ class Carrier(Protocol):
     """The transport that takes frames to other zones, each at most once."""
 
     def bind(self, arrive: Callable[[Frame], None], lost: Callable[[str | None, str], None], formats: Formats) -> None:
-        """Call ``arrive`` for what comes; ``lost`` with a zone (None: it was nobody's yet) that is cut off, and why.
+        """Set the callbacks for incoming frames and lost connections.
 
-        ``formats`` meets each zone that connects.
+        ``lost`` gets the zone (None if the connection was not in use for one) and the reason. ``formats`` is told which
+        data format each connecting zone can read.
         """
         ...
 
     def connected(self) -> frozenset[str]:
-        """The other zones that can be reached now."""
+        """Return the other zones that can be reached now."""
         ...
 
     def send(self, zone: str, frame: Frame) -> str | None:
-        """Take it; or say why it is certainly not sent. Raises :class:`BadFrame` for one that cannot travel."""
+        """Queue a frame and return None, or return why it was not sent. Raises :class:`BadFrame` if it is too long."""
         ...
 
     async def run(self, listening: asyncio.Event | None) -> None:
-        """Be connected until cancelled."""
+        """Maintain the connections until cancelled."""
         ...
 
 
 class Handler(Protocol):
-    """A component's ears."""
+    """The interface through which a component receives messages."""
 
     def on_message(self, sender: str, body: Body) -> None:
-        """A one-way message has come."""
+        """Handle a one-way message."""
         ...
 
     async def on_request(self, sender: str, body: Body, deadline: float) -> Body:
-        """Answer an ask; after ``deadline`` (the loop's clock) nobody waits for it."""
+        """Answer a request. The sender stops waiting at ``deadline``, on the event loop's clock."""
         ...
 
 
 class Unreachable(Exception):
-    """The component could not be asked (``sent`` False: certainly not), or fell while it was asked (``sent`` True)."""
+    """The component is unreachable. If ``sent`` is True it may have processed the request; otherwise it has not."""
 
     def __init__(self, component: str, *, sent: bool) -> None:
         super().__init__(f"{component} is unreachable")
@@ -126,13 +127,16 @@ class _Pending(msgspec.Struct):
 
 
 Outcome = Body | Unreachable | NoAnswer
-"""What came of an ask. Inner functions use this name: a union in their signature is built anew each time they are defined."""
+"""The result of a request.
+
+Inner functions use this alias, because a union in their signature would be rebuilt each time they are defined.
+"""
 Then = Callable[[Outcome], None]
-"""Hears what came of an ask, once."""
+"""A callback that is called once with a request's outcome."""
 
 
 class Hub:
-    """The switchboard of one zone process."""
+    """Delivers the messages to and from the components of one zone's process."""
 
     def __init__(
         self,
@@ -146,25 +150,25 @@ class Hub:
         self.zone = zone
         self._paths = paths or _NoFaults()
         self._carrier = carrier
-        self.formats = formats or Formats(z.name for z in topology.zones if z.name != zone)
+        self.formats = formats or Formats(each.name for each in topology.zones if each.name != zone)
         self.formats.announce = lambda to: carrier.send(
             to, Frame(FrameKind.FORMAT, self.formats.writes, zone, to, 0.0, None)
         )
-        self._carrier.bind(self._arrive, self._cut_off, self.formats)
-        self._zone_of: Mapping[str, str] = {name: z.name for z in topology.zones for name in z.components}
+        self._carrier.bind(self._arrive, self._on_disconnect, self.formats)
+        self._zone_of: Mapping[str, str] = {name: each.name for each in topology.zones for name in each.components}
         self._handlers: dict[str, Handler] = {}
         self._at_once: dict[str, Callable[[Body], Body | None]] = {}
-        # In the order of their beginning, not as a set: what is lost with a component is lost in the same order every time.
         self._begins: dict[str, Begin] = {}
+        # These two use dicts as ordered sets, so that a stopped component's requests fail in a repeatable order.
         self._begun: dict[str, dict[Reply, None]] = defaultdict(dict)
-        """Asks that are answered without a task, by component."""
+        """The open requests that are served without a task, by component."""
         self._serving: dict[str, dict[asyncio.Task[None], None]] = defaultdict(dict)
         self._held: dict[str, deque[tuple[Callable[[Frame], None], Frame]]] = {}
         self._pending: dict[int, _Pending] = {}
         self._ids: Iterator[int] = itertools.count(1)
         self._leaving: dict[str, float] = {}
         """Zones that are about to stop, and until when they are not asked."""
-        self._looks = False
+        self._timer_is_set = False
         self.refusals: dict[str, int] = defaultdict(int)
 
     @cached_property
@@ -173,7 +177,7 @@ class Hub:
         return asyncio.get_running_loop()
 
     def time(self) -> float:
-        """The loop's clock, which deadlines are told by."""
+        """Return the time on the event loop's clock, which all deadlines use."""
         return self.loop.time()
 
     # --- components -----------------------------------------------------------------------------------------------------
@@ -186,9 +190,11 @@ class Hub:
         at_once: Callable[[Body], Body | None] | None = None,
         begin: Begin | None = None,
     ) -> None:
-        """From now on ``handler`` hears what is sent to ``component``. The others are tried first with every ask, and need no task.
+        """Register ``handler`` to receive what is sent to ``component``.
 
-        ``at_once`` answers, or returns None, and sends nothing itself. ``begin`` takes the ask and answers later, once, or returns False.
+        Two optional fast paths, which need no task, are tried first for each request. ``at_once`` returns the response
+        or None, and must send nothing itself. ``begin`` either accepts the request and responds once later, or returns
+        False.
         """
         self._handlers[component] = handler
         if begin is not None:
@@ -197,7 +203,7 @@ class Hub:
             self._at_once[component] = at_once
 
     def detach(self, component: str) -> None:
-        """The component is gone: what it was serving is lost, what comes is refused at once."""
+        """Unregister a component. Its open requests fail with an unknown outcome, and new ones are refused."""
         self._handlers.pop(component, None)
         self._at_once.pop(component, None)
         self._begins.pop(component, None)
@@ -211,75 +217,78 @@ class Hub:
         self._held.setdefault(component, deque(maxlen=MAX_HELD))
 
     def resume(self, component: str) -> None:
-        """Let go of what was held."""
+        """Deliver the frames that were held while ``component`` was paused."""
         for then, frame in self._held.pop(component, ()):
             then(frame)
 
     def connected(self) -> frozenset[str]:
-        """The other zones that can be reached now."""
+        """Return the other zones that can be reached now."""
         return self._carrier.connected()
 
     async def run(self, listening: asyncio.Event | None = None) -> None:
-        """Be connected with the other zones until cancelled."""
+        """Maintain the connections to the other zones until cancelled."""
         await self._carrier.run(listening)
 
     async def leave(self) -> None:
         """Tell the other zones to stop asking. A write that met a closing connection would have an unknown outcome."""
         for zone in sorted(self.connected() - self.formats.behind):
             self._carrier.send(zone, Frame(FrameKind.LEAVING, 0, self.zone, zone, LEAVING_SECONDS, None))
-        await asyncio.sleep(REDIRECT_SECONDS if self.connected() & self.formats.behind else LAST_ASKS_SECONDS)
+        await asyncio.sleep(REDIRECT_SECONDS if self.connected() & self.formats.behind else DRAIN_SECONDS)
 
     # --- sending --------------------------------------------------------------------------------------------------------
 
     def notify(self, sender: str, receiver: str, body: Body) -> None:
-        """Send, and forget: it may be lost."""
+        """Send a one-way message, which may be lost."""
         self._send(Frame(FrameKind.TELL, 0, sender, receiver, 0.0, body))
 
     async def ask(self, sender: str, receiver: str, body: Body, *, timeout_seconds: float) -> Body:
-        """The answer; raises :class:`Unreachable` or :class:`NoAnswer`."""
+        """Send a request and return the response; raises :class:`Unreachable` or :class:`NoAnswer`."""
         future: asyncio.Future[Body] = self.loop.create_future()
 
-        def then(came: Outcome) -> None:
+        def then(outcome: Outcome) -> None:
             if future.done():
                 return
-            if isinstance(came, Exception):
-                future.set_exception(came)
+            if isinstance(outcome, Exception):
+                future.set_exception(outcome)
             else:
-                future.set_result(came)
+                future.set_result(outcome)
 
-        number = self.ask_then(sender, receiver, body, then, timeout_seconds=timeout_seconds)
+        request_id = self.ask_then(sender, receiver, body, then, timeout_seconds=timeout_seconds)
         try:
             return await future
         finally:
-            self._pending.pop(number, None)
+            self._pending.pop(request_id, None)
 
     def ask_then(self, sender: str, receiver: str, body: Body, then: Then, *, timeout_seconds: float) -> int:
-        """Ask, and let ``then`` hear what came of it, perhaps before this returns; the ask's number (0: it is over)."""
+        """Send a request and call ``then`` with its outcome, possibly before returning.
+
+        Return the request's id, or 0 if it was answered directly.
+        """
         if (at_once := self._at_once.get(receiver)) is not None and not self._held and self._paths.quiet:
             answer = _answer_of(at_once, receiver, body)
             if answer is not None:
                 then(answer)
                 return 0
-        number = next(self._ids)
+        request_id = next(self._ids)
         until = self.loop.time() + timeout_seconds
-        self._pending[number] = _Pending(then, receiver, until)
-        self._send(Frame(FrameKind.ASK, number, sender, receiver, timeout_seconds, body))
-        if not self._looks and self._pending:
-            self._looks = True
-            self.loop.call_later(LOOK_SECONDS, self._look, self.loop)
-        return number
+        self._pending[request_id] = _Pending(then, receiver, until)
+        self._send(Frame(FrameKind.ASK, request_id, sender, receiver, timeout_seconds, body))
+        if not self._timer_is_set and self._pending:
+            self._timer_is_set = True
+            self.loop.call_later(TIMEOUT_CHECK_SECONDS, self._expire_requests, self.loop)
+        return request_id
 
-    def _look(self, loop: asyncio.AbstractEventLoop) -> None:
-        """One timer for all that was asked: one for each would cost as much as the message."""
+    def _expire_requests(self, loop: asyncio.AbstractEventLoop) -> None:
+        """Fail the requests that have timed out. They share a timer, since one each would cost as much as the message."""
         now = loop.time()
-        for number in [number for number, pending in self._pending.items() if pending.until <= now]:
-            if (pending := self._pending.pop(number, None)) is not None:
+        for request_id in [request_id for request_id, pending in self._pending.items() if pending.until <= now]:
+            if (pending := self._pending.pop(request_id, None)) is not None:
                 pending.then(NoAnswer(f"{pending.receiver} did not answer"))
-        self._looks = bool(self._pending)
-        if self._looks:
-            loop.call_later(LOOK_SECONDS, self._look, loop)
+        self._timer_is_set = bool(self._pending)
+        if self._timer_is_set:
+            loop.call_later(TIMEOUT_CHECK_SECONDS, self._expire_requests, loop)
 
-    def _hindered(self, frame: Frame) -> bool:
+    def _is_intercepted(self, frame: Frame) -> bool:
         """Return True if a pause holds the frame, or a fault loses or delays it."""
         if self._held and self._hold(frame.sender, self._send, frame):
             return True
@@ -295,11 +304,11 @@ class Hub:
         return held is not None
 
     def _send(self, frame: Frame, delayed: bool = False) -> None:
-        if (self._held or not self._paths.quiet) and not delayed and self._hindered(frame):
+        if (self._held or not self._paths.quiet) and not delayed and self._is_intercepted(frame):
             return
         zone = self._zone_of.get(frame.receiver, "")
         if zone == self.zone:
-            # An answer only wakes who waits for it, and what is answered at once sends nothing else: no need of another turn of the loop.
+            # These are safe to deliver synchronously: a response only wakes its waiter, and ``at_once`` sends nothing.
             if frame.kind >= FrameKind.ANSWER or (frame.kind == FrameKind.ASK and frame.receiver in self._at_once):
                 self._arrive(frame)
             else:
@@ -320,13 +329,14 @@ class Hub:
         if frame.kind == FrameKind.ASK:
             self._fail(frame.id, sent=False)
 
-    def _fail(self, number: int, *, sent: bool) -> None:
-        if (pending := self._pending.pop(number, None)) is not None:
+    def _fail(self, request_id: int, *, sent: bool) -> None:
+        if (pending := self._pending.pop(request_id, None)) is not None:
             pending.then(Unreachable(pending.receiver, sent=sent))
 
     # --- receiving ------------------------------------------------------------------------------------------------------
 
     def _arrive(self, frame: Frame) -> None:
+        # Faults affect only frames between components, not FORMAT and LEAVING.
         if (self._held or not self._paths.quiet) and frame.kind < FrameKind.FORMAT:
             if self._held and self._hold(frame.receiver, self._arrive, frame):
                 return
@@ -365,7 +375,7 @@ class Hub:
         if (begin := self._begins.get(frame.receiver)) is not None and frame.body is not None:
             begun = self._begun[frame.receiver]
             reply = Reply(self._reply, frame, begun)
-            if len(begun) <= MAX_SERVING and self._is_begun(begin, frame, reply):
+            if len(begun) <= MAX_SERVING and self._try_begin(begin, frame, reply):
                 return
             reply.leave()
         handler = self._handlers.get(frame.receiver)
@@ -380,7 +390,7 @@ class Hub:
             serving[task] = None
             task.add_done_callback(lambda done: serving.pop(done, None))
 
-    def _is_begun(self, begin: Begin, frame: Frame, reply: Reply) -> bool:
+    def _try_begin(self, begin: Begin, frame: Frame, reply: Reply) -> bool:
         assert frame.body is not None
         try:
             return begin(frame.body, reply.answer)
@@ -406,13 +416,17 @@ class Hub:
 
     # --- the carrier's side ---------------------------------------------------------------------------------------------
 
-    def _cut_off(self, zone: str | None, reason: str) -> None:
+    def _on_disconnect(self, zone: str | None, reason: str) -> None:
         """Fail the requests to a zone that is gone, with an unknown outcome."""
         self.refusals[reason] += 1
         if zone is not None:
             self._leaving.pop(zone, None)
-            for number in [n for n, pending in self._pending.items() if self._zone_of.get(pending.receiver) == zone]:
-                self._fail(number, sent=True)
+            for request_id in [
+                request_id
+                for request_id, pending in self._pending.items()
+                if self._zone_of.get(pending.receiver) == zone
+            ]:
+                self._fail(request_id, sent=True)
 
 
 def _answer_of(at_once: Callable[[Body], Body | None], receiver: str, body: Body) -> Body | None:

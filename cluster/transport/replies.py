@@ -1,4 +1,4 @@
-"""Ways back for answers to asks that are served without a task (pure)."""
+"""Track the requests that a component answers through a callback instead of a task (pure)."""
 
 from collections.abc import Callable
 
@@ -6,11 +6,14 @@ from cluster.contract.messages import Body
 from cluster.transport.frames import Frame, FrameKind
 
 Begin = Callable[[Body, Callable[[Body], None]], bool]
-"""Takes an ask and a way to answer it later, once; or returns False, and has done nothing."""
+"""Accepts a request and a callback to call once with the response; or does nothing and returns False."""
 
 
 class Reply:
-    """The way back for the answer to an ask that was begun; kept in ``begun`` until then."""
+    """The pending response to the request in ``frame``.
+
+    It stays in ``begun``, the ordered set of the component's open requests, until it is sent or withdrawn.
+    """
 
     __slots__ = ("_begun", "_frame", "_send")
 
@@ -21,17 +24,17 @@ class Reply:
         begun[self] = None
 
     def answer(self, body: Body) -> None:
-        """Answer, unless the component has fallen meanwhile."""
+        """Send the response, unless the component has stopped in the meantime."""
         if self in self._begun:
             del self._begun[self]
             self._send(self._frame, FrameKind.ANSWER, body)
 
     def lose(self) -> None:
-        """The component has fallen: what became of the ask is unknown."""
+        """Tell the sender that the component has stopped, and that the request's outcome is unknown."""
         if self in self._begun:
             del self._begun[self]
             self._send(self._frame, FrameKind.LOST, None)
 
     def leave(self) -> None:
-        """It was not begun: somebody else answers."""
+        """Withdraw without responding, because the request will be served by a task instead."""
         self._begun.pop(self, None)

@@ -1,4 +1,7 @@
-"""The admin API of a zone process: is it ready, what is its state, which faults are in force, what scrub finds (shell)."""
+"""The admin API of a zone's process: readiness, state, metrics, injected faults and scrubs (shell).
+
+A *scrub* checks that all copies of a partition hold the same rows.
+"""
 
 import dataclasses
 import time
@@ -37,7 +40,7 @@ class ZoneAdmin:
     """The metrics of the zone's components that have no page of their own."""
 
     def app(self, token: str | None) -> web.Application:
-        """The application to serve."""
+        """Return the application to serve."""
         app = admin_app(token, self.actions)
         app.add_routes(
             [
@@ -54,8 +57,12 @@ class ZoneAdmin:
 
     async def _ready(self, _request: web.Request) -> web.Response:
         reason = self.unready()
-        # 507: the disk of a node refuses to open, and waiting alone does not help.
-        status = 200 if reason is None else 507 if self.components.refused() else 503
+        if reason is None:
+            status = 200
+        elif self.components.refused():
+            status = 507  # a node cannot open its disk, and waiting alone does not help
+        else:
+            status = 503
         return web.json_response({"ready": reason is None, "reason": reason}, status=status)
 
     async def _state(self, _request: web.Request) -> web.Response:
@@ -74,7 +81,10 @@ class ZoneAdmin:
         return web.json_response({"comparisons": await self.region_scrubs(now=request.method == "POST")})
 
     async def region_scrubs(self, *, now: bool) -> list[dict[str, Any]]:
-        """Each partition of a global table that is led in this zone, compared with each other region: now, or the last time."""
+        """Return how the global tables' partitions that this zone leads compare with the other regions.
+
+        If ``now`` is True, compare them first; otherwise return the latest results.
+        """
         found = []
         for replicator in list(self.replicators.values()):
             found += await replicator.scrub() if now else replicator.scrubs()
@@ -119,26 +129,28 @@ class ZoneAdmin:
                 node.name: {
                     "up": node.name in nodes,
                     "paused": node.name in nodes and nodes[node.name].paused,
-                    "groups": [dataclasses.asdict(v) for v in nodes[node.name].views()] if node.name in nodes else [],
+                    "groups": [dataclasses.asdict(view) for view in nodes[node.name].views()]
+                    if node.name in nodes
+                    else [],
                 }
                 for node in self.zone.nodes
             },
         }
 
     def scrubs(self) -> dict[str, Any]:
-        """The last scrub of each group that is led in this zone."""
+        """Return the last scrub of each group that is led in this zone."""
         found: dict[str, GroupScrub] = {}
         for node in self.components.nodes().values():
             found |= node.scrub.views()
-        return _shown(found)
+        return _as_json(found)
 
     async def scrub(self) -> dict[str, Any]:
-        """Scrub every group that is led in this zone; by group what was found."""
+        """Scrub every group that is led in this zone, and return the results by group."""
         found: dict[str, GroupScrub] = {}
         for node in self.components.nodes().values():
             found |= await node.scrub.now()
-        return _shown(found)
+        return _as_json(found)
 
 
-def _shown(scrubs: dict[str, GroupScrub]) -> dict[str, Any]:
+def _as_json(scrubs: dict[str, GroupScrub]) -> dict[str, Any]:
     return {name: {**dataclasses.asdict(scrub), "clean": scrub.clean} for name, scrub in sorted(scrubs.items())}

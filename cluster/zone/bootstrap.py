@@ -1,4 +1,4 @@
-"""The tables that exist from the start are put into the catalogue by whoever leads it (shell)."""
+"""Create the tables that the configuration lists, by adding them to the catalogue of tables (shell)."""
 
 import asyncio
 import logging
@@ -14,7 +14,7 @@ from cluster.storage.table import CorruptItem, TableDamaged
 
 logger = logging.getLogger("cluster")
 
-LOOK_SECONDS = 0.5
+POLL_SECONDS = 0.5
 WRITE_SECONDS = 2.0
 
 
@@ -26,16 +26,17 @@ async def keep_tables(
     wall_clock: Callable[[], float],
     nonce: Callable[[], str],
 ) -> None:
-    """Whenever the node leads the catalogue, see to it that it holds the configured tables; until cancelled.
+    """Create the missing tables once the node leads the catalogue, and again after it restarts, until cancelled.
 
-    ``nonce`` makes a table's id unlike that of an earlier table of the same name.
+    ``node`` returns this zone's host of the catalogue, or None while that is down. ``nonce`` makes a table's id differ
+    from that of an earlier table with the same name.
     """
-    complete: StorageNode | None = None
+    finished_on: StorageNode | None = None
     while True:
-        found = node()
-        group = found.groups.get(catalogue.GROUP) if found else None
-        if found is not None and group is not None and found is not complete and group.leads():
-            tables = _tables(found)
+        host = node()
+        group = host.groups.get(catalogue.GROUP) if host else None
+        if host is not None and group is not None and host is not finished_on and group.leads():
+            tables = _tables(host)
             wanted = catalogue.missing(config, tables, at=wall_clock(), nonce=nonce()) if tables is not None else ()
             for table in wanted:
                 try:
@@ -48,12 +49,12 @@ async def keep_tables(
                 answer = await group.answer(request, asyncio.get_running_loop().time() + WRITE_SECONDS)
                 logger.info("table %s: %s", table.name, answer.kind if isinstance(answer, Refused) else "created")
             if tables is not None and not wanted:
-                complete = found
-        await asyncio.sleep(LOOK_SECONDS)
+                finished_on = host
+        await asyncio.sleep(POLL_SECONDS)
 
 
 def _tables(node: StorageNode) -> tuple[Table, ...] | None:
-    """The tables in the catalogue; None while it cannot be read, which is then seen to."""
+    """Return the tables in the catalogue. If it is damaged, start a repair and return None."""
     try:
         return node.tables()
     except CorruptItem as error:

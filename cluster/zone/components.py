@@ -1,4 +1,4 @@
-"""The components of one zone process and their lives: opened, paused, crashed, restarted (shell)."""
+"""Start, pause, crash and restart a zone's *components*: its storage nodes and request routers (shell)."""
 
 import asyncio
 import logging
@@ -17,7 +17,7 @@ logger = logging.getLogger("cluster")
 
 DISK_REFUSES = (OSError, apsw.FullError, apsw.IOError)
 OPEN_AGAIN_SECONDS = 1.0
-"""A node whose disk refuses (it is full, or gone) is opened again so often: nothing else of the zone falls with it."""
+"""The retry interval for a node whose disk is full or gone. The rest of the zone keeps running."""
 Serve = Callable[[], Coroutine[Any, Any, None]]
 """Starts a router's front (its listeners) and serves until cancelled."""
 
@@ -48,12 +48,12 @@ class ZoneComponents:
     """Nodes whose disk refused to open, each with the task that tries again."""
 
     def node(self, name: str) -> StorageNode | None:
-        """The node, unless it is down."""
+        """Return the node, unless it is down."""
         running = self._running.get(name)
         return running.node if running else None
 
     def nodes(self) -> dict[str, StorageNode]:
-        """The nodes that are up."""
+        """Return the nodes that are up."""
         return {name: node for name in self.node_names if (node := self.node(name)) is not None}
 
     def up(self, name: str) -> bool:
@@ -65,11 +65,11 @@ class ZoneComponents:
         return bool(self._refused)
 
     async def start(self, name: str) -> None:
-        """Open a node from its files, or a router's listeners; nothing if it runs.
+        """Start a node or a router, unless it is running.
 
-        A node whose disk refuses stays down, is tried again until it is stopped, and says so in the log.
+        If a node cannot open its files, log that and keep retrying until it is stopped.
         """
-        await self._reopened(name)
+        await self._wait_for_reopen(name)
         if name in self._running or name in self._refused:
             return
         if name not in self.node_names:
@@ -98,9 +98,9 @@ class ZoneComponents:
     def _run(self, name: str, work: Coroutine[Any, Any, None], node: StorageNode | None) -> None:
         task = asyncio.create_task(work, name=name)
         self._running[name] = _Running(task, node)
-        task.add_done_callback(lambda done: self._ended(name, done))
+        task.add_done_callback(lambda done: self._on_task_done(name, done))
 
-    def _ended(self, name: str, task: asyncio.Task[None]) -> None:
+    def _on_task_done(self, name: str, task: asyncio.Task[None]) -> None:
         if task.cancelled() or (error := task.exception()) is None:
             return
         if isinstance(error, BaseExceptionGroup) and error.split(TableDamaged)[1] is None:
@@ -109,7 +109,7 @@ class ZoneComponents:
             self._failures.put_nowait((name, error))
 
     async def _reopen(self, name: str) -> None:
-        """A node whose item table is damaged goes on with another one: only that node is away for a moment."""
+        """Restart a node whose item table is damaged, so that it gets a new one. Other nodes are not affected."""
         try:
             await self.stop(name, crash=True)
             await self.start(name)
@@ -118,17 +118,17 @@ class ZoneComponents:
         finally:
             self._reopening.pop(name, None)
 
-    async def _reopened(self, name: str) -> None:
-        """Wait while it is being opened anew."""
+    async def _wait_for_reopen(self, name: str) -> None:
+        """Wait for any such restart of the node to finish."""
         task = self._reopening.get(name)
         if task is not None and task is not asyncio.current_task():
             await asyncio.wait([task])
 
     async def stop(self, name: str, *, crash: bool) -> None:
-        """End it; a ``crash`` loses what a power-off would lose."""
-        await self._reopened(name)
-        if (trying := self._refused.pop(name, None)) is not None:
-            trying.cancel()
+        """Stop a component. A ``crash`` loses what a power failure would lose."""
+        await self._wait_for_reopen(name)
+        if (retry := self._refused.pop(name, None)) is not None:
+            retry.cancel()
         running = self._running.get(name)
         if running is None:
             return
@@ -149,7 +149,7 @@ class ZoneComponents:
             await running.node.hand_over()
 
     def pause(self, name: str) -> None:
-        """Freeze a node: it hears, says and does nothing, and remembers all."""
+        """Freeze a node: it keeps its state, but handles no messages or timers."""
         self._paused.add(name)
         self.hub.pause(name)
         if (node := self.node(name)) is not None:
@@ -165,7 +165,7 @@ class ZoneComponents:
         self.hub.resume(name)
 
     async def watch(self) -> None:
-        """Raise the failure of any component that ends by itself: a process that is half dead helps nobody."""
+        """Wait for a component to fail and raise its error, so that the process does not run on without it."""
         name, error = await self._failures.get()
         logger.error("%s has failed: %r", name, error)
         raise error

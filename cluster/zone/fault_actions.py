@@ -1,4 +1,4 @@
-"""The actions on a zone's components when a fault is installed or removed (shell)."""
+"""Crash, pause, restart or corrupt a zone's components when a fault is injected, and undo it afterwards (shell)."""
 
 import logging
 
@@ -11,7 +11,7 @@ from cluster.zone.http import NotHere
 logger = logging.getLogger("cluster")
 
 _DOWN = frozenset({FaultKind.CRASH, FaultKind.POWER_OFF})
-_ELSEWHERE = {
+_APPLIED_BY = {
     FaultKind.DNS: "the DNS server",
     FaultKind.LOAD: "the supervisor",
     FaultKind.CANARY_SICK: "the canary",
@@ -20,7 +20,7 @@ _ELSEWHERE = {
 
 
 class FaultActions:
-    """Installs and removes faults in one zone; both return when that is really so."""
+    """Installs and removes faults in one zone. Both operations return only once they have taken effect."""
 
     def __init__(self, zone: Zone, components: ZoneComponents, faults: FaultSet) -> None:
         self._zone, self._components, self._faults = zone, components, faults
@@ -29,25 +29,25 @@ class FaultActions:
 
     @property
     def installed(self) -> dict[str, Fault]:
-        """Those in force, by id."""
+        """The active faults, by id."""
         return self._faults.installed()
 
     async def add(self, fault_id: str, fault: Fault) -> None:
-        """Put ``fault`` in force; one that is for another zone is kept and does nothing. Raises :class:`NotHere`."""
+        """Install a fault, or raise :class:`NotHere`. A fault for another zone is stored but has no effect."""
         self._check(fault)
         if fault_id in self.installed:
             raise NotHere(409, f"there is a fault {fault_id} already; remove it first")
         if fault.kind != FaultKind.RESTART:
             self._faults.add(fault_id, fault)
-        for name in self._meant(fault):
-            await self._strike(fault.kind, name)
+        for name in self._targets(fault):
+            await self._apply(fault.kind, name)
         logger.info("fault %s is in force: %s", fault_id, fault.kind)
 
     def _check(self, fault: Fault) -> None:
         if fault.kind in NOT_BUILT_YET:
             raise NotHere(501, f"{fault.kind} is not built yet: its part of the store does not exist")
-        if fault.kind in _ELSEWHERE:
-            raise NotHere(422, f"{fault.kind} is applied by {_ELSEWHERE[fault.kind]}, not by a zone process")
+        if fault.kind in _APPLIED_BY:
+            raise NotHere(422, f"{fault.kind} is applied by {_APPLIED_BY[fault.kind]}, not by a zone process")
         whole_zone = fault.zone is not None and fault.kind in {*_DOWN, FaultKind.PAUSE, FaultKind.RESTART}
         if whole_zone:
             raise NotHere(422, f"{fault.kind} of a zone is applied to its process by the supervisor; name a node here")
@@ -56,10 +56,10 @@ class FaultActions:
             names = ", ".join(sorted(self._nodes | self._routers))
             raise NotHere(422, f"{self._zone.name} has no {place}; it has {names} ({', '.join(places_of(fault.kind))})")
 
-    def _meant(self, fault: Fault) -> list[str]:
+    def _targets(self, fault: Fault) -> list[str]:
         return [name for name in (*self._nodes, *self._routers) if name in (fault.node, fault.router)]
 
-    async def _strike(self, kind: FaultKind, name: str) -> None:
+    async def _apply(self, kind: FaultKind, name: str) -> None:
         if kind in _DOWN:
             await self._components.stop(name, crash=True)
         elif kind == FaultKind.RESTART:
@@ -71,17 +71,17 @@ class FaultActions:
             logger.info("%s: %d items damaged", name, node.items.damage())
 
     async def remove(self, fault_id: str) -> Fault | None:
-        """Take it out and let its victims recover; None when there is none of that id."""
+        """Remove a fault and let its targets recover. Return it, or None if the id is unknown."""
         fault = self._faults.remove(fault_id)
         if fault is None:
             return None
-        others = {f.kind for f in self.installed.values() if self._meant(f) == self._meant(fault)}
-        for name in self._meant(fault):
-            await self._relieve(fault.kind, name, others)
+        others = {other.kind for other in self.installed.values() if self._targets(other) == self._targets(fault)}
+        for name in self._targets(fault):
+            await self._undo(fault.kind, name, others)
         logger.info("fault %s is removed: %s", fault_id, fault.kind)
         return fault
 
-    async def _relieve(self, kind: FaultKind, name: str, others: set[FaultKind]) -> None:
+    async def _undo(self, kind: FaultKind, name: str, others: set[FaultKind]) -> None:
         if kind in _DOWN and not others & _DOWN:
             await self._components.start(name)
             if FaultKind.PAUSE in others:

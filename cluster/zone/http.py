@@ -23,7 +23,7 @@ REQUEST_SECONDS = 10.0
 
 
 class NotHere(Exception):
-    """A process cannot do this; ``status`` for HTTP."""
+    """This process cannot apply the fault. ``status`` is the HTTP status to respond with."""
 
     def __init__(self, status: int, message: str) -> None:
         super().__init__(message)
@@ -40,25 +40,25 @@ class FaultOrder(BaseModel):
 
 
 class Faulty(Protocol):
-    """Something that faults can be put into."""
+    """A process into which faults can be injected."""
 
     @property
     def installed(self) -> Mapping[str, Fault]:
-        """Those in force, by id."""
+        """The active faults, by id."""
         ...
 
     async def add(self, fault_id: str, fault: Fault) -> None:
-        """Put it in force; raises :class:`NotHere`."""
+        """Install a fault, or raise :class:`NotHere`."""
         ...
 
     async def remove(self, fault_id: str) -> Fault | None:
-        """Take it out; None when there is none of that id."""
+        """Remove a fault and return it, or None if the id is unknown."""
         ...
 
 
 @asynccontextmanager
 async def listening(app: web.Application, address: Address) -> AsyncIterator[None]:
-    """Serve ``app`` at ``address`` inside the block. When all places are taken, the oldest waiting connection gives way."""
+    """Serve ``app`` inside the block. Beyond ``MAX_CONNECTIONS`` waiting connections, the oldest are closed."""
     busy: set[web.RequestHandler] = set()
 
     @web.middleware
@@ -97,25 +97,28 @@ async def _hide_versions(_request: web.Request, response: web.StreamResponse) ->
 
 
 def _is_local_program(request: web.Request) -> bool:
-    """Browsers send ``Origin`` with every request that could change something."""
+    """Return True for a loopback client other than a browser, which sends ``Origin`` with every write."""
     return "Origin" not in request.headers and bool(request.remote and ipaddress.ip_address(request.remote).is_loopback)
 
 
 def exposition(registry: CollectorRegistry) -> web.Response:
-    """A page of metrics."""
+    """Return the metrics in Prometheus's text format."""
     return web.Response(body=generate_latest(registry), headers={"Content-Type": CONTENT_TYPE_LATEST})
 
 
 def admin_app(token: str | None, faulty: Faulty) -> web.Application:
-    """An application with ``/faults``. Whoever asks shows the token, if there is one; readiness and metrics are no secret."""
+    """Return an application that serves ``/faults``.
+
+    If a token is set, every path but ``/ready`` and ``/metrics`` requires it. Otherwise only local programs may write.
+    """
 
     @web.middleware
     async def check(request: web.Request, handler: Handler) -> web.StreamResponse:
         given = request.headers.get("Authorization", "").removeprefix("Bearer ").strip()
-        is_open = request.path in ("/ready", "/metrics")
+        is_public = request.path in ("/ready", "/metrics")
         if (
             token is not None
-            and not is_open
+            and not is_public
             and not hmac.compare_digest(given.encode(errors="replace"), token.encode())
         ):
             return web.json_response({"error": "a bearer token is needed"}, status=401)
@@ -124,8 +127,8 @@ def admin_app(token: str | None, faulty: Faulty) -> web.Application:
             return web.json_response({"error": detail}, status=403)
         return await handler(request)
 
-    async def listed(_request: web.Request) -> web.Response:
-        faults = [{"id": fault_id, "fault": _shown(fault)} for fault_id, fault in faulty.installed.items()]
+    async def list_faults(_request: web.Request) -> web.Response:
+        faults = [{"id": fault_id, "fault": _as_json(fault)} for fault_id, fault in faulty.installed.items()]
         return web.json_response({"faults": faults})
 
     async def add(request: web.Request) -> web.Response:
@@ -133,7 +136,7 @@ def admin_app(token: str | None, faulty: Faulty) -> web.Application:
             order = FaultOrder.model_validate_json(await request.read())
             await faulty.add(order.id, order.fault)
         except ValidationError as error:
-            problems = [f"{'.'.join(map(str, e['loc']))}: {e['msg']}" for e in error.errors()]
+            problems = [f"{'.'.join(map(str, problem['loc']))}: {problem['msg']}" for problem in error.errors()]
             return web.json_response({"error": "; ".join(problems)}, status=400)
         except NotHere as error:
             return web.json_response({"error": str(error)}, status=error.status)
@@ -144,13 +147,13 @@ def admin_app(token: str | None, faulty: Faulty) -> web.Application:
         fault = await faulty.remove(fault_id)
         if fault is None:
             return web.json_response({"error": f"there is no fault {fault_id}"}, status=404)
-        return web.json_response({"removed_at": time.time(), "fault": _shown(fault)})
+        return web.json_response({"removed_at": time.time(), "fault": _as_json(fault)})
 
     app = web.Application(middlewares=[check], client_max_size=MAX_BODY_BYTES)
-    app.add_routes([web.get("/faults", listed), web.post("/faults", add), web.delete("/faults/{id}", remove)])
+    app.add_routes([web.get("/faults", list_faults), web.post("/faults", add), web.delete("/faults/{id}", remove)])
     return app
 
 
-def _shown(fault: Fault) -> dict[str, Any]:
+def _as_json(fault: Fault) -> dict[str, Any]:
     shown: dict[str, Any] = json.loads(fault.model_dump_json(by_alias=True, exclude_defaults=True))
     return shown
