@@ -1,4 +1,4 @@
-"""The operations that are served: name → what runs it, the shape of its request, its class and its largest body (shell)."""
+"""The table of supported operations, with each one's handler, request fields and size limit (shell)."""
 
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
@@ -20,26 +20,32 @@ Run = Callable[[Call, dict[str, Any]], Awaitable[dict[str, Any]]]
 
 @dataclass(frozen=True, slots=True)
 class Operation:
-    """``kind``: its class in the words of the glossary; ``side``: read or write; ``get``: strong or eventual decides the class."""
+    """One operation of DynamoDB's API."""
 
     run: Run
     shape: Shape
+    """The request's fields, and the JSON type of each."""
     kind: str
+    """The class of operations under which metrics count it, such as "query" or "control"."""
     side: str
+    """Either "read" or "write"."""
     get: bool = False
+    """True for GetItem and BatchGetItem, whose class depends on the request's ConsistentRead."""
     max_body_bytes: int = SMALL_BODY_BYTES
 
     def kind_of(self, parameters: dict[str, Any]) -> str:
-        """The class of one request."""
+        """Return the class under which metrics count this request."""
         if not self.get:
             return self.kind
         return "strong_read" if _is_strong(parameters) else "eventual_read"
 
 
 def _is_strong(parameters: dict[str, Any]) -> bool:
-    wanted = parameters.get("RequestItems")
-    if type(wanted) is dict:
-        return bool(wanted) and all(type(w) is dict and w.get("ConsistentRead") is True for w in wanted.values())
+    by_table = parameters.get("RequestItems")
+    if type(by_table) is dict:
+        return bool(by_table) and all(
+            type(request) is dict and request.get("ConsistentRead") is True for request in by_table.values()
+        )
     return parameters.get("ConsistentRead") is True
 
 
@@ -146,11 +152,11 @@ _UNSUPPORTED_TARGETS = frozenset(
 
 
 def unknown_operation(target: str) -> ApiError:
-    """The error for an ``X-Amz-Target`` that is not served. It has a message only if DynamoDB has the operation."""
+    """Return the error for an unsupported ``X-Amz-Target``. It has a message only if DynamoDB has the operation."""
     message = f"This store does not support DynamoDB's {target.partition('.')[2]} operation."
     return ApiError("UnknownOperationException", message if target in _UNSUPPORTED_TARGETS else "")
 
 
 def operation_name(target: str) -> str:
-    """The operation in an ``X-Amz-Target`` header, or ""."""
+    """Return the operation in an ``X-Amz-Target`` header, or ""."""
     return target[len(TARGET_PREFIX) :] if target.startswith(TARGET_PREFIX) else ""

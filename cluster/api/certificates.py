@@ -1,7 +1,10 @@
-"""TLS certificates made at start: an authority, one certificate per endpoint, and the bad ones that faults show (shell).
+"""Create and load the store's TLS certificates (shell).
 
-:func:`ensure` is called once before the zones start; every zone then loads what it made with :func:`server_context`. Making is
-idempotent: what is still good is kept, so that clients' trust in the authority survives a restart.
+A local certificate authority signs one certificate for each endpoint. For fault injection, each endpoint also gets an
+expired certificate and one from an untrusted authority.
+
+:func:`ensure` is called once before the zones start, and each zone then loads the files with :func:`server_context`.
+Certificates that are still good are kept, so that clients' trust in the authority survives a restart.
 """
 
 import fcntl
@@ -31,7 +34,7 @@ PROBLEMS: tuple[Problem, ...] = ("expired", "unknown_ca")
 _AUTHORITY_DAYS = 3650
 _LEAF_DAYS = 397
 _RENEW_BEFORE = timedelta(days=30)
-_SLACK = timedelta(minutes=5)
+_BACKDATE_BY = timedelta(minutes=5)
 
 
 @dataclass(frozen=True, slots=True)
@@ -46,11 +49,11 @@ class Paths:
         return self.directory / "ca.pem"
 
     def chain(self, endpoint: str, problem: str | None = None) -> Path:
-        """The endpoint's certificate, good or with a problem."""
+        """Return the endpoint's certificate, good or with a problem."""
         return self.directory / f"{endpoint}{f'-{problem}' if problem else ''}.pem"
 
     def key(self, endpoint: str, problem: str | None = None) -> Path:
-        """The key of :meth:`chain`."""
+        """Return the key of :meth:`chain`."""
         return self.chain(endpoint, problem).with_suffix(".key")
 
 
@@ -63,7 +66,7 @@ class Authority:
 
 
 def ensure(config: ClusterConfig, topology: Topology, *, at: datetime | None = None) -> Paths:
-    """Make what is missing, damaged or near its end, and say where everything is. Raises OSError."""
+    """Create the certificates that are missing, damaged or about to expire, and return the paths. May raise OSError."""
     now = at or datetime.now(UTC)
     paths = Paths(config.certificates_dir)
     paths.directory.mkdir(parents=True, exist_ok=True, mode=0o700)
@@ -75,14 +78,14 @@ def ensure(config: ClusterConfig, topology: Topology, *, at: datetime | None = N
 
 def _ensure_all(paths: Paths, topology: Topology, now: datetime) -> None:
     authority = _ensure_authority(paths.authority, "fivenines local authority", now)
-    stranger = _ensure_authority(paths.directory / "stranger.pem", "an authority that nobody trusts", now)
+    untrusted = _ensure_authority(paths.directory / "stranger.pem", "an authority that nobody trusts", now)
     for endpoint, host in topology.endpoint_hosts.items():
         names = _names(endpoint, host, topology)
         for problem in (None, *PROBLEMS):
-            signer = stranger if problem == "unknown_ca" else authority
+            signer = untrusted if problem == "unknown_ca" else authority
             chain, key = paths.chain(endpoint, problem), paths.key(endpoint, problem)
             if not _is_good(chain, key, signer, names, now, expired=problem == "expired"):
-                begins = now - timedelta(days=_LEAF_DAYS) if problem == "expired" else now - _SLACK
+                begins = now - timedelta(days=_LEAF_DAYS) if problem == "expired" else now - _BACKDATE_BY
                 ends = now - timedelta(days=1) if problem == "expired" else now + timedelta(days=_LEAF_DAYS)
                 _make_leaf(chain, key, signer, names, (begins, ends))
                 logger.info("certificate=%s made until=%s", chain.name, ends.date())
@@ -107,7 +110,7 @@ def _ensure_authority(path: Path, common_name: str, now: datetime) -> Authority:
     key = ec.generate_private_key(ec.SECP256R1())
     name = x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, common_name)])
     certificate = (
-        _builder(name, name, key.public_key(), (now - _SLACK, now + timedelta(days=_AUTHORITY_DAYS)))
+        _builder(name, name, key.public_key(), (now - _BACKDATE_BY, now + timedelta(days=_AUTHORITY_DAYS)))
         .add_extension(x509.BasicConstraints(ca=True, path_length=0), critical=True)
         .add_extension(_usage(signs_certificates=True), critical=True)
         .sign(key, hashes.SHA256())
@@ -137,14 +140,15 @@ def _make_leaf(
 def _builder(
     subject: x509.Name, issuer: x509.Name, key: ec.EllipticCurvePublicKey, validity: tuple[datetime, datetime]
 ) -> x509.CertificateBuilder:
+    not_before, not_after = validity
     return (
         x509.CertificateBuilder()
         .subject_name(subject)
         .issuer_name(issuer)
         .public_key(key)
         .serial_number(x509.random_serial_number())
-        .not_valid_before(validity[0])
-        .not_valid_after(validity[1])
+        .not_valid_before(not_before)
+        .not_valid_after(not_after)
         .add_extension(x509.SubjectKeyIdentifier.from_public_key(key), critical=False)
     )
 
@@ -181,12 +185,12 @@ def _is_good(
     try:
         certificate, key = _load(chain, key_path)
         certificate.verify_directly_issued_by(signer.certificate)
-        said = certificate.extensions.get_extension_for_class(x509.SubjectAlternativeName).value
+        actual_names = certificate.extensions.get_extension_for_class(x509.SubjectAlternativeName).value
     except Exception:  # noqa: BLE001  # whatever is wrong with it, it is made anew
         return False
-    lasts = certificate.not_valid_after_utc > now + _RENEW_BEFORE
-    over = certificate.not_valid_after_utc < now
-    return _same_key(certificate, key) and list(said) == list(names) and (over if expired else lasts)
+    is_fresh = certificate.not_valid_after_utc > now + _RENEW_BEFORE
+    has_expired = certificate.not_valid_after_utc < now
+    return _same_key(certificate, key) and list(actual_names) == list(names) and (has_expired if expired else is_fresh)
 
 
 def _write_pair(chain: Path, key_path: Path, certificate: x509.Certificate, key: ec.EllipticCurvePrivateKey) -> None:
@@ -196,7 +200,7 @@ def _write_pair(chain: Path, key_path: Path, certificate: x509.Certificate, key:
 
 
 def _write(path: Path, content: bytes, mode: int) -> None:
-    """Replace a file at once, so that nobody reads half of it."""
+    """Replace a file atomically, so that nobody reads half of it."""
     draft = path.with_name(f".{path.name}.{os.getpid()}")
     draft.unlink(missing_ok=True)
     descriptor = os.open(draft, os.O_WRONLY | os.O_CREAT | os.O_EXCL, mode)
@@ -206,10 +210,10 @@ def _write(path: Path, content: bytes, mode: int) -> None:
 
 
 def server_context(paths: Paths, topology: Topology, faults: FrontFaults) -> ssl.SSLContext:
-    """The context for a router's HTTPS address: the certificate is chosen anew at every handshake, by SNI and faults.
+    """Return a router's TLS context, which picks a certificate at each handshake by SNI and the injected faults.
 
-    There are no session tickets, so that a fresh connection always sees (and checks) the certificate of the moment. A name we do
-    not know, or none, gets the first endpoint's certificate. The chosen endpoint is left on the TLS object as ``endpoint``.
+    Session tickets are off, so that every new connection checks the current certificate. An unknown or missing name
+    gets the first endpoint's certificate. The chosen endpoint is stored on the TLS object as ``endpoint``.
     """
     contexts: dict[tuple[str, str | None], ssl.SSLContext] = {
         (endpoint, problem): _context(paths.chain(endpoint, problem), paths.key(endpoint, problem))

@@ -8,13 +8,14 @@ from cluster.model.errors import ApiError, Unreadable
 
 SMALLEST_BYTES = 4096
 """Shorter answers are not compressed."""
-_GZIP = 16 + zlib.MAX_WBITS
+_GZIP_WBITS = 16 + zlib.MAX_WBITS
 _MAX_MEMBERS = 64
-_REFUSED = re.compile(r"\s*q=0(\.0*)?\s*")
+"""A gzip body may consist of several compressed streams in a row, called members."""
+_ZERO_WEIGHT = re.compile(r"\s*q=0(\.0*)?\s*")
 
 
 def inflated(body: bytes, coding: str, max_bytes: int) -> bytes:
-    """A request's body without its Content-Encoding. It never inflates more than ``max_bytes``."""
+    """Decompress a request's body according to its Content-Encoding. Refuse it once it exceeds ``max_bytes``."""
     coding = coding.strip().lower()
     if coding in ("", "identity"):
         return body
@@ -22,7 +23,7 @@ def inflated(body: bytes, coding: str, max_bytes: int) -> bytes:
         raise Unreadable(f"Unsupported Content-Encoding {coding[:64]}: use gzip")
     plain = bytearray()
     for _ in range(_MAX_MEMBERS):
-        member = zlib.decompressobj(_GZIP)
+        member = zlib.decompressobj(_GZIP_WBITS)
         try:
             plain += member.decompress(body, max_bytes + 1 - len(plain))
         except zlib.error:
@@ -39,10 +40,10 @@ def inflated(body: bytes, coding: str, max_bytes: int) -> bytes:
 def accepts_gzip(headers: Mapping[str, str]) -> bool:
     """Return True if a request's Accept-Encoding allows gzip."""
     codings = (part.partition(";") for part in headers.get("accept-encoding", "").lower().split(","))
-    allowed = {name.strip(): not _REFUSED.fullmatch(weight) for name, _, weight in codings}
+    allowed = {name.strip(): not _ZERO_WEIGHT.fullmatch(weight) for name, _, weight in codings}
     return allowed.get("gzip", allowed.get("*", False))
 
 
 def deflated(body: bytes) -> bytes:
-    """As gzip, at the fastest level."""
-    return zlib.compress(body, 1, _GZIP)
+    """Compress with gzip at the fastest level."""
+    return zlib.compress(body, 1, _GZIP_WBITS)

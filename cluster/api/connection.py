@@ -1,8 +1,10 @@
-"""HTTP/1.1 connections with limits: llhttp parses, we count, time and answer (shell).
+"""HTTP/1.1 server connections, with limits on size, number and time. httptools does the parsing (shell).
 
-A connection reads one request at a time (pipelined ones wait their turn), and every state it may be in has a deadline that one
-sweep a second enforces. Refusals are told politely: the answer is sent, what the client is still sending is read and dropped
-for a moment, then the connection is closed.
+A connection serves one request at a time, and queues pipelined ones. A request on an idle connection is first offered
+to the *fast path* (:meth:`Site.begin`), which uses callbacks. If that declines, an asyncio task serves it.
+
+Every connection has a deadline, which a sweep checks once a second. After refusing a request, a connection discards
+input for a few seconds before it closes, so that the client can still read the response.
 """
 
 import asyncio
@@ -23,9 +25,9 @@ logger = logging.getLogger("cluster")
 _REASONS = {status.value: status.phrase for status in HTTPStatus}
 _SWEEP_SECONDS = 1.0
 _DRAIN_SECONDS = 3.0
-_PIPELINED = 16
+_MAX_PIPELINED = 16
 _SMALL_BODY_BYTES = 64 * 1024
-_NAMES = {
+_HEADER_NAMES = {
     spelt.encode("latin-1"): name
     for name in (
         *("host", "content-type", "content-length", "user-agent", "accept-encoding", "connection", "accept"),
@@ -33,7 +35,7 @@ _NAMES = {
     )
     for spelt in (name, name.title())
 }
-"""Names as clients usually spell them, in lower case: looked up, not decoded."""
+"""The lower-case names of common headers, by their usual spellings. The lookup saves decoding them."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -50,7 +52,7 @@ class Limits:
 
 
 class Request(msgspec.Struct, gc=False):
-    """A whole request; header names in lower case. ``endpoint``: what the port or SNI says."""
+    """A complete request, with lower-case header names. ``endpoint`` is the store's endpoint, by port or SNI."""
 
     method: str
     target: str
@@ -61,14 +63,14 @@ class Request(msgspec.Struct, gc=False):
 
 @dataclass(slots=True)
 class Response:
-    """An answer; ``headers`` are given as they are sent."""
+    """A response. Each of ``headers`` is a whole line, "Name: value"."""
 
     status: int
     body: bytes
     headers: list[str] = field(default_factory=list)
 
     def wire(self, *, keep: bool) -> bytes:
-        """As it is sent; ``keep``: the connection stays open."""
+        """Return the bytes to send. ``keep`` says whether the connection stays open."""
         lines = [
             f"HTTP/1.1 {self.status} {_REASONS.get(self.status, '')}",
             *self.headers,
@@ -82,19 +84,19 @@ class Site(Protocol):
     """The application that serves a connection's requests."""
 
     def answer(self, request: Request) -> Awaitable[Response]:
-        """The answer; never raises."""
+        """Return the response to any request. Never raise."""
         ...
 
     def begin(self, request: Request, then: Callable[[bytes | None], None]) -> None:
-        """Answer without a task, if that can be: ``then`` gets the bytes to send, perhaps at once; None: :meth:`answer` has to do it."""
+        """Try the fast path. Call ``then``, now or later, with the bytes to send, or None if :meth:`answer` is needed."""
         ...
 
     def refuse(self, reason: str) -> Response:
-        """The answer to something that is no proper request; counts it."""
+        """Count a request that is refused at the HTTP level, and return its response."""
         ...
 
     def max_body_bytes(self, headers: dict[str, str]) -> int:
-        """The largest body that a request with these headers may have."""
+        """Return the largest body that a request with these headers may have."""
         ...
 
 
@@ -106,30 +108,30 @@ class Connections:
         self.loop = asyncio.get_running_loop()
         self.open: set[Connection] = set()
         self.heads = KnownHeads()
-        self._claims: dict[Connection, int] = {}
+        self._reserved_bytes: dict[Connection, int] = {}
 
     def accept(self, endpoint: str) -> "Connection":
-        """A protocol for a connection to ``endpoint``'s address."""
+        """Return a protocol for a connection to ``endpoint``'s address."""
         return Connection(self, endpoint)
 
-    def claim(self, connection: "Connection", size: int) -> bool:
-        """Take memory for a large body; False when all large bodies together would be too much."""
-        if sum(self._claims.values()) + size > self.limits.large_bodies_bytes:
+    def reserve(self, connection: "Connection", size: int) -> bool:
+        """Reserve memory for a large body. Return False if all large bodies together would exceed the limit."""
+        if sum(self._reserved_bytes.values()) + size > self.limits.large_bodies_bytes:
             return False
-        self._claims[connection] = size
+        self._reserved_bytes[connection] = size
         return True
 
     def release(self, connection: "Connection") -> None:
-        """Give back what was claimed."""
-        if self._claims:
-            self._claims.pop(connection, None)
+        """Release the memory that the connection reserved."""
+        if self._reserved_bytes:
+            self._reserved_bytes.pop(connection, None)
 
     async def sweep(self) -> None:
-        """Close, for ever, what has passed its deadline."""
+        """Time out the connections that have passed their deadlines, once a second until cancelled."""
         while True:
             await asyncio.sleep(_SWEEP_SECONDS)
             now = self.loop.time()
-            for connection in [c for c in self.open if c.deadline < now]:
+            for connection in [connection for connection in self.open if connection.deadline < now]:
                 connection.overdue()
 
     async def close(self, patience_seconds: float) -> None:
@@ -137,7 +139,7 @@ class Connections:
         for connection in list(self.open):
             connection.finish()
         until = self.loop.time() + patience_seconds
-        while any(c.busy for c in self.open) and self.loop.time() < until:
+        while any(connection.busy for connection in self.open) and self.loop.time() < until:
             await asyncio.sleep(0.02)
         for connection in list(self.open):
             connection.abort()
@@ -152,15 +154,16 @@ class Connection(asyncio.Protocol):
         self._transport: asyncio.Transport | None = None
         self._parser = httptools.HttpRequestParser(self)
         self._waiting: deque[tuple[Request, bool]] = deque()
+        """Queued requests, each with whether to keep the connection open after it."""
         self._task: asyncio.Task[None] | None = None
-        self._begun: Request | None = None
-        """The request that is being answered without a task."""
+        self._fast_request: Request | None = None
+        """The request that the fast path is serving."""
         self._writable = asyncio.Event()
         self._writable.set()
-        self._slow = False  # the same as a flag: cheaper to ask
-        self._known: KnownHead | None = None
-        """The head of an earlier request, which the next will resemble."""
-        self._ending = False
+        self._writing_paused = False  # the opposite of _writable, and cheaper to check
+        self._known_head: KnownHead | None = None
+        """An earlier request's head (request line and headers). A request that matches it skips the parser."""
+        self._closing = False
         self._in_head = True
         self._received = 0
         self.deadline = 0.0
@@ -178,16 +181,16 @@ class Connection(asyncio.Protocol):
     @property
     def busy(self) -> bool:
         """True while a request is being served."""
-        return self._task is not None or self._begun is not None
+        return self._task is not None or self._fast_request is not None
 
     # --- the transport's calls ------------------------------------------------------------------------------------------
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         """Admit the connection, or say that there are too many."""
-        self._transport = cast("asyncio.Transport", transport)  # uvloop's TLS transport is none by class
+        self._transport = cast("asyncio.Transport", transport)  # uvloop's TLS transport is not a subclass
         tls = transport.get_extra_info("ssl_object")
         self._endpoint = getattr(tls, "endpoint", self._endpoint)
-        self._wait(self._limits.idle_seconds)
+        self._set_deadline(self._limits.idle_seconds)
         self._owner.open.add(self)
         if len(self._owner.open) > self._limits.connections:
             self._refuse("too_many_connections")
@@ -196,65 +199,70 @@ class Connection(asyncio.Protocol):
         """Forget the connection. A write in progress goes on: its outcome matters to others."""
         self._owner.open.discard(self)
         self._owner.release(self)
-        self._ending = True
+        self._closing = True
         self._transport = None
-        self._slow = False
+        self._writing_paused = False
         self._writable.set()
 
     def pause_writing(self) -> None:
-        """The client reads too slowly."""
-        self._slow = True
+        """Hold back further requests, because the client reads too slowly."""
+        self._writing_paused = True
         self._writable.clear()
 
     def resume_writing(self) -> None:
-        """The client has caught up."""
-        self._slow = False
+        """Serve requests again, because the client has caught up."""
+        self._writing_paused = False
         self._writable.set()
 
     def data_received(self, data: bytes) -> None:
-        """Feed the parser, and keep unfinished headers small."""
-        if self._ending:
+        """Parse the received bytes, and enforce the size limit on incomplete headers."""
+        if self._closing:
             return
-        begins = not self._reading
-        if begins and self._known is not None and self._task is None and self._begun is None and not self._slow:
-            read = self._known.read(data)
-            if read is not None:
-                self._begin(Request("POST", "/", read[0], read[1], self._endpoint))
+        starts_request = not self._reading
+        is_idle = starts_request and self._task is None and self._fast_request is None
+        if is_idle and self._known_head is not None and not self._writing_paused:
+            matched = self._known_head.read(data)
+            if matched is not None:
+                headers, body = matched
+                self._schedule_fast_path(Request("POST", "/", headers, body, self._endpoint))
                 return
         self._reading = True
         self._received += len(data)
         try:
             self._parser.feed_data(data)
         except (httptools.HttpParserError, httptools.HttpParserUpgrade, UnicodeDecodeError):
-            if not self._ending:
+            if not self._closing:
                 self._refuse("malformed")
             return
-        if self._in_head and self._received > self._limits.header_bytes and not self._ending:
+        if self._in_head and self._received > self._limits.header_bytes and not self._closing:
             self._refuse("header_too_large")
-        elif not begins or self._ending:
+        elif not starts_request or self._closing:
             return
         elif not self._reading:
-            self._known = self._owner.heads.learn(data, self._headers)
+            # The request arrived in one piece, so it may serve as the pattern for the next.
+            self._known_head = self._owner.heads.learn(data, self._headers)
         elif not self.busy:
-            self._wait(self._limits.receive_seconds)
+            self._set_deadline(self._limits.receive_seconds)
 
     # --- the parser's calls ---------------------------------------------------------------------------------------------
 
     def on_message_begin(self) -> None:
-        """A request begins."""
+        """Start reading a new request."""
         self._reset()
         self._reading = self._in_head = True
         self._received = 0
 
     def on_url(self, url: bytes) -> None:
-        """A piece of the target."""
+        """Append a piece of the request's target."""
         self._target += url
         self._header_bytes += len(url)
 
     def on_header(self, name: bytes, value: bytes) -> None:
-        """One header; several of a name are joined, as the signature wants them."""
+        """Store a header. Repeated headers are joined with commas, as Signature Version 4 requires."""
         self._header_bytes += len(name) + len(value)
-        key, text, headers = _NAMES.get(name) or name.decode("latin-1").lower(), value.decode("latin-1"), self._headers
+        key = _HEADER_NAMES.get(name) or name.decode("latin-1").lower()
+        text = value.decode("latin-1")
+        headers = self._headers
         headers[key] = f"{headers[key]},{text}" if key in headers else text
 
     def on_headers_complete(self) -> None:
@@ -267,7 +275,7 @@ class Connection(asyncio.Protocol):
         length = self._announced_bytes()
         if length > self._max_body_bytes:
             self._refuse("too_large")
-        elif length > _SMALL_BODY_BYTES and not self._owner.claim(self, length):
+        elif length > _SMALL_BODY_BYTES and not self._owner.reserve(self, length):
             self._refuse("overloaded")
         elif "expect" in self._headers and self._transport is not None:
             self._transport.write(b"HTTP/1.1 100 Continue\r\n\r\n")
@@ -280,8 +288,8 @@ class Connection(asyncio.Protocol):
         return int(length) if len(length) < 16 and length.isdecimal() else self._max_body_bytes + 1
 
     def on_body(self, body: bytes) -> None:
-        """A piece of the body."""
-        if self._ending:
+        """Append a piece of the body, or refuse the request if it is too large."""
+        if self._closing:
             return
         self._body_bytes += len(body)
         if self._body_bytes > self._max_body_bytes:
@@ -290,10 +298,10 @@ class Connection(asyncio.Protocol):
             self._body.append(body)
 
     def on_message_complete(self) -> None:
-        """A whole request is here."""
+        """Serve or queue the completed request."""
         self._in_head, self._received = True, 0
         self._reading = False
-        if self._ending:
+        if self._closing:
             return
         request = Request(
             self._parser.get_method().decode("latin-1"),
@@ -303,70 +311,72 @@ class Connection(asyncio.Protocol):
             self._endpoint,
         )
         keep = self._parser.should_keep_alive()
-        if keep and not self.busy and not self._slow:
-            self._begin(request)
+        if keep and not self.busy and not self._writing_paused:
+            self._schedule_fast_path(request)
             return
         self._waiting.append((request, keep))
-        if len(self._waiting) > _PIPELINED:
+        if len(self._waiting) > _MAX_PIPELINED:
             self._refuse("pipelined")
         elif not self.busy:
             self._task = self._owner.loop.create_task(self._serve())
 
     # --- serving --------------------------------------------------------------------------------------------------------
 
-    def _begin(self, request: Request) -> None:
-        """Have a request answered without a task, if that can be.
+    def _schedule_fast_path(self, request: Request) -> None:
+        """Offer the request to the fast path in the next iteration of the event loop.
 
-        Reading, serving and writing each take a turn of the loop, for all ready connections together. That keeps the processor's caches warm.
+        Reading, serving and writing each get their own iteration, for all ready connections together. That keeps the
+        processor's caches warm.
         """
-        self._begun, loop = request, self._owner.loop
+        self._fast_request = request
+        loop = self._owner.loop
         self.deadline = loop.time() + self._limits.serve_seconds
-        loop.call_soon(self._hand_on, request)
+        loop.call_soon(self._run_fast_path, request)
 
-    def _hand_on(self, request: Request) -> None:
+    def _run_fast_path(self, request: Request) -> None:
         try:
-            self._owner.site.begin(request, self._hand_back)
+            self._owner.site.begin(request, self._schedule_result)
         except Exception:
             self.abort()
             raise
 
-    def _hand_back(self, answer: bytes | None) -> None:
+    def _schedule_result(self, answer: bytes | None) -> None:
         self._owner.loop.call_soon(self._on_result, answer)
 
     def _on_result(self, answer: bytes | None) -> None:
-        """Handle the result of a request that was begun without a task."""
-        request, self._begun = self._begun, None
+        """Send the fast path's response. If it declined (None), queue the request for a task."""
+        request, self._fast_request = self._fast_request, None
         if request is None:
-            return  # it was told before
+            return  # the result has already been handled
         if answer is None:
             self._waiting.appendleft((request, True))
         else:
             if self._transport is not None:
                 self._transport.write(answer)
             self._owner.release(self)
-            if self._ending:
-                self._end()
+            if self._closing:
+                self._close()
                 return
         if self._waiting:
             self._task = self._owner.loop.create_task(self._serve())
         else:
-            self._wait(self._limits.receive_seconds if self._reading else self._limits.idle_seconds)
+            self._set_deadline(self._limits.receive_seconds if self._reading else self._limits.idle_seconds)
 
     async def _serve(self) -> None:
-        """Answer what waits, in order."""
+        """Serve the queued requests in order."""
         try:
             while self._waiting:
                 request, keep = self._waiting.popleft()
-                self._wait(self._limits.serve_seconds)
+                self._set_deadline(self._limits.serve_seconds)
                 response = await self._owner.site.answer(request)
                 self._send(response, keep=keep)
                 self._owner.release(self)
                 if not self._writable.is_set():
                     await self._writable.wait()
-                if not keep or self._ending:
-                    self._end()
+                if not keep or self._closing:
+                    self._close()
                     return
-            self._wait(self._limits.receive_seconds if self._reading else self._limits.idle_seconds)
+            self._set_deadline(self._limits.receive_seconds if self._reading else self._limits.idle_seconds)
         finally:
             self._task = None
 
@@ -375,27 +385,27 @@ class Connection(asyncio.Protocol):
             self._transport.write(response.wire(keep=keep))
 
     def _refuse(self, reason: str) -> None:
-        """Answer, drop what still comes, and close soon."""
-        self._ending = True
+        """Send an error unless a request is being served, discard further input, and close soon."""
+        self._closing = True
         self._body.clear()
         self._owner.release(self)
         response = self._owner.site.refuse(reason)
         if not self.busy:
             self._send(response, keep=False)
-        self._wait(_DRAIN_SECONDS)
+        self._set_deadline(_DRAIN_SECONDS)
 
-    def _end(self) -> None:
+    def _close(self) -> None:
         if self._transport is not None:
             self._transport.close()
 
-    def _wait(self, seconds: float) -> None:
+    def _set_deadline(self, seconds: float) -> None:
         self.deadline = self._owner.loop.time() + seconds
 
     def overdue(self) -> None:
-        """The deadline has passed."""
+        """Handle a missed deadline: refuse a partly received request, or else abort the connection."""
         if self._task is not None:
             self._task.cancel()
-        elif self._reading and not self._ending:
+        elif self._reading and not self._closing:
             self._refuse("timeout")
             return
         self.abort()
@@ -403,8 +413,8 @@ class Connection(asyncio.Protocol):
     def finish(self) -> None:
         """Take no more requests; close now if idle."""
         if not self.busy:
-            self._end()
-        self._ending = True
+            self._close()
+        self._closing = True
 
     def abort(self) -> None:
         """Close at once."""

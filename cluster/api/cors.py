@@ -11,7 +11,7 @@ ANSWER_HEADERS = (
 
 
 def preflight(headers: Mapping[str, str]) -> list[str]:
-    """The headers of the answer to OPTIONS, which allow what was asked for."""
+    """Return the response headers for an OPTIONS request. They allow the requested method and headers."""
     lines = [_ANY_ORIGIN, "Access-Control-Max-Age: 172800"]
     for asked, allowed in (("method", "Methods"), ("headers", "Headers")):
         value = headers.get(f"access-control-request-{asked}", "")

@@ -1,7 +1,8 @@
-"""The simplest requests, which are nearly all: one item is read by its key, or put as it is. Answered without a task, in a fraction of the time (shell).
+"""Serve simple GetItem and PutItem requests with callbacks, which are much cheaper than an asyncio task (shell).
 
-What is taken here gets the same answer as from :class:`cluster.api.front.Front`'s long way, which serves everything: an unusual field,
-a key that is no text, a signature that is not true, a fault that is installed or a leader that is not known send a request there.
+Nearly all requests are of this kind. They get the same response as from the *general path*,
+:meth:`cluster.api.front.Front.answer`. A request falls back to that path if it has an unusual field, a key that is not
+a string or a bad signature, if a fault is injected, or if the partition's leader is unknown.
 """
 
 import random
@@ -18,20 +19,21 @@ from cluster.api.head_cache import MAX_BODY_BYTES
 from cluster.api.injection import FrontFaults
 from cluster.api.metrics import RouterMetrics
 from cluster.api.seen import SeenRequests
-from cluster.api.signature import Claim
+from cluster.api.signature import Authorization
 from cluster.contract.store import Item, ItemKey, ReadAnswer, Store, StoreError, Table, Via
 from cluster.model.attributes import MAX_PARTITION_KEY_BYTES, MAX_SORT_KEY_BYTES, check_index_keys, check_item
 from cluster.model.errors import ApiError
 
 Then = Callable[[bytes | None], None]
+"""A callback that takes the response's bytes, or None to fall back to the general path."""
 _JSON = "application/x-amz-json-1.0"
 _ID_BITS = 208
-_Texts = dict[str, dict[str, str]]
+_StringAttributes = dict[str, dict[str, str]]
 
 
 class _Get(msgspec.Struct, rename="pascal", forbid_unknown_fields=True, gc=False):
     table_name: str
-    key: _Texts
+    key: _StringAttributes
     consistent_read: bool = False
 
 
@@ -49,14 +51,18 @@ _encode = msgspec.json.Encoder().encode
 
 
 class FastPath:
-    """Of one router. ``verify`` None: signatures are not looked at; ``refusal``: what the customer is told of an error."""
+    """The fast path of one request router.
+
+    ``verify`` checks a signature, or is None if signatures are not verified. ``refusal`` turns an error of the store
+    into the API error and its response.
+    """
 
     def __init__(
         self,
         *,
         router: str,
         store: Store,
-        verify: Callable[[Mapping[str, str], bytes, float], Claim] | None,
+        verify: Callable[[Mapping[str, str], bytes, float], Authorization] | None,
         faults: FrontFaults,
         metrics: RouterMetrics,
         seen: SeenRequests,
@@ -65,22 +71,24 @@ class FastPath:
     ) -> None:
         self._router, self._store, self._verify, self._faults = router, store, verify, faults
         self._metrics, self._seen, self._endpoint_by_host, self._refusal = metrics, seen, endpoint_by_host, refusal
-        self._head = (0, b"")
-        self._places: dict[Via, bytes] = {}
+        self._head = b""
+        self._head_second = 0
+        self._via_headers: dict[Via, bytes] = {}
+        """The encoded headers that name a storage node and partition, cached."""
 
     def begin(self, request: Request, then: Then) -> None:
-        """Answer, perhaps at once; ``then`` hears None when the request has to go the long way: nothing was done then."""
+        """Start serving a request, and call ``then`` now or later. A request that falls back has had no effect."""
         now = time.time()
-        asked = self._read(request, now) if self._faults.quiet else None
-        table = None if asked is None else self._store.known(asked.table_name)
-        if asked is None or table is None:
+        parsed = self._parse(request, now) if self._faults.quiet else None
+        table = None if parsed is None else self._store.known(parsed.table_name)
+        if parsed is None or table is None:
             then(None)
-        elif isinstance(asked, _Get):
-            self._begin_get(request, table, asked, now, then)
+        elif isinstance(parsed, _Get):
+            self._begin_get(request, table, parsed, now, then)
         else:
-            self._begin_put(request, table, asked.item, now, then)
+            self._begin_put(request, table, parsed.item, now, then)
 
-    def _read(self, request: Request, now: float) -> _Get | _Put | None:
+    def _parse(self, request: Request, now: float) -> _Get | _Put | None:
         """Parse and authorize the request, if it is simple enough for the fast path."""
         headers, body = request.headers, request.body
         decode = _DECODERS.get(headers.get("x-amz-target", ""))
@@ -94,23 +102,24 @@ class FastPath:
         ):
             return None
         try:
-            asked = decode(body)
+            parsed = decode(body)
             if self._verify is not None:
                 self._verify(headers, body, now)
         except (ApiError, msgspec.MsgspecError, UnicodeDecodeError):
             return None
-        return asked
+        return parsed
 
-    def _begin_get(self, request: Request, table: Table, asked: _Get, now: float, then: Then) -> None:
-        key = _key(table, asked.key)
-        if key is None or len(asked.key) != 1 + (table.range_key is not None):
+    def _begin_get(self, request: Request, table: Table, parsed: _Get, now: float, then: Then) -> None:
+        key = _key(table, parsed.key)
+        key_attribute_count = 1 if table.range_key is None else 2
+        if key is None or len(parsed.key) != key_attribute_count:
             then(None)
             return
-        strong = asked.consistent_read
+        strong = parsed.consistent_read
         kind = "strong_read" if strong else "eventual_read"
-        under_way = _UnderWay(self, request, table.name, kind, then, random.getrandbits(_ID_BITS), time.perf_counter())
-        self._seen.arrived(under_way.id, request.headers.get("amz-sdk-invocation-id", ""), now)
-        self._store.begin_read(table, key, strong=strong, then=under_way.read)
+        in_flight = _InFlight(self, request, table.name, kind, then, random.getrandbits(_ID_BITS), time.perf_counter())
+        self._seen.arrived(in_flight.id, request.headers.get("amz-sdk-invocation-id", ""), now)
+        self._store.begin_read(table, key, strong=strong, then=in_flight.read)
 
     def _begin_put(self, request: Request, table: Table, given: Item, now: float, then: Then) -> None:
         try:
@@ -123,56 +132,60 @@ class FastPath:
         if (key := _key(table, item)) is None:
             then(None)
             return
-        under_way = _UnderWay(
+        in_flight = _InFlight(
             self, request, table.name, "write", then, random.getrandbits(_ID_BITS), time.perf_counter()
         )
-        self._seen.arrived(under_way.id, request.headers.get("amz-sdk-invocation-id", ""), now)
-        self._store.begin_put(table, key, item, then=under_way.written)
+        self._seen.arrived(in_flight.id, request.headers.get("amz-sdk-invocation-id", ""), now)
+        self._store.begin_put(table, key, item, then=in_flight.written)
 
-    def answered(self, done: "_UnderWay", outcome: str, status: int, error: str) -> None:
+    def answered(self, in_flight: "_InFlight", outcome: str, status: int, error: str) -> None:
         """Count a request."""
-        took = time.perf_counter() - done.started
-        host = done.request.headers.get("host", "").partition(":")[0]
-        endpoint = self._endpoint_by_host.get(host, done.request.endpoint)
-        self._metrics.answered(done.table, done.kind, endpoint, outcome, took)
-        self._seen.answered(done.id, status, error, took)
+        took = time.perf_counter() - in_flight.started
+        host = in_flight.request.headers.get("host", "").partition(":")[0]
+        endpoint = self._endpoint_by_host.get(host, in_flight.request.endpoint)
+        self._metrics.answered(in_flight.table, in_flight.kind, endpoint, outcome, took)
+        self._seen.answered(in_flight.id, status, error, took)
 
-    def withdraw(self, done: "_UnderWay") -> None:
-        """Nothing came of it; the long way counts it."""
-        self._seen.withdraw(done.id)
+    def withdraw(self, in_flight: "_InFlight") -> None:
+        """Forget a request that falls back. The general path will record it again."""
+        self._seen.withdraw(in_flight.id)
 
-    def refused(self, done: "_UnderWay", error: StoreError) -> bytes:
-        """The answer that says so."""
-        told, response = self._refusal(done.request, done.table, error, done.id)
-        self.answered(done, told.meaning.outcome.value, told.meaning.status, told.name)
+    def refused(self, in_flight: "_InFlight", error: StoreError) -> bytes:
+        """Count a failed request, and return its encoded response."""
+        api_error, response = self._refusal(in_flight.request, in_flight.table, error, in_flight.id)
+        self.answered(in_flight, api_error.meaning.outcome.value, api_error.meaning.status, api_error.name)
         return response.wire(keep=True)
 
-    def good(self, done: "_UnderWay", body: bytes, via: Via) -> bytes:
-        """The answer as it is sent."""
-        self.answered(done, "success", 200, "")
-        place = self._places.get(via)
-        if place is None:
-            place = self._places[via] = f"x-replica: {via.node}\r\nx-partition: {via.partition}\r\n".encode("latin-1")
-        if len(body) >= compression.SMALLEST_BYTES and compression.accepts_gzip(done.request.headers):
-            body, place = compression.deflated(body), place + b"Content-Encoding: gzip\r\n"
+    def succeeded(self, in_flight: "_InFlight", body: bytes, via: Via) -> bytes:
+        """Count a successful request, and return its encoded response."""
+        self.answered(in_flight, "success", 200, "")
+        headers = self._via_headers.get(via)
+        if headers is None:
+            headers = self._via_headers[via] = f"x-replica: {via.node}\r\nx-partition: {via.partition}\r\n".encode(
+                "latin-1"
+            )
+        if len(body) >= compression.SMALLEST_BYTES and compression.accepts_gzip(in_flight.request.headers):
+            body = compression.deflated(body)
+            headers += b"Content-Encoding: gzip\r\n"
         return b"%bx-amzn-RequestId: %052X\r\nx-amz-crc32: %d\r\n%bContent-Length: %d\r\n\r\n%b" % (
-            self._common(), done.id, crc32(body), place, len(body), body,
+            self._common_head(), in_flight.id, crc32(body), headers, len(body), body,
         )  # fmt: skip
 
-    def _common(self) -> bytes:
+    def _common_head(self) -> bytes:
         """Return the first bytes that all responses of one second share."""
         second = int(time.time())
-        if self._head[0] != second:
+        if self._head_second != second:
             date = time.strftime("%a, %d %b %Y %H:%M:%S GMT", time.gmtime(second))
             text = (
                 f"HTTP/1.1 200 OK\r\nContent-Type: {_JSON}\r\nx-router: {self._router}\r\n"
                 f"x-fivenines-version: {self._metrics.own_version}\r\nDate: {date}\r\n"
             )
-            self._head = second, text.encode("latin-1")
-        return self._head[1]
+            self._head = text.encode("latin-1")
+            self._head_second = second
+        return self._head
 
 
-class _UnderWay(msgspec.Struct):
+class _InFlight(msgspec.Struct):
     """A request that waits for the store."""
 
     _fast_path: FastPath
@@ -183,43 +196,44 @@ class _UnderWay(msgspec.Struct):
     id: int
     started: float
 
-    def read(self, came: ReadAnswer | StoreError | None) -> None:
+    def read(self, result: ReadAnswer | StoreError | None) -> None:
         """Handle the result of a read."""
-        if isinstance(came, ReadAnswer):
-            body = b"{}" if came.item is None else _encode({"Item": came.item})
-            self._then(self._fast_path.good(self, body, came.via))
+        if isinstance(result, ReadAnswer):
+            body = b"{}" if result.item is None else _encode({"Item": result.item})
+            self._then(self._fast_path.succeeded(self, body, result.via))
         else:
-            self._otherwise(came)
+            self._fail_or_fall_back(result)
 
-    def written(self, came: Via | StoreError | None) -> None:
+    def written(self, result: Via | StoreError | None) -> None:
         """Handle the result of a put."""
-        if isinstance(came, Via):
-            self._then(self._fast_path.good(self, b"{}", came))
+        if isinstance(result, Via):
+            self._then(self._fast_path.succeeded(self, b"{}", result))
         else:
-            self._otherwise(came)
+            self._fail_or_fall_back(result)
 
-    def _otherwise(self, came: StoreError | None) -> None:
-        if came is None:
+    def _fail_or_fall_back(self, result: StoreError | None) -> None:
+        if result is None:
             self._fast_path.withdraw(self)
             self._then(None)
         else:
-            self._then(self._fast_path.refused(self, came))
+            self._then(self._fast_path.refused(self, result))
 
 
 def _key(table: Table, given: Mapping[str, Any]) -> ItemKey | None:
-    """The key among the attributes ``given``, if it is all texts of a proper length; else the long way says what is wrong with it."""
-    hash_, range_ = table.hash_key, table.range_key
-    partition_key = _text(given, hash_.name) if hash_.type == "S" else b""
+    """Return the key in the attributes ``given``, or None unless it consists of strings of a valid length."""
+    hash_key, range_key = table.hash_key, table.range_key
+    partition_key = _text(given, hash_key.name) if hash_key.type == "S" else b""
     if not 0 < len(partition_key) <= MAX_PARTITION_KEY_BYTES:
         return None
-    if range_ is None:
+    if range_key is None:
         return ItemKey(partition_key)
-    sort_key = _text(given, range_.name) if range_.type == "S" else b""
+    sort_key = _text(given, range_key.name) if range_key.type == "S" else b""
     if not 0 < len(sort_key) <= MAX_SORT_KEY_BYTES:
         return None
     return ItemKey(partition_key, sort_key)
 
 
 def _text(given: Mapping[str, Any], name: str) -> bytes:
+    """Return a string attribute in UTF-8, or empty bytes if it is missing or not a string."""
     value = given.get(name)
     return value.get("S", "").encode() if value is not None and len(value) == 1 else b""

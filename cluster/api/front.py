@@ -1,6 +1,7 @@
-"""A router's front: from an HTTP request to an operation and back (shell).
+"""The request router's front end: check an HTTP request, run its operation, and build the response (shell).
 
-Checks in DynamoDB's order: size, method and content type, JSON, operation, signature, types, then the operation's own.
+The checks run in DynamoDB's order: size, method and content type, JSON, operation, signature, field types, and then the
+operation's own. A ``Via`` names the storage node and partition that served a request, and is empty if none did.
 """
 
 import asyncio
@@ -43,8 +44,9 @@ _CONTENT_TYPES = (_JSON, "application/json")
 _BATCH_REQUESTS_AT_ONCE = 64
 _DATA_SECONDS = 10.0
 _CONTROL_SECONDS = 30.0
+_REQUEST_ID_BITS = 208  # 52 hexadecimal digits
 _UNKNOWN = b"<UnknownOperationException/>\n"
-_REFUSALS = {
+_REFUSAL_ERRORS = {
     "malformed": "BadRequestException",
     "header_too_large": "RequestHeaderTooLargeException",
     "too_large": "RequestEntityTooLargeException",
@@ -53,7 +55,7 @@ _REFUSALS = {
     "too_many_connections": "ServiceUnavailable",
     "overloaded": "ServiceUnavailable",
 }
-_COUNTED = {
+_REFUSAL_REASONS = {
     "MissingAuthenticationTokenException": "unsigned",
     "IncompleteSignatureException": "incomplete_signature",
     "InvalidSignatureException": "invalid_signature",
@@ -61,7 +63,7 @@ _COUNTED = {
     "SerializationException": "malformed",
     "UnknownOperationException": "unknown_operation",
 }
-"""Errors that are also counted as refusals, and under which word."""
+"""The errors that the metrics also count as refusals, each with its ``reason`` label."""
 _encode = msgspec.json.Encoder().encode
 _decode = msgspec.json.Decoder().decode
 
@@ -85,7 +87,8 @@ class Front:
         self._keyring, self._faults, self.metrics = Keyring(secrets), faults, metrics
         self._gate = asyncio.Semaphore(_BATCH_REQUESTS_AT_ONCE)
         self._deadlines = Deadlines()
-        self._date = ("", 0)
+        self._date = ""
+        self._date_second = 0
         self._seen = SeenRequests(self._now())
         self._fast_path = FastPath(
             router=router,
@@ -98,25 +101,25 @@ class Front:
             refusal=self._refusal,
         )
 
-    # --- the connection's questions -------------------------------------------------------------------------------------
+    # --- called by the connection ---------------------------------------------------------------------------------------
 
     def max_body_bytes(self, headers: dict[str, str]) -> int:
-        """Only batches may be larger than one item can be."""
+        """Return the size limit for the body of the operation that the headers name."""
         operation = OPERATIONS.get(operation_name(headers.get("x-amz-target", "")))
         return SMALL_BODY_BYTES if operation is None else operation.max_body_bytes
 
     def refuse(self, reason: str) -> Response:
-        """The answer to something that is no proper request."""
+        """Count a request that is refused at the HTTP level, and return its response."""
         self.metrics.refused(reason)
-        error = ApiError(_REFUSALS[reason])
+        error = ApiError(_REFUSAL_ERRORS[reason])
         return self._response(error.meaning.status, _encode(error.body()), Via())
 
     def begin(self, request: Request, then: Callable[[bytes | None], None]) -> None:
-        """Answer one of the simplest requests without a task; ``then`` hears None when it is none of those."""
+        """Try the fast path. Call ``then`` with the bytes to send, or with None if :meth:`answer` is needed."""
         self._fast_path.begin(request, then)
 
     async def answer(self, request: Request) -> Response:
-        """The answer to any request."""
+        """Return the response to any request."""
         # Without signatures, CORS would open the store to every page that its user visits.
         cross_origin = "origin" in request.headers and self._config.signatures == "verify"
         if request.method == "POST" and request.target[:2] in ("/", "/?"):
@@ -157,9 +160,10 @@ class Front:
     # --- operations -----------------------------------------------------------------------------------------------------
 
     async def _serve(self, request: Request) -> Response:
-        started, request_id = time.perf_counter(), random.getrandbits(208)
+        started = time.perf_counter()
+        request_id = random.getrandbits(_REQUEST_ID_BITS)
         self._seen.arrived(request_id, request.headers.get("amz-sdk-invocation-id", ""), self._now())
-        call = self._call(request)
+        call = self._new_call(request)
         endpoint = self._endpoint_by_host.get(call.host.partition(":")[0], request.endpoint)
         name = operation_name(request.headers.get("x-amz-target", ""))
         operation = OPERATIONS.get(name)
@@ -167,23 +171,23 @@ class Front:
         error: ApiError | None = None
         answer: dict[str, Any] = {}
         try:
-            parameters = self._read(request, operation, call)
+            parameters = self._parse(request, operation, call)
             assert operation is not None
             kind = operation.kind_of(parameters)
-            self._inject(endpoint, operation, parameters, call)
+            self._raise_injected_error(endpoint, operation, parameters, call)
             answer = await self._run(
                 operation, call, parameters, _CONTROL_SECONDS if kind == "control" else _DATA_SECONDS
             )
-        except ApiError as told:
-            error = told
-        except Exception as trouble:  # noqa: BLE001  # whatever happens, the customer gets an answer
-            error = self._to_api_error(trouble, call, operation)
+        except ApiError as api_error:
+            error = api_error
+        except Exception as exception:  # noqa: BLE001  # whatever happens, the customer gets an answer
+            error = self._to_api_error(exception, call, operation)
         except asyncio.CancelledError:
             self._seen.answered(request_id, 500, "cut_off", time.perf_counter() - started)
             raise
         outcome = Outcome.SUCCESS if error is None else error.meaning.outcome
-        if error is not None and error.name in _COUNTED:
-            self.metrics.refused(_COUNTED[error.name])
+        if error is not None and error.name in _REFUSAL_REASONS:
+            self.metrics.refused(_REFUSAL_REASONS[error.name])
         if call.throttles:
             self.metrics.throttled(call.throttles)
         took = time.perf_counter() - started
@@ -194,7 +198,7 @@ class Front:
         self._seen.answered(request_id, error.meaning.status, error.name, took)
         return self._response(error.meaning.status, _encode(error.body()), call.via, request_id=request_id)
 
-    def _call(self, request: Request) -> Call:
+    def _new_call(self, request: Request) -> Call:
         return Call(
             store=self._store,
             region=self._config.region,
@@ -206,21 +210,24 @@ class Front:
         )
 
     def _refusal(self, request: Request, table: str, error: StoreError, request_id: int) -> tuple[ApiError, Response]:
-        """The store's refusal of a request for one item of ``table``."""
-        call = self._call(request)
+        """Return the API error and the response for a request that failed on the fast path."""
+        call = self._new_call(request)
         call.table = table
-        told = self._to_api_error(error, call, OPERATIONS[operation_name(request.headers["x-amz-target"])])
-        return told, self._response(told.meaning.status, _encode(told.body()), call.via, request_id=request_id)
+        api_error = self._to_api_error(error, call, OPERATIONS[operation_name(request.headers["x-amz-target"])])
+        return api_error, self._response(
+            api_error.meaning.status, _encode(api_error.body()), call.via, request_id=request_id
+        )
 
     async def _run(
         self, operation: Operation, call: Call, parameters: dict[str, Any], seconds: float
     ) -> dict[str, Any]:
-        """The operation's answer; raises TimeoutError after ``seconds``."""
+        """Run the operation; raise TimeoutError after ``seconds``."""
         task = self._deadlines.begin(seconds)
         try:
             return await operation.run(call, parameters)
-        except Invalid as first:
-            raise complaints.gathered(first, parameters, operation.shape) from None
+        except Invalid as first_error:
+            # Like DynamoDB, report the violated constraints together in one message.
+            raise complaints.gathered(first_error, parameters, operation.shape) from None
         except asyncio.CancelledError:
             if self._deadlines.ran_out(task):
                 raise TimeoutError from None
@@ -228,8 +235,8 @@ class Front:
         finally:
             self._deadlines.end(task)
 
-    def _read(self, request: Request, operation: Operation | None, call: Call) -> dict[str, Any]:
-        """The parameters of a request that is readable, known, signed and well shaped; legacy ones as expressions."""
+    def _parse(self, request: Request, operation: Operation | None, call: Call) -> dict[str, Any]:
+        """Decode, authenticate and type-check a request. Return its parameters, with legacy ones as expressions."""
         body = request.body
         if coding := request.headers.get("content-encoding"):
             self._authenticate(request)  # first, so that strangers cannot make the router inflate anything
@@ -250,7 +257,7 @@ class Front:
         return legacy.rewrite(parameters, operation.shape)
 
     def _authenticate(self, request: Request) -> None:
-        query = request.target[2:]
+        query = request.target[2:]  # after "/?"
         if self._config.signatures == "parse":
             query_signature.read(request.headers, query)
         elif self._config.signatures == "verify" and query:
@@ -258,32 +265,35 @@ class Front:
         elif self._config.signatures == "verify":
             self._keyring.verify(request.headers, request.body, self._now())
 
-    def _inject(self, endpoint: str, operation: Operation, parameters: dict[str, Any], call: Call) -> None:
-        """Raise the error that an installed fault wants; it is counted as one of the table that was asked for."""
-        named = parameters.get("TableName") or next(iter(parameters.get("RequestItems") or ()), None)
-        named = named or first_table(parameters)
-        status = self._faults.error_for(self._router, endpoint, operation.side, named)
+    def _raise_injected_error(
+        self, endpoint: str, operation: Operation, parameters: dict[str, Any], call: Call
+    ) -> None:
+        """Raise an error if an injected fault applies. The metrics count it under the request's first table."""
+        table = parameters.get("TableName") or next(iter(parameters.get("RequestItems") or ()), None)
+        table = table or first_table(parameters)
+        status = self._faults.error_for(self._router, endpoint, operation.side, table)
         if status is not None:
-            call.table = named if isinstance(named, str) else ""
+            call.table = table if isinstance(table, str) else ""
             raise ApiError(by_status(status))
 
-    def _to_api_error(self, trouble: Exception, call: Call, operation: Operation | None) -> ApiError:
-        """An exception in the customer's words."""
-        if isinstance(trouble, StoreError):
-            call.via = trouble.via
-            if trouble.kind is ErrorKind.THROTTLED and operation is not None:
-                if not isinstance(trouble, Throttled):
-                    trouble = Throttled(call.table, "Read" if operation.side == "read" else "Write")
-                self.metrics.throttled([trouble])
-                return throttle_error(trouble, call.arn(trouble.table))
-            name = KINDS[trouble.kind]
-            shown = MEANINGS[name].outcome is Outcome.CUSTOMER_FAULT or isinstance(trouble, ZoneBehind)
-            says = str(trouble) if shown else ""
-            return ApiError(name, "" if says == trouble.kind.value else says)
-        if isinstance(trouble, TimeoutError):
+    def _to_api_error(self, exception: Exception, call: Call, operation: Operation | None) -> ApiError:
+        """Convert an exception to the error that the client gets."""
+        if isinstance(exception, StoreError):
+            call.via = exception.via
+            if exception.kind is ErrorKind.THROTTLED and operation is not None:
+                if not isinstance(exception, Throttled):
+                    exception = Throttled(call.table, "Read" if operation.side == "read" else "Write")
+                self.metrics.throttled([exception])
+                return throttle_error(exception, call.arn(exception.table))
+            name = KINDS[exception.kind]
+            shows_message = MEANINGS[name].outcome is Outcome.CUSTOMER_FAULT or isinstance(exception, ZoneBehind)
+            message = str(exception) if shows_message else ""
+            # An error without a message of its own gets the API's default message.
+            return ApiError(name, "" if message == exception.kind.value else message)
+        if isinstance(exception, TimeoutError):
             logger.warning("router=%s gave up on a request that took too long table=%s", self._router, call.table)
         else:
-            logger.error("router=%s failed on a request table=%s", self._router, call.table, exc_info=trouble)
+            logger.error("router=%s failed on a request table=%s", self._router, call.table, exc_info=exception)
         return ApiError("InternalServerError")
 
     def _now(self) -> float:
@@ -296,7 +306,10 @@ class Front:
     # --- answers --------------------------------------------------------------------------------------------------------
 
     async def _success(self, request: Request, body: bytes, via: Via, request_id: int) -> Response:
-        """SDKs expect the x-amz-crc32 of the compressed bytes: github.com/smithy-lang/smithy-rs/issues/129."""
+        """Build a 200 response, compressed if it is large and the client accepts gzip.
+
+        SDKs expect the x-amz-crc32 of the compressed bytes: github.com/smithy-lang/smithy-rs/issues/129.
+        """
         if len(body) < compression.SMALLEST_BYTES or not compression.accepts_gzip(request.headers):
             return self._response(200, body, via, request_id=request_id)
         response = self._response(200, await asyncio.to_thread(compression.deflated, body), via, request_id=request_id)
@@ -306,7 +319,7 @@ class Front:
     def _response(self, status: int, body: bytes, via: Via, *, kind: str = _JSON, request_id: int = 0) -> Response:
         headers = [
             f"Content-Type: {kind}",
-            f"x-amzn-RequestId: {request_id or random.getrandbits(208):052X}",
+            f"x-amzn-RequestId: {request_id or random.getrandbits(_REQUEST_ID_BITS):052X}",
             f"x-amz-crc32: {crc32(body)}",
             f"x-router: {self._router}",
             f"x-fivenines-version: {self._version()}",
@@ -319,8 +332,9 @@ class Front:
         return Response(status, body, headers)
 
     def _http_date(self) -> str:
-        """The Date header, made once a second."""
+        """Return the Date header, made once a second."""
         now = int(self._now())
-        if self._date[1] != now:
-            self._date = (time.strftime("%a, %d %b %Y %H:%M:%S GMT", time.gmtime(now)), now)
-        return self._date[0]
+        if self._date_second != now:
+            self._date = time.strftime("%a, %d %b %Y %H:%M:%S GMT", time.gmtime(now))
+            self._date_second = now
+        return self._date

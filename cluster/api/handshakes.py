@@ -1,7 +1,7 @@
-"""A TLS listener that comes back from an overload: the newest client first, and nothing for one that has left (shell).
+"""A TLS listener that recovers from overload: it serves the newest client first, and skips closed sockets (shell).
 
-A handshake is the dearest work of a router. Served in order of arrival, a queue that is longer than the clients' timeout stays so:
-all work goes to clients that have given up, and each of them connects again.
+A handshake is a router's most expensive work. In order of arrival, a queue that is longer than the clients' timeout
+would never shrink: all work would go to clients that have given up, and each of them would connect again.
 """
 
 import asyncio
@@ -16,16 +16,20 @@ from collections.abc import Callable
 from cluster.config.topology import Address
 
 BACKLOG = 1024
-WAITING_MOST = 1024
+MAX_WAITING = 1024
 PATIENCE_SECONDS = 5.0
-"""A connection waits at most so long for its turn, and its handshake may take as long again."""
+"""The longest that a connection waits in the queue, and also the timeout of its handshake."""
 PAUSE_SECONDS = 0.1
-_LEFT = getattr(select, "POLLRDHUP", select.POLLHUP)
+"""How long to stop accepting when there are no file descriptors left."""
+_PEER_CLOSED = getattr(select, "POLLRDHUP", select.POLLHUP)
 """Linux tells that the peer has closed while its bytes are still unread (poll(2))."""
 
 
 class Handshakes:
-    """Listens until it is closed; raises OSError when the address cannot be had. ``dropped`` counts a connection that got no turn."""
+    """Listens until it is closed. Raises OSError if the address cannot be bound.
+
+    ``dropped`` is called with the reason whenever a connection is shed before its handshake.
+    """
 
     def __init__(
         self,
@@ -49,33 +53,35 @@ class Handshakes:
             self._loop.add_reader(self._listener, self._accept)
 
     def _accept(self) -> None:
-        """Empties the kernel's queue, which would give the oldest first."""
+        """Move connections from the kernel's queue, which gives only the oldest, to our own."""
         try:
             for _ in range(BACKLOG):
                 self._waiting.append((self._loop.time(), self._listener.accept()[0]))
-                self._shed()
+                self._shed_load()
         except OSError as error:
             if error.errno in (errno.EMFILE, errno.ENFILE):
                 self._loop.remove_reader(self._listener)
                 self._loop.call_later(PAUSE_SECONDS, self._listen)
-        self._go_on()
+        self._schedule_handshake()
 
-    def _shed(self) -> None:
-        """Drops, from both ends of the queue, what is not worth a handshake."""
-        waiting, long_ago = self._waiting, self._loop.time() - PATIENCE_SECONDS
-        for end, take in ((0, waiting.popleft), (-1, waiting.pop)):
+    def _shed_load(self) -> None:
+        """Drop closed, overdue and excess connections from both ends of the queue."""
+        waiting = self._waiting
+        oldest_allowed = self._loop.time() - PATIENCE_SECONDS
+        for end, pop in ((0, waiting.popleft), (-1, waiting.pop)):
             while waiting:
-                since, accepted = waiting[end]
-                if _has_left(accepted):
+                accepted_at, accepted = waiting[end]
+                if _peer_has_closed(accepted):
                     self._dropped("client_left")
-                elif since < long_ago or len(waiting) > WAITING_MOST:
+                elif accepted_at < oldest_allowed or len(waiting) > MAX_WAITING:
                     self._dropped("overloaded")
                 else:
                     break
-                take()[1].close()
+                pop()
+                accepted.close()
 
-    def _go_on(self) -> None:
-        """One handshake begins in each turn of the loop, so open connections and replication are served in between."""
+    def _schedule_handshake(self) -> None:
+        """Start one handshake per iteration of the loop, so that requests and replication are served in between."""
         if self._waiting and self._next is None:
             self._next = self._loop.create_task(self._shake_hands())
             self._tasks.add(self._next)
@@ -83,28 +89,29 @@ class Handshakes:
 
     async def _shake_hands(self) -> None:
         self._next = None
-        self._shed()
+        self._shed_load()
         if not self._waiting:
             return
         _, accepted = self._waiting.pop()
-        self._go_on()
+        self._schedule_handshake()
         with contextlib.suppress(OSError):  # the client has refused the certificate, is too slow, or speaks no TLS
             await self._loop.connect_accepted_socket(
                 self._protocol, accepted, ssl=self._tls, ssl_handshake_timeout=PATIENCE_SECONDS
             )
 
     def close(self) -> None:
-        """Takes no more connections, and ends those that have not finished their handshake."""
+        """Stop listening, and close the connections that have not finished their handshake."""
         if self._listener.fileno() >= 0:
             self._loop.remove_reader(self._listener)
             self._listener.close()
         for task in self._tasks:
             task.cancel()
         while self._waiting:
-            self._waiting.pop()[1].close()
+            _, accepted = self._waiting.pop()
+            accepted.close()
 
 
-def _has_left(accepted: socket.socket) -> bool:
+def _peer_has_closed(accepted: socket.socket) -> bool:
     poll = select.poll()
-    poll.register(accepted, _LEFT)
+    poll.register(accepted, _PEER_CLOSED)
     return bool(poll.poll(0))

@@ -1,7 +1,8 @@
-"""Heads of requests that resemble an earlier one: a client's next differs in a few values only (pure).
+"""Skip HTTP parsing for a request whose *head*, its request line and headers, resembles an earlier one (pure).
 
-llhttp reads the first request of a connection; what it made of the head is kept beside a pattern. A head that matches it has the same
-lines, but for values that carry no meaning for HTTP itself, and needs no parser: matching costs a fifth of parsing.
+A client's requests differ in only a few header values, such as the date and the signature. After the parser has read
+the first request, its head becomes a regular expression with a group for each of those values. Matching a later request
+against it costs a fifth of parsing.
 """
 
 import re
@@ -23,14 +24,14 @@ _VALUE = rb"([!-~][ -~]*+)(?<! )"
 
 @dataclass(frozen=True, slots=True)
 class KnownHead:
-    """A head that others resemble: the ``pattern`` of them all, the names of what ``varies``, and what the parser made of the first."""
+    """A pattern for similar heads. ``varies`` names the header in each group; ``headers`` are the first request's."""
 
     pattern: re.Pattern[str]
     varies: tuple[str, ...]
     headers: dict[str, str]
 
     def read(self, data: bytes) -> tuple[dict[str, str], bytes] | None:
-        """Headers and body, if ``data`` is exactly one whole request that resembles this one."""
+        """Return the headers and body if ``data`` is exactly one whole request that matches, or else None."""
         found = self.pattern.match(data[:MAX_HEAD_BYTES].decode("latin-1"))
         if found is None:
             return None
@@ -42,13 +43,13 @@ class KnownHead:
 
 
 class KnownHeads:
-    """The heads of all connections' clients: those that are alike are one, which is then always at hand."""
+    """A cache of patterns, so that connections with similar heads share one."""
 
     def __init__(self) -> None:
         self._heads: dict[tuple[bytes, ...], KnownHead] = {}
 
     def learn(self, data: bytes, headers: dict[str, str]) -> KnownHead | None:
-        """The head of ``data``, one whole request that the parser has read as ``headers``; None: it is not of the usual kind."""
+        """Return the pattern for the request ``data``, which was parsed as ``headers``, or None if it is unusual."""
         read = _constant_parts(data, headers)
         if read is None:
             return None
@@ -63,7 +64,7 @@ class KnownHeads:
 
 
 def _constant_parts(data: bytes, headers: dict[str, str]) -> tuple[tuple[bytes, ...], tuple[str, ...]] | None:
-    """The pieces of the head around the values that may vary, and the names of those."""
+    """Return the head's fixed pieces and the names of the varying headers between them, or None if it is unusual."""
     end = data.find(_END, 0, MAX_HEAD_BYTES)
     lines = data[:end].split(b"\r\n")
     if end < 0 or lines[0] != b"POST / HTTP/1.1" or len(lines) != len(headers) + 1:

@@ -18,25 +18,26 @@ from cluster.config.topology import Address, Router, Topology
 from cluster.contract.build import build_version
 from cluster.contract.store import Store
 
-_GOODBYE_SECONDS = 2.0
+_SHUTDOWN_SECONDS = 2.0
 
 
 class Listener(Protocol):
     """An address that takes connections."""
 
     def close(self) -> None:
-        """Take no more."""
+        """Stop accepting connections."""
         ...
 
 
 ListenTls = Callable[[Callable[[], asyncio.Protocol], Address, ssl.SSLContext, Callable[[str], None]], Listener]
-"""As :class:`Handshakes`, which needs real sockets."""
+"""The signature of :class:`Handshakes`. That class needs real sockets, so a simulation passes a substitute."""
 
 
 def read_secrets(config: ClusterConfig) -> dict[str, str]:
-    """Access key id → secret; raises OSError when a file cannot be read."""
+    """Return the secret keys by access key id; raise OSError if a file cannot be read."""
     return {
-        c.access_key_id: c.secret_access_key_file.read_text(encoding="utf-8-sig").strip() for c in config.credentials
+        credential.access_key_id: credential.secret_access_key_file.read_text(encoding="utf-8-sig").strip()
+        for credential in config.credentials
     }
 
 
@@ -82,4 +83,4 @@ async def serve_router(
     finally:
         for server in servers:
             server.close()
-        await connections.close(_GOODBYE_SECONDS)
+        await connections.close(_SHUTDOWN_SECONDS)

@@ -1,6 +1,6 @@
-"""The front end's interface to the installed faults (shell).
+"""The interface through which a request router learns which faults a drill has injected (shell).
 
-The zone process implements it; :class:`NoFaults` is a healthy store, which reads the machine's clock.
+The zone's process implements it. :class:`NoFaults` is the implementation for a healthy store.
 """
 
 import time
@@ -11,15 +11,15 @@ class FrontFaults(Protocol):
     """The faults that show at a router."""
 
     def error_for(self, router: str, endpoint: str, operation: str, table: str | None) -> int | None:
-        """The HTTP status to answer instead of serving; ``operation``: read or write."""
+        """Return the HTTP status with which to fail a request, or None. ``operation`` is "read" or "write"."""
         ...
 
     def version_of(self, router: str) -> str | None:
-        """The version that a bad deployment has brought to this router; None: its own."""
+        """Return the version that a simulated bad deployment gave this router, or None."""
         ...
 
     def tls_problem(self, endpoint: str) -> str | None:
-        """``expired`` or ``unknown_ca``: the certificate to show for this endpoint."""
+        """Return which bad certificate the endpoint presents, ``expired`` or ``unknown_ca``, or None."""
         ...
 
     def metrics_muted(self, component: str) -> bool:
@@ -27,7 +27,7 @@ class FrontFaults(Protocol):
         ...
 
     def wall_clock(self, component: str) -> float:
-        """UTC epoch seconds as the component believes."""
+        """Return the time on the component's clock, which may be skewed, in UTC epoch seconds."""
         ...
 
     @property
@@ -42,21 +42,21 @@ class NoFaults:
     quiet = True
 
     def error_for(self, _router: str, _endpoint: str, _operation: str, _table: str | None, /) -> int | None:
-        """Nothing to answer."""
+        """Inject no error."""
         return None
 
     def version_of(self, _router: str, /) -> str | None:
-        """Its own."""
+        """Keep the router's real version."""
         return None
 
     def tls_problem(self, _endpoint: str, /) -> str | None:
-        """The good certificate."""
+        """Keep the valid certificate."""
         return None
 
     def metrics_muted(self, _component: str, /) -> bool:
-        """Metrics answer."""
+        """Keep the metrics page available."""
         return False
 
     def wall_clock(self, _component: str, /) -> float:
-        """The machine's clock."""
+        """Return the machine's clock."""
         return time.time()

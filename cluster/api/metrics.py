@@ -37,21 +37,22 @@ class RouterMetrics:
         )
         self.connections = Gauge("store_connections", "Connections that are open", registry=registry)
         self._build = Gauge("store_build_info", "Always 1", ("version",), registry=registry)
-        self._version, self.own_version = "", version
+        self.own_version = version
+        self._version = ""  # the reported version, which an injected fault can change
         self.runs(version)
         ProcessCollector(registry=registry)  # its start time tells readers of the counters when these began anew
         self._tables = {""}
         self._series: dict[tuple[str, str, str, str], tuple[Count, Times]] = {}
 
     def runs(self, version: str) -> None:
-        """The version of the program that answers."""
+        """Set the version that ``store_build_info`` reports."""
         if version != self._version:
             self._version = version
             self._build.clear()
             self._build.labels(version).set(1)
 
     def answered(self, table: str, operation: str, endpoint: str, outcome: str, seconds: float) -> None:
-        """A request was answered after ``seconds``; ``table`` must exist or be ""."""
+        """Count a request that took ``seconds``. ``table`` must be an existing table or ""."""
         labels = (table, operation, endpoint, outcome)
         series = self._series.get(labels)
         if series is None:
@@ -77,5 +78,5 @@ class RouterMetrics:
             self._throttles.of(self._label(table), reason).value += 1
 
     def refused(self, reason: str) -> None:
-        """Something was refused; ``reason`` is of a bounded vocabulary."""
+        """Count a refusal. ``reason`` becomes a label, so it must come from a fixed set."""
         self._refused.labels(reason).inc()

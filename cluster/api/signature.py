@@ -17,19 +17,23 @@ from cluster.model.errors import ApiError
 SERVICE = "dynamodb"
 ALGORITHM = "AWS4-HMAC-SHA256"
 WINDOW_SECONDS = 15 * 60
-_REMEMBERED_KEYS = 256
-_REMEMBERED_FORMS = 64
-_NO_BODY = sha256(b"").hexdigest()
+_MAX_CACHED_KEYS = 256
+_MAX_CACHED_HASHES = 64
+_EMPTY_BODY_HASH = sha256(b"").hexdigest()
 _SIGNATURE_MARK, _SIGNATURE_LENGTH = "Signature=", 64
 _PART = re.compile(r"\s*([A-Za-z]+)=([^,\s]*)\s*(?:,|\Z)")
 _TIMESTAMP = re.compile(r"[0-9]{8}T[0-9]{6}Z\Z")
 MUST_BE_SIGNED = ("host", "x-amz-date", "x-amz-target")
-_Form = tuple[float, Any, Any]
-"""Of requests with equal headers: when they were signed, and the unfinished hashes of the canonical request and the string to sign."""
+_PartialHashes = tuple[float, Any, Any]
+"""What requests with equal signed headers share: the signing time, and two SHA-256 states.
+
+The states are those of the canonical request and of HMAC's inner hash, up to where they depend on the body.
+"""
+_SIGNED_AT = 0
 
 
 @dataclass(frozen=True, slots=True)
-class Claim:
+class Authorization:
     """The contents of an Authorization header."""
 
     access_key_id: str
@@ -39,8 +43,8 @@ class Claim:
     signature: str
 
 
-def read_claim(headers: Mapping[str, str]) -> Claim:
-    """The claim in lower-case ``headers``; raises MissingAuthenticationToken, IncompleteSignature or InvalidSignature."""
+def parse_authorization(headers: Mapping[str, str]) -> Authorization:
+    """Parse the Authorization header; raise ApiError if it is missing or malformed. Header names are in lower case."""
     text = headers.get("authorization")
     if not text:
         raise ApiError("MissingAuthenticationTokenException")
@@ -66,13 +70,13 @@ def read_claim(headers: Mapping[str, str]) -> Claim:
     access_key_id, date, region, service, term = scope
     if service != SERVICE or term != "aws4_request":
         raise ApiError("InvalidSignatureException", f"Credential should be scoped to correct service: '{SERVICE}'.")
-    return Claim(access_key_id, date, region, tuple(parts["SignedHeaders"].split(";")), parts["Signature"])
+    return Authorization(access_key_id, date, region, tuple(parts["SignedHeaders"].split(";")), parts["Signature"])
 
 
-def check_time(claim: Claim, stamp: str, at: float) -> None:
+def check_time(authorization: Authorization, stamp: str, at: float) -> None:
     """Raise InvalidSignature unless the request was signed within 15 minutes of ``at`` (UTC epoch seconds)."""
     signed = epoch_of(stamp)
-    if stamp[:8] != claim.date:
+    if stamp[:8] != authorization.date:
         raise ApiError(
             "InvalidSignatureException",
             "Date in Credential scope does not match YYYYMMDD from ISO-8601 version of date.",
@@ -86,7 +90,7 @@ def check_time(claim: Claim, stamp: str, at: float) -> None:
 
 
 def epoch_of(stamp: str) -> float:
-    """An X-Amz-Date in UTC epoch seconds; raises IncompleteSignature."""
+    """Return an X-Amz-Date in UTC epoch seconds; raise IncompleteSignature."""
     if not _TIMESTAMP.match(stamp):
         raise _no_timestamp(stamp)
     try:
@@ -106,7 +110,7 @@ def _shown(at: float) -> str:
 def canonical_request(
     headers: Mapping[str, str], signed_headers: tuple[str, ...], body: bytes, *, method: str = "POST", query: str = ""
 ) -> str:
-    """The canonical form of a request to ``/``."""
+    """Return the canonical form of a request to ``/``."""
     lines = "".join([f"{name}:{_trimmed(headers.get(name, ''))}\n" for name in signed_headers])
     return f"{method}\n/\n{query}\n{lines}\n{';'.join(signed_headers)}\n{sha256(body).hexdigest()}"
 
@@ -115,93 +119,106 @@ def _trimmed(value: str) -> str:
     return " ".join(value.split()) if "  " in value or "\t" in value else value.strip()
 
 
-class _Known:
+class _Verifier:
     """Checks one client's requests of one day, and hashes only once what they have in common."""
 
-    def __init__(self, claim: Claim, key: bytes) -> None:
-        self.claim = claim
-        self._names = tuple(dict.fromkeys((*claim.signed_headers, *MUST_BE_SIGNED)))
+    def __init__(self, authorization: Authorization, key: bytes) -> None:
+        self.authorization = authorization
+        self._names = tuple(dict.fromkeys((*authorization.signed_headers, *MUST_BE_SIGNED)))
         # HMAC's two key blocks (RFC 2104). A signing key is a digest, so never longer than a block.
-        self._inner, self._outer = (sha256(bytes(byte ^ pad for byte in key.ljust(64, b"\0"))) for pad in (0x36, 0x5C))
-        self._forms: dict[tuple[str | None, ...], _Form] = {}
+        block = key.ljust(64, b"\0")
+        self._inner = sha256(bytes(byte ^ 0x36 for byte in block))
+        self._outer = sha256(bytes(byte ^ 0x5C for byte in block))
+        self._partial_hashes: dict[tuple[str | None, ...], _PartialHashes] = {}
 
     def check(self, headers: Mapping[str, str], body: bytes, at: float, signature: str) -> None:
-        """Raise ApiError unless this is what was signed, and recently."""
+        """Raise ApiError unless the signature matches the request and is recent."""
         values = tuple(map(headers.get, self._names))
-        form = self._forms.get(values)
-        if form is None or abs(at - form[0]) > WINDOW_SECONDS:
-            if len(self._forms) >= _REMEMBERED_FORMS:
-                self._forms.clear()
-            form = self._forms[values] = self._form(headers, at)
-        canonical, inner, outer = form[1].copy(), form[2].copy(), self._outer.copy()
+        partial = self._partial_hashes.get(values)
+        if partial is None or abs(at - partial[_SIGNED_AT]) > WINDOW_SECONDS:
+            if len(self._partial_hashes) >= _MAX_CACHED_HASHES:
+                self._partial_hashes.clear()
+            partial = self._partial_hashes[values] = self._hash_headers(headers, at)
+        # Finish copies of the cached hashes with this body. The result is HMAC(signing key, string to sign).
+        _, canonical_start, inner_start = partial
+        canonical = canonical_start.copy()
+        inner = inner_start.copy()
+        outer = self._outer.copy()
         canonical.update(sha256(body).hexdigest().encode())
         inner.update(canonical.hexdigest().encode())
         outer.update(inner.digest())
         if not signature.isascii() or not hmac.compare_digest(outer.hexdigest(), signature):
             raise ApiError("InvalidSignatureException")
 
-    def _form(self, headers: Mapping[str, str], at: float) -> _Form:
-        claim, stamp = self.claim, headers["x-amz-date"]
-        check_time(claim, stamp, at)
-        _refuse_unsigned(headers, claim)
-        canonical = canonical_request(headers, claim.signed_headers, b"").removesuffix(_NO_BODY)
+    def _hash_headers(self, headers: Mapping[str, str], at: float) -> _PartialHashes:
+        """Validate the headers, and hash everything that does not depend on the body."""
+        authorization, stamp = self.authorization, headers["x-amz-date"]
+        check_time(authorization, stamp, at)
+        _refuse_unsigned(headers, authorization)
+        canonical = canonical_request(headers, authorization.signed_headers, b"").removesuffix(_EMPTY_BODY_HASH)
         inner = self._inner.copy()
-        inner.update(f"{ALGORITHM}\n{stamp}\n{claim.date}/{claim.region}/{SERVICE}/aws4_request\n".encode())
+        inner.update(
+            f"{ALGORITHM}\n{stamp}\n{authorization.date}/{authorization.region}/{SERVICE}/aws4_request\n".encode()
+        )
         return epoch_of(stamp), sha256(canonical.encode()), inner
 
 
 @dataclass(slots=True)
 class Keyring:
-    """Secrets by access key id, and what was derived from them (remembered: a key serves a whole day)."""
+    """The secret keys by access key id, with a cache of the signing keys derived from them, each valid for a day."""
 
     secrets: Mapping[str, str]
     _derived: dict[tuple[str, str, str], bytes] = field(default_factory=dict)
-    _known: dict[str, _Known] = field(default_factory=dict)
+    _verifiers: dict[str, _Verifier] = field(default_factory=dict)
+    """Keyed by the Authorization header up to its signature."""
 
-    def signing_key(self, claim: Claim) -> bytes:
-        """The key of the claim's scope; raises UnrecognizedClient for an unknown access key."""
-        scope = (claim.access_key_id, claim.date, claim.region)
+    def signing_key(self, authorization: Authorization) -> bytes:
+        """Return the signing key for the credential's scope; raise UnrecognizedClient for an unknown access key."""
+        scope = (authorization.access_key_id, authorization.date, authorization.region)
         key = self._derived.get(scope)
         if key is None:
-            secret = self.secrets.get(claim.access_key_id)
+            secret = self.secrets.get(authorization.access_key_id)
             if secret is None:
                 raise ApiError("UnrecognizedClientException")
             key = f"AWS4{secret}".encode()
-            for part in (claim.date, claim.region, SERVICE, "aws4_request"):
+            for part in (authorization.date, authorization.region, SERVICE, "aws4_request"):
                 key = hmac.digest(key, part.encode(), "sha256")
-            if len(self._derived) >= _REMEMBERED_KEYS:
+            if len(self._derived) >= _MAX_CACHED_KEYS:
                 self._derived.clear()
             self._derived[scope] = key
         return key
 
-    def verify(self, headers: Mapping[str, str], body: bytes, at: float) -> Claim:
+    def verify(self, headers: Mapping[str, str], body: bytes, at: float) -> Authorization:
         """Return the signer if ``headers`` and ``body`` match the signature at ``at``; raise ApiError otherwise.
 
-        The claim may be that of an earlier request of the same client, day and signed headers.
+        The result may be that of an earlier request with the same client, day and signed headers.
         """
-        head, _, signature = headers.get("authorization", "").rpartition(_SIGNATURE_MARK)
-        known = self._known.get(head) if len(signature) == _SIGNATURE_LENGTH and signature.encode().isalnum() else None
-        if known is None or "x-amz-date" not in headers:
-            return self._verify_new(headers, body, at, head, signature)
-        known.check(headers, body, at, signature)
-        return known.claim
+        prefix, _, signature = headers.get("authorization", "").rpartition(_SIGNATURE_MARK)
+        is_well_formed = len(signature) == _SIGNATURE_LENGTH and signature.encode().isalnum()
+        verifier = self._verifiers.get(prefix) if is_well_formed else None
+        if verifier is None or "x-amz-date" not in headers:
+            return self._verify_new(headers, body, at, prefix, signature)
+        verifier.check(headers, body, at, signature)
+        return verifier.authorization
 
-    def _verify_new(self, headers: Mapping[str, str], body: bytes, at: float, head: str, signature: str) -> Claim:
-        """The long way, for an Authorization whose first part has not been seen yet."""
-        claim = read_claim(headers)
-        check_time(claim, headers["x-amz-date"], at)
-        _refuse_unsigned(headers, claim)
-        known = _Known(claim, self.signing_key(claim))
-        known.check(headers, body, at, claim.signature)
-        if claim.signature == signature:
-            # Only what is true is remembered, so that nobody without a secret can fill the memory.
-            if len(self._known) >= _REMEMBERED_KEYS:
-                self._known.clear()
-            self._known[head] = known
-        return claim
+    def _verify_new(
+        self, headers: Mapping[str, str], body: bytes, at: float, prefix: str, signature: str
+    ) -> Authorization:
+        """Parse and verify an Authorization header that has no cached verifier."""
+        authorization = parse_authorization(headers)
+        check_time(authorization, headers["x-amz-date"], at)
+        _refuse_unsigned(headers, authorization)
+        verifier = _Verifier(authorization, self.signing_key(authorization))
+        verifier.check(headers, body, at, authorization.signature)
+        if authorization.signature == signature:
+            # Only a valid signature gets here, so that nobody without a secret can fill this cache.
+            if len(self._verifiers) >= _MAX_CACHED_KEYS:
+                self._verifiers.clear()
+            self._verifiers[prefix] = verifier
+        return authorization
 
 
-def _refuse_unsigned(headers: Mapping[str, str], claim: Claim) -> None:
+def _refuse_unsigned(headers: Mapping[str, str], authorization: Authorization) -> None:
     for name in MUST_BE_SIGNED:
-        if name in headers and name not in claim.signed_headers:
+        if name in headers and name not in authorization.signed_headers:
             raise ApiError("InvalidSignatureException", f"'{name}' must be a signed header in the AWS request.")

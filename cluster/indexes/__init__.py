@@ -1,1 +1,1 @@
-"""Secondary indexes: their keys, and what an item contributes to them."""
+"""Compute an item's key, projection and write cost in a secondary index. Read ``entries.py`` first."""

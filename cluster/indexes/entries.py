@@ -17,26 +17,34 @@ class IndexEntry(NamedTuple):
 
 
 def entry_of(table: Table, index: Index, item: Item | None) -> IndexEntry | None:
-    """None when the item lacks a key attribute, or has an invalid one from before the index (guide, "index key violations")."""
+    """Return the item's entry, or None if the index leaves it out.
+
+    An item is left out if it lacks a key attribute, or has an invalid one that was written before the index existed
+    (DynamoDB's developer guide, "index key violations").
+    """
     if item is None or any(key.name not in item for key in index.keys) or index_key_problem(index, item):
         return None
     return IndexEntry(index_key(table, index, item), item_bytes(projected(table, index, item)))
 
 
 def key_names(table: Table, index: Index) -> list[str]:
-    """The index's and the table's key attributes."""
+    """Return the index's and the table's key attributes."""
     return list(dict.fromkeys(key.name for key in index.keys + key_attributes(table)))
 
 
 def projected(table: Table, index: Index, item: Item) -> Item:
-    """The attributes that the index shows."""
+    """Return the item's attributes that the index projects."""
     if index.projection == "ALL":
         return item
     return {name: item[name] for name in (*key_names(table, index), *index.included) if name in item}
 
 
 def index_write_units(table: Table, index: Index, old: Item | None, new: Item | None) -> float:
-    """A changed key costs a deletion and a put, and an unchanged projection nothing (guide, "Global secondary indexes")."""
+    """Return the write units that the index consumes when an item changes from ``old`` to ``new``.
+
+    A changed key costs a deletion and a put. An unchanged projection is free (developer guide, "Global secondary
+    indexes").
+    """
     before, after = entry_of(table, index, old), entry_of(table, index, new)
     units = [ceil(entry.size / WRITE_UNIT_BYTES) for entry in (before, after) if entry]
     if old and new and before and after and before.key == after.key:

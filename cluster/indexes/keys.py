@@ -20,28 +20,31 @@ _END = b"\x00\x01"
 
 
 def index_key(table: Table, index: Index, item: Item) -> bytes:
-    """The key of an item that has all key attributes."""
+    """Return the key of an item that has all key attributes."""
     return collection_prefix(index, item) + _joined(index.range_keys + key_attributes(table), item)
 
 
 def collection_prefix(index: Index, item: Item) -> bytes:
-    """The prefix of all keys with the item's values for the index's partition key."""
+    """Return the prefix of all keys with the item's values for the index's partition key."""
     values = _joined(index.hash_keys, item)
     return ring_prefix(key_hash(values)) + values
 
 
 def ring_prefix(position: int) -> bytes:
-    """Return the first bytes of the keys with this hash. Nine bytes also hold the end of the ring, 2⁶⁴."""
+    """Return the first bytes of the keys whose 64-bit hash is ``position``.
+
+    There are nine, so that the exclusive end of the hash ring, 2⁶⁴, fits too.
+    """
     return position.to_bytes(9, "big")
 
 
 def encoded(attribute: KeyAttribute, value: dict[str, Any]) -> bytes:
-    """One value."""
+    """Encode one value of a key attribute."""
     return _number(value["N"]) if attribute.type == "N" else beginning(attribute, value) + _END
 
 
 def beginning(attribute: KeyAttribute, value: dict[str, Any]) -> bytes:
-    """The prefix of all strings or binaries that begin with ``value``."""
+    """Return the prefix of all strings or binaries that begin with ``value``."""
     return key_bytes(attribute, value).replace(b"\x00", b"\x00\xff")
 
 
@@ -50,9 +53,12 @@ def _joined(attributes: Iterable[KeyAttribute], item: Item) -> bytes:
 
 
 def _number(text: str) -> bytes:
+    """Encode a number as its sign, exponent and digits, so that the bytes sort in numeric order."""
     number = Decimal(text)
     if not number:
         return _ZERO
+    # Each digit is stored plus one, which leaves the zero byte free as a terminator. Trailing zeros are dropped.
     digits = bytes(digit + 1 for digit in number.as_tuple().digits).rstrip(b"\x01")
     magnitude = bytes([number.adjusted() - MIN_EXPONENT]) + digits + b"\x00"
+    # Inverting the bytes reverses their order: among negative numbers, the larger magnitude sorts first.
     return _POSITIVE + magnitude if number > 0 else _NEGATIVE + magnitude.translate(_INVERTED)

@@ -1,4 +1,9 @@
-"""An intent: a prepared write, which locks its item until the transaction's outcome is known (pure)."""
+"""An intent: a prepared write, which locks its item until the transaction's outcome is known (pure).
+
+In the first phase of two-phase commit, the item's leader evaluates the action and stores an intent with a *stamp*, the
+unique id of that prepare. The transaction's record (:mod:`cluster.transactions.records`) then commits with the stamps
+of the intents that are to be applied.
+"""
 
 from collections.abc import Collection
 from typing import NamedTuple
@@ -10,25 +15,32 @@ from cluster.contract.transactions import CONDITION_CHECK, NO_REASON, Attempt, R
 from cluster.model.capacity import item_bytes
 
 KIND = b"I"
+"""The key prefix of the internal rows that hold intents."""
 OVERDUE_SECONDS = 1.0
-"""A leader asks for the outcome of an older intent. A request that meets one fails by the store's fault, not by a conflict."""
+"""The age at which an intent is overdue, and its leader looks up the transaction's outcome.
+
+A request that an overdue intent blocks counts as a failure of the store, not as a conflict.
+"""
 MAX_STORED_BYTES = 6 * 1024 * 1024
-"""Of one partition's items in a transaction, as they are encoded: they have to fit in one log entry and one message."""
+"""The limit on a transaction's encoded items in one partition. They must fit in one log entry and one message."""
 
 
 class Intent(msgspec.Struct, frozen=True, array_like=True):
-    """``image``: the item after the commit (None: deleted), if the action ``writes``."""
+    """A prepared action on one item, as it is stored."""
 
     attempt: Attempt
     stamp: str
     writes: bool
+    """False for a ConditionCheck, which only locks the item."""
     image: bytes | None
+    """If the action writes: the encoded item after the commit, or None to delete it."""
 
 
 class Evaluated(NamedTuple):
     """The effect that an action would have.
 
-    ``size`` is the larger of the item before and after, in DynamoDB's bytes.
+    ``reason`` says why it cancels the transaction, or is ``NO_REASON``. ``size`` is the larger of the item's sizes
+    before and after, as DynamoDB counts bytes. ``image`` is as in :class:`Intent`.
     """
 
     reason: Reason
@@ -37,7 +49,7 @@ class Evaluated(NamedTuple):
 
 
 def evaluate_action(evaluate: Evaluate, request: WriteRequest, table: Table, stored: bytes | None) -> Evaluated:
-    """One action on the item as it is stored."""
+    """Evaluate one action against the stored item, without changing it."""
     old = None if stored is None else msgspec.msgpack.decode(stored)
     size = item_bytes(old or {})
     try:

@@ -1,7 +1,11 @@
 """A transaction's record: the one place that says whether it has committed (pure).
 
-Only the attempt that a pending record names can commit. Every other attempt is aborted, also when there is no record. So time decides
-when an attempt is given up, but never what its outcome is. ``age``: seconds since the leader wrote the record or took office.
+The record is stored under the request's idempotency *token*. An *attempt* is one try at the transaction. Only the
+attempt that a pending record names can commit. Every other attempt counts as aborted, as does one with no record. So a
+clock decides when to give up on an attempt, but only the record decides its outcome.
+
+In these functions, ``age`` is the seconds since the current leader wrote the record, or since it became leader if it
+inherited the record.
 """
 
 from typing import Literal
@@ -16,6 +20,7 @@ from cluster.contract.transactions import Attempt, Vote
 from cluster.storage.system_rows import system_place
 
 KIND = b"R"
+"""The key prefix of the internal rows that hold records."""
 TABLE = Table(
     name="(transactions)",
     id="transactions",
@@ -32,12 +37,14 @@ TOKEN_SECONDS = 600.0
 
 
 class Record(msgspec.Struct, frozen=True, array_like=True):
-    """``fingerprint``: of the request. ``votes``: the intents that are to be applied, which are none unless it has committed."""
+    """The state of the latest attempt with one token."""
 
     attempt: Attempt
     fingerprint: bytes
+    """A hash of the request, to detect a different request that reuses the token."""
     state: Literal["pending", "committed", "aborted"] = "pending"
     votes: tuple[Vote, ...] = ()
+    """The prepared writes (intents) to apply. Empty unless the attempt has committed."""
 
 
 def place_of(token: str) -> Position:
@@ -46,7 +53,10 @@ def place_of(token: str) -> Position:
 
 
 def begin(record: Record | None, attempt: Attempt, fingerprint: bytes, age: float) -> Record:
-    """The record after a request has arrived; raises :class:`StoreError` when its token is in use."""
+    """Return a new pending record for the attempt, or the existing record if the transaction has committed.
+
+    Raise :class:`StoreError` if the token belongs to a different request, or to an attempt that is still running.
+    """
     if record is not None:
         if record.fingerprint != fingerprint:
             raise StoreError(ErrorKind.TOKEN_MISMATCH)
@@ -58,7 +68,11 @@ def begin(record: Record | None, attempt: Attempt, fingerprint: bytes, age: floa
 
 
 def decide(record: Record | None, attempt: Attempt, votes: tuple[Vote, ...] | None, age: float) -> Record | None:
-    """The record after a proposal to commit (``votes``), to abort (no votes) or to abort if it is abandoned (None)."""
+    """Return the record after a proposal to commit or abort. A decision that was already made stays.
+
+    Non-empty ``votes`` commit the attempt, and an empty tuple aborts it. None aborts it only if it is abandoned, and
+    otherwise raises :class:`StoreError`.
+    """
     if record is None or record.attempt != attempt or record.state != "pending":
         return record
     if votes:
@@ -69,5 +83,5 @@ def decide(record: Record | None, attempt: Attempt, votes: tuple[Vote, ...] | No
 
 
 def outcome(record: Record | None, attempt: Attempt) -> tuple[Vote, ...]:
-    """The votes with which a decided attempt has committed; none when it is aborted."""
+    """Return the votes with which a decided attempt committed, or an empty tuple if it aborted."""
     return record.votes if record is not None and record.attempt == attempt else ()

@@ -1,6 +1,8 @@
-"""Joins a request's expressions with its ExpressionAttributeNames and -Values, and refuses what does not fit (pure).
+"""Parse a request's expressions, and check them against its ExpressionAttributeNames and -Values (pure).
 
-Parsed expressions are remembered (they do not depend on the request): a program sends the same few again and again.
+Those two maps are the *scope*: they define the placeholders ``#name`` and ``:value``. An expression's *kind* is the
+request field that holds it, such as "FilterExpression". Parsing does not depend on the scope, and programs repeat the
+same few expressions, so parsed expressions are cached.
 """
 
 import re
@@ -26,14 +28,14 @@ KEY_CONDITION = "KeyConditionExpression"
 NAMES = "ExpressionAttributeNames"
 VALUES = "ExpressionAttributeValues"
 
-_REMEMBERED_EXPRESSIONS = 1024
-_REMEMBERED_LENGTH = 1024
+_CACHE_SIZE = 1024
+_MAX_CACHED_LENGTH = 1024
 _NAME_KEY = re.compile(r"#[A-Za-z0-9_]+\Z")
 _VALUE_KEY = re.compile(r":[A-Za-z0-9_]+\Z")
 
 
 class Parsed(msgspec.Struct, frozen=True):
-    """A parsed expression, the placeholders that it uses, and the first steps of its paths."""
+    """A syntax tree, the placeholders that it uses, and in ``tops`` the top-level attributes that its paths name."""
 
     tree: Any
     names: frozenset[str]
@@ -61,19 +63,21 @@ def _parse(kind: str, text: str, limited: bool) -> Parsed:
     return Parsed(tree, frozenset(parser.names), frozenset(parser.values), frozenset(parser.tops))
 
 
-_remembered = lru_cache(maxsize=_REMEMBERED_EXPRESSIONS)(_parse)
+_parse_cached = lru_cache(maxsize=_CACHE_SIZE)(_parse)
 
 
 def parse(kind: str, text: str, *, limited: bool = True) -> Parsed:
-    """Parse an expression; long ones are not remembered, so that nobody can fill the memory with them.
+    """Parse an expression. Long ones are not cached, so that nobody can fill the memory with them.
 
-    ``limited``: enforce the limits on size, operators and IN. An expression that has passed :func:`bind` needs none.
+    ``limited`` enforces the limits on size, operators and IN, which is needless once :func:`bind` has passed.
     """
-    return (_remembered if len(text) <= _REMEMBERED_LENGTH else _parse)(kind, text, limited)
+    if len(text) <= _MAX_CACHED_LENGTH:
+        return _parse_cached(kind, text, limited)
+    return _parse(kind, text, limited)
 
 
 class Bound(msgspec.Struct, frozen=True):
-    """A request's expressions with their scope, checked."""
+    """A request's validated syntax trees, by kind, with their scope."""
 
     scope: Scope
     trees: dict[str, Any]
@@ -84,7 +88,7 @@ class Bound(msgspec.Struct, frozen=True):
         return self.trees.get(UPDATE)
 
     def condition(self, kind: str) -> Condition | None:
-        """The condition, filter or key condition."""
+        """Return the condition, filter or key condition."""
         return self.trees.get(kind)
 
     @property
@@ -98,7 +102,7 @@ UNBOUND = Bound(EMPTY_SCOPE, {})
 
 
 def scope_of(parameters: dict[str, Any]) -> Scope:
-    """The scope of a request that has been checked."""
+    """Return the scope of a request that has been checked."""
     names, values = parameters.get(NAMES), parameters.get(VALUES)
     if names is None and values is None:
         return EMPTY_SCOPE
@@ -106,7 +110,7 @@ def scope_of(parameters: dict[str, Any]) -> Scope:
 
 
 def bind(parameters: dict[str, Any], *kinds: str) -> Bound:
-    """The request's expressions of ``kinds``, checked against its names and values; raises Invalid or Unreadable."""
+    """Parse and validate the request's expressions of ``kinds``; raise Invalid or Unreadable."""
     generated = parameters.generated if isinstance(parameters, Rewritten) else ()
     parsed = {
         kind: parse(kind, parameters[kind], limited=kind not in generated)

@@ -34,7 +34,7 @@ from cluster.api.expressions.tokens import TokenKind
 
 COMPARATORS = frozenset({"=", "<>", "<", "<=", ">", ">="})
 MAX_CHOICES = 100
-_FUNCTIONS = {
+_ARGUMENT_COUNTS = {
     "attribute_exists": 1,
     "attribute_not_exists": 1,
     "attribute_type": 2,
@@ -48,7 +48,11 @@ Node = Operand | Condition
 
 @dataclass(slots=True)
 class _Group:
-    """The parser's state since the parenthesis at ``opened``: finished parts of an OR, of its last AND, and pending NOTs."""
+    """One level of parentheses that is being parsed.
+
+    ``opened`` is the position of its "(". ``any_of`` has the finished operands of its OR, ``all_of`` those of the
+    current AND, and ``negations`` counts the NOTs that still wait for their operand.
+    """
 
     opened: int
     any_of: list[Condition] = field(default_factory=list)
@@ -56,12 +60,12 @@ class _Group:
     negations: int = 0
 
     def end_and(self, last: Condition) -> Condition:
-        """The AND that ends with ``last``."""
+        """Return the AND that ends with ``last``."""
         parts, self.all_of = self.all_of, []
         return All((*parts, last)) if parts else last
 
     def end_or(self, last: Condition) -> Condition:
-        """The whole group, which ends with ``last``."""
+        """Return the whole group, which ends with ``last``."""
         last = self.end_and(last)
         return AnyOf((*self.any_of, last)) if self.any_of else last
 
@@ -75,21 +79,22 @@ class ConditionParser(Parser):
     def __init__(self, kind: str, text: str, *, limited: bool) -> None:
         super().__init__(kind, text, limited=limited)
         self._parentheses: set[tuple[int, int]] = set()
+        """The token positions of each closed pair, to detect ``((...))``, which DynamoDB refuses."""
 
     def parse(self) -> Condition:
-        """The whole expression."""
-        condition = self._condition(self._or())
+        """Parse the whole expression."""
+        condition = self._as_condition(self._or())
         self.finish()
         return condition
 
-    def _condition(self, node: Node) -> Condition:
+    def _as_condition(self, node: Node) -> Condition:
         if isinstance(node, Size):
             raise self.wrong("The function is not allowed to be used this way in an expression; function: size")
         if isinstance(node, _OPERANDS):
             raise self.syntax_error()
         return node  # type: ignore[return-value]  # all other nodes are conditions
 
-    def _operand(self, node: Node) -> Operand:
+    def _as_operand(self, node: Node) -> Operand:
         if isinstance(node, _OPERANDS):
             return node
         if isinstance(node, Exists | Call):
@@ -98,31 +103,36 @@ class ConditionParser(Parser):
         raise self.syntax_error()
 
     def _or(self) -> Node:
-        """Open parentheses are kept in a list: 300 operators can nest deeper than Python's stack allows."""
+        """Parse the rules ``or``, ``and`` and ``not``.
+
+        Open parentheses are kept on an explicit stack: 300 operators can nest deeper than Python's recursion allows.
+        """
         groups = [_Group(self.position)]
-        node = self._descend(groups)
+        node = self._next_atom(groups)
         while True:
-            group, node = groups[-1], self._primary(node)
+            group = groups[-1]
+            node = self._primary(node)
             while group.negations:
-                node = Not(self._condition(node))
+                node = Not(self._as_condition(node))
                 group.negations -= 1
             if self.next.word in ("AND", "OR"):
-                part = self._condition(node)
+                part = self._as_condition(node)
                 if self.take().word == "AND":
                     group.all_of.append(part)
                 else:
                     group.any_of.append(group.end_and(part))
                 self.count_operator()
-                node = self._descend(groups)
+                node = self._next_atom(groups)
                 continue
+            # No AND or OR follows, so this group ends. It becomes the current node of the enclosing group.
             if group.all_of or group.any_of:
-                node = group.end_or(self._condition(node))
+                node = group.end_or(self._as_condition(node))
             if len(groups) == 1:
                 return node
             self._close(groups.pop().opened)
 
-    def _descend(self, groups: list[_Group]) -> Node:
-        """The next atom, after any NOTs and opening parentheses."""
+    def _next_atom(self, groups: list[_Group]) -> Node:
+        """Record any NOTs and opening parentheses in ``groups``, and parse the atom after them."""
         while True:
             if self.accept("NOT"):
                 self.count_operator()
@@ -133,34 +143,36 @@ class ConditionParser(Parser):
                 return self._atom()
 
     def _primary(self, node: Node) -> Node:
+        """Parse the comparison, BETWEEN or IN that begins with ``node``. If there is none, return ``node``."""
         if not isinstance(node, _OPERANDS) and self.next.word not in COMPARATORS:
             return node
         word = self.next.word
         if word in COMPARATORS:
             self.take()
             self.count_operator()
-            return Comparison(word, self._operand(node), self._operand(self._atom()))
+            return Comparison(word, self._as_operand(node), self._as_operand(self._atom()))
         if self.accept("BETWEEN"):
             self.count_operator()
-            lower = self._operand(self._atom())
+            lower = self._as_operand(self._atom())
             self.expect("AND")
-            return Between(self._operand(node), lower, self._operand(self._atom()))
+            return Between(self._as_operand(node), lower, self._as_operand(self._atom()))
         if self.accept("IN"):
             self.count_operator()
-            return In(self._operand(node), self._choices())
+            return In(self._as_operand(node), self._choices())
         return node
 
     def _choices(self) -> tuple[Operand, ...]:
         self.expect("(")
-        choices = [self._operand(self._atom())]
+        choices = [self._as_operand(self._atom())]
         while self.accept(","):
-            choices.append(self._operand(self._atom()))
+            choices.append(self._as_operand(self._atom()))
         self.expect(")")
         if self.limited and len(choices) > MAX_CHOICES:
             raise self.wrong(f"Too many operands for operator IN; maximum allowed: {MAX_CHOICES}")
         return tuple(choices)
 
     def _atom(self) -> Node:
+        """Parse a ``:value``, a function call, a path, or anything in parentheses."""
         if self.next.word == "(":
             return self._parenthesised()
         value = self.value_reference()
@@ -190,22 +202,22 @@ class ConditionParser(Parser):
         name = self.take().text
         self.expect("(")
         self.deeper()
-        arguments = [self._operand(self._atom())]
+        arguments = [self._as_operand(self._atom())]
         while self.accept(","):
-            arguments.append(self._operand(self._atom()))
+            arguments.append(self._as_operand(self._atom()))
         self.shallower()
         self.expect(")")
         self.count_operator()
-        if name not in _FUNCTIONS:
+        if name not in _ARGUMENT_COUNTS:
             raise self.wrong(f"Invalid function name; function: {name}")
-        if len(arguments) != _FUNCTIONS[name]:
+        if len(arguments) != _ARGUMENT_COUNTS[name]:
             raise self.wrong(
                 "Incorrect number of operands for operator or function; "
                 f"operator or function: {name}, number of operands: {len(arguments)}"
             )
-        return self._applied(name, arguments)
+        return self._function_node(name, arguments)
 
-    def _applied(self, name: str, arguments: list[Operand]) -> Node:
+    def _function_node(self, name: str, arguments: list[Operand]) -> Node:
         first = arguments[0]
         if name in ("attribute_exists", "attribute_not_exists"):
             if not isinstance(first, Attribute):

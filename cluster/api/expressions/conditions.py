@@ -1,4 +1,8 @@
-"""The nodes of a parsed condition, each of which checks its operands and evaluates itself (pure)."""
+"""The syntax tree of a condition or filter (pure).
+
+``check`` validates a node before any item is read, and ``holds`` evaluates it for an item. The *scope* has the
+request's definitions of ``#name`` and ``:value``. S, N and B are DynamoDB's types string, number and binary.
+"""
 
 from typing import Protocol
 
@@ -14,18 +18,18 @@ _TYPE_NAMES = "{B,NULL,SS,BOOL,L,BS,N,NS,S,M}"
 
 
 class Misuse(ValueError):
-    """An operand does not fit; the message is DynamoDB's, without the kind of expression."""
+    """An operand is invalid for its operator. The message is DynamoDB's, without the "Invalid ...:" prefix."""
 
 
 class Operand(Protocol):
     """Something that has a value."""
 
     def value(self, item: Item, scope: Scope, /) -> Value | None:
-        """Its value for ``item``, or None if absent."""
+        """Return its value for ``item``, or None if absent."""
         ...
 
     def known(self, scope: Scope, /) -> Value | None:
-        """Its value if that does not depend on the item."""
+        """Return its value if the request gives it, or else None. Raise Misuse if the operand is invalid."""
         ...
 
 
@@ -47,11 +51,11 @@ class Attribute(msgspec.Struct, frozen=True):
     path: Path
 
     def value(self, item: Item, scope: Scope) -> Value | None:
-        """The value at the path."""
+        """Return the value at the path."""
         return self.path.read(item, scope)
 
     def known(self, _scope: Scope, /) -> Value | None:
-        """Nothing is known without the item."""
+        """Return None, because the value depends on the item."""
         return None
 
 
@@ -61,11 +65,11 @@ class Given(msgspec.Struct, frozen=True):
     name: str
 
     def value(self, _item: Item, scope: Scope, /) -> Value | None:
-        """The value that the request gives."""
+        """Return the value that the request gives."""
         return scope.values[self.name]
 
     def known(self, scope: Scope) -> Value | None:
-        """The same."""
+        """Return the value that the request gives."""
         return scope.values[self.name]
 
 
@@ -75,13 +79,13 @@ class Size(msgspec.Struct, frozen=True):
     of: Attribute | Given
 
     def value(self, item: Item, scope: Scope) -> Value | None:
-        """The size as a number, or None when the operand has none."""
+        """Return the size as a number, or None when the operand has none."""
         inner = self.of.value(item, scope)
         size = None if inner is None else values.size(inner)
         return None if size is None else {"N": str(size)}
 
     def known(self, scope: Scope) -> Value | None:
-        """The size of a given value; raises Misuse for a type without one."""
+        """Return None, but raise Misuse if the request gives a value of a type that has no size."""
         inner = self.of.known(scope)
         if inner is not None and values.size(inner) is None:
             raise Misuse(wrong_type("size", inner))
@@ -89,12 +93,12 @@ class Size(msgspec.Struct, frozen=True):
 
 
 def type_name(value: Value) -> str:
-    """The type word of a value."""
+    """Return a value's type, such as "S"."""
     return next(iter(value))
 
 
 def wrong_type(operator: str, value: Value) -> str:
-    """DynamoDB's complaint about an operand of the wrong type."""
+    """Return DynamoDB's message for an operand of the wrong type."""
     return (
         "Incorrect operand type for operator or function; "
         f"operator or function: {operator}, operand type: {type_name(value)}"
@@ -119,7 +123,7 @@ class Comparison(msgspec.Struct, frozen=True):
     right: Operand
 
     def holds(self, item: Item, scope: Scope) -> bool:
-        """An absent attribute equals nothing and is in no order."""
+        """Compare the operands. If one is absent, only ``<>`` holds."""
         left, right = self.left.value(item, scope), self.right.value(item, scope)
         if left is None or right is None:
             return self.operator == "<>"
@@ -131,7 +135,7 @@ class Comparison(msgspec.Struct, frozen=True):
         return order in {"<": (-1,), "<=": (-1, 0), ">": (1,), ">=": (0, 1)}[self.operator]
 
     def check(self, scope: Scope) -> None:
-        """Order needs S, N or B."""
+        """Require distinct operands, and the type S, N or B for an operator that orders them."""
         for operand in (self.left, self.right):
             known = operand.known(scope)
             if known is not None and self.operator not in ("=", "<>") and type_name(known) not in values.ORDERED:
@@ -147,29 +151,30 @@ class Between(msgspec.Struct, frozen=True):
     upper: Operand
 
     def holds(self, item: Item, scope: Scope) -> bool:
-        """False when anything is absent or of another type."""
-        found = (self.operand.value(item, scope), self.lower.value(item, scope), self.upper.value(item, scope))
-        value, lower, upper = found
+        """Return whether the value is within the bounds; False if an operand is absent or of another type."""
+        value = self.operand.value(item, scope)
+        lower = self.lower.value(item, scope)
+        upper = self.upper.value(item, scope)
         if value is None or lower is None or upper is None:
             return False
         above, below = values.compare(value, lower), values.compare(value, upper)
         return above is not None and below is not None and above >= 0 and below <= 0
 
     def check(self, scope: Scope) -> None:
-        """Given bounds are of one type and in order."""
+        """If the request gives both bounds, require them to be of one type and in order."""
         self.operand.known(scope)
         lower, upper = self.lower.known(scope), self.upper.known(scope)
         if lower is None or upper is None:
             return
-        low, high = type_name(lower), type_name(upper)
+        lower_type, upper_type = type_name(lower), type_name(upper)
         operands = (
-            f"lower bound operand: AttributeValue: {{{low}:{lower[low]}}}, "
-            f"upper bound operand: AttributeValue: {{{high}:{upper[high]}}}"
+            f"lower bound operand: AttributeValue: {{{lower_type}:{lower[lower_type]}}}, "
+            f"upper bound operand: AttributeValue: {{{upper_type}:{upper[upper_type]}}}"
         )
         for bound in (lower, upper):
             if type_name(bound) not in values.ORDERED:
                 raise Misuse(wrong_type("BETWEEN", bound))
-        if low != high:
+        if lower_type != upper_type:
             raise Misuse(f"The BETWEEN operator requires same data type for lower and upper bounds; {operands}")
         if values.compare(lower, upper) == 1:
             raise Misuse(
@@ -184,7 +189,7 @@ class In(msgspec.Struct, frozen=True):
     choices: tuple[Operand, ...]
 
     def holds(self, item: Item, scope: Scope) -> bool:
-        """Equal to any of them."""
+        """Return whether the operand equals any of the choices."""
         value = self.operand.value(item, scope)
         if value is None:
             return False
@@ -192,7 +197,7 @@ class In(msgspec.Struct, frozen=True):
         return any(choice is not None and values.same(value, choice) for choice in found)
 
     def check(self, scope: Scope) -> None:
-        """Any types will do."""
+        """Validate each operand by itself. IN accepts all types."""
         for operand in (self.operand, *self.choices):
             operand.known(scope)
 
@@ -208,7 +213,7 @@ class Exists(msgspec.Struct, frozen=True):
         return (self.path.read(item, scope) is not None) is self.wanted
 
     def check(self, _scope: Scope, /) -> None:
-        """Always in order."""
+        """Do nothing, because any path is valid."""
 
 
 class Call(msgspec.Struct, frozen=True):
@@ -219,7 +224,7 @@ class Call(msgspec.Struct, frozen=True):
     argument: Operand
 
     def holds(self, item: Item, scope: Scope) -> bool:
-        """False when anything is absent."""
+        """Apply the function. Return False if an operand is absent."""
         value, argument = self.subject.value(item, scope), self.argument.value(item, scope)
         if value is None or argument is None:
             return False
@@ -230,14 +235,14 @@ class Call(msgspec.Struct, frozen=True):
         return type_name(value) == argument.get("S")
 
     def check(self, scope: Scope) -> None:
-        """``begins_with`` takes S or B; ``attribute_type`` the name of a type."""
-        known = (self.subject.known(scope), self.argument.known(scope))
+        """Require distinct operands, S or B for ``begins_with``, and a type's name for ``attribute_type``."""
+        subject, argument = self.subject.known(scope), self.argument.known(scope)
         if self.function == "begins_with":
-            for operand in known:
+            for operand in (subject, argument):
                 if operand is not None and type_name(operand) not in ("S", "B"):
                     raise Misuse(wrong_type(self.function, operand))
         if self.function == "attribute_type":
-            self._check_type(known[1])
+            self._check_type(argument)
         _refuse_same_path(self.function, self.subject, self.argument, scope)
 
     def _check_type(self, named: Value | None) -> None:
@@ -258,7 +263,7 @@ class All(msgspec.Struct, frozen=True):
     parts: tuple[Condition, ...]
 
     def holds(self, item: Item, scope: Scope) -> bool:
-        """All parts hold."""
+        """Return whether all parts hold."""
         return all(part.holds(item, scope) for part in self.parts)
 
     def check(self, scope: Scope) -> None:
@@ -273,7 +278,7 @@ class AnyOf(msgspec.Struct, frozen=True):
     parts: tuple[Condition, ...]
 
     def holds(self, item: Item, scope: Scope) -> bool:
-        """At least one part holds."""
+        """Return whether at least one part holds."""
         return any(part.holds(item, scope) for part in self.parts)
 
     def check(self, scope: Scope) -> None:
@@ -288,7 +293,7 @@ class Not(msgspec.Struct, frozen=True):
     part: Condition
 
     def holds(self, item: Item, scope: Scope) -> bool:
-        """The part does not hold."""
+        """Return whether the part does not hold."""
         return not self.part.holds(item, scope)
 
     def check(self, scope: Scope) -> None:

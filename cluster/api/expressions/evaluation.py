@@ -9,23 +9,23 @@ from cluster.model.errors import ApiError
 
 
 def evaluate(request: WriteRequest, table: Table, old: Item | None) -> WriteResult:
-    """The result of ``request`` (checked by the front) on ``old``; raises ConditionFailed or InvalidWrite.
+    """Return the result of a write on the item ``old``, or raise ConditionFailed or InvalidWrite.
 
-    ``old`` is left as it is. Satisfies :class:`cluster.contract.store.Evaluate`.
+    The request router has already validated the request. ``old`` is not modified. This function implements
+    :class:`cluster.contract.store.Evaluate`.
     """
     try:
-        result = _evaluated(request, table, old)
+        result = _apply_write(request, table, old)
         if table.indexes and result.new is not None:
-            # An invalid key from before the index does not block updates of other attributes.
-            check_index_keys(
-                table, {name: value for name, value in result.new.items() if not old or old.get(name) != value}
-            )
+            # Check only what changed: an invalid key written before the index existed must not block other updates.
+            changed = {name: value for name, value in result.new.items() if not old or old.get(name) != value}
+            check_index_keys(table, changed)
     except ApiError as error:
         raise InvalidWrite(error.message) from error
     return result
 
 
-def _evaluated(request: WriteRequest, table: Table, old: Item | None) -> WriteResult:
+def _apply_write(request: WriteRequest, table: Table, old: Item | None) -> WriteResult:
     parameters = request.parameters
     condition = parameters.get(binding.CONDITION)
     if condition is not None:
@@ -33,15 +33,18 @@ def _evaluated(request: WriteRequest, table: Table, old: Item | None) -> WriteRe
         if not tree.holds(old or {}, binding.scope_of(parameters)):
             raise ConditionFailed(old)
     if request.operation == "PutItem":
-        return WriteResult(old=old, new=_fitting(parameters["Item"], "Item size has exceeded the maximum allowed size"))
+        return WriteResult(
+            old=old, new=_check_size(parameters["Item"], "Item size has exceeded the maximum allowed size")
+        )
     if request.operation == "DeleteItem":
         return WriteResult(old=old, new=None)
-    return _updated(request, table, old)
+    return _apply_update(request, table, old)
 
 
-def _updated(request: WriteRequest, table: Table, old: Item | None) -> WriteResult:
+def _apply_update(request: WriteRequest, table: Table, old: Item | None) -> WriteResult:
     parameters = request.parameters
-    before = old if old is not None else {a.name: parameters["Key"][a.name] for a in key_attributes(table)}
+    # An update of a missing item starts from just its key.
+    before = old if old is not None else {key.name: parameters["Key"][key.name] for key in key_attributes(table)}
     text = parameters.get(binding.UPDATE)
     if text is None:
         return WriteResult(old=old, new=before)
@@ -55,12 +58,12 @@ def _updated(request: WriteRequest, table: Table, old: Item | None) -> WriteResu
         check_depth(new.get(name, {}))
     return WriteResult(
         old=old,
-        new=_fitting(new, "Item size to update has exceeded the maximum allowed size"),
+        new=_check_size(new, "Item size to update has exceeded the maximum allowed size"),
         updated=tuple(touched),
     )
 
 
-def _fitting(item: Item, complaint: str) -> Item:
+def _check_size(item: Item, message: str) -> Item:
     if item_bytes(item) > MAX_ITEM_BYTES:
-        raise InvalidWrite(complaint)
+        raise InvalidWrite(message)
     return item

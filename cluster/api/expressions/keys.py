@@ -26,23 +26,24 @@ _MIRRORED = {"<": ">", "<=": ">=", ">": "<", ">=": "<=", "=": "="}
 
 
 def query_of(condition: Condition, scope: Scope, table: Table) -> tuple[bytes, Bounds]:
-    """The partition key's bytes and the sort key's bounds; raises Invalid."""
-    by_name = _by_name(condition, scope)
+    """Return the partition key's bytes and the sort key's bounds; raise Invalid."""
+    by_name = _conditions_by_name(condition, scope)
     partition_key = partition_key_bytes(table, _take_equal(by_name, scope, table.hash_key))
     if not by_name:
         return partition_key, Bounds()
     if table.range_key is None or set(by_name) != {table.range_key.name}:
         raise Invalid(_UNSUPPORTED)
-    return partition_key, _bounds(*_operation(by_name[table.range_key.name], scope, table.range_key), table.range_key)
+    operator, given = _operator_and_values(by_name[table.range_key.name], scope, table.range_key)
+    return partition_key, _bounds(operator, given, table.range_key)
 
 
 def index_query_of(condition: Condition, scope: Scope, table: Table, index: Index) -> IndexRange:
-    """The keys of the index that the condition selects; raises Invalid.
+    """Return the keys of the index that the condition selects; raise Invalid.
 
     Every attribute of the partition key needs a value. Those of the sort key count from the left, without a gap, and only the last
     condition may be an inequality (developer guide, "Multi-attribute key schema").
     """
-    by_name = _by_name(condition, scope)
+    by_name = _conditions_by_name(condition, scope)
     values = {key.name: _take_equal(by_name, scope, key) for key in index.hash_keys}
     if problem := index_key_problem(index, values):
         raise problem
@@ -50,46 +51,54 @@ def index_query_of(condition: Condition, scope: Scope, table: Table, index: Inde
     if not by_name.keys() <= set(names):
         raise Invalid(_UNSUPPORTED)
     prefix = collection_prefix(index, values)
-    used = index.range_keys[: max((names.index(name) + 1 for name in by_name), default=0)]
+    # Take the sort key's attributes up to the last that has a condition. All before that one extend the prefix.
+    used_count = max((names.index(name) + 1 for name in by_name), default=0)
+    used = index.range_keys[:used_count]
     for key in used[:-1]:
-        if key.name not in by_name or _operation(by_name[key.name], scope, key)[0] != "=":
+        if key.name not in by_name or _operator_and_values(by_name[key.name], scope, key)[0] != "=":
             raise Invalid(f"{_UNSUPPORTED}: {key.name} needs an equality, because {used[-1].name} has a condition")
         prefix += encoded(key, _take_equal(by_name, scope, key))
-    lower, upper = prefix, _above(prefix)
-    for key in used[-1:]:
-        lower, upper = _index_bounds(prefix, *_operation(by_name[key.name], scope, key), key)
+    lower, upper = prefix, _prefix_end(prefix)
+    if used:
+        last = used[-1]
+        operator, given = _operator_and_values(by_name[last.name], scope, last)
+        lower, upper = _index_bounds(prefix, operator, given, last)
+    # If the index's partition key includes the table's, all matching items are in one of the table's partitions.
     shared = values.get(table.hash_key.name)
-    return IndexRange(lower=lower, upper=upper, partition_key=partition_key_bytes(table, shared) if shared else None)
+    partition_key = partition_key_bytes(table, shared) if shared else None
+    return IndexRange(lower=lower, upper=upper, partition_key=partition_key)
 
 
 def _index_bounds(prefix: bytes, operator: str, given: list[dict[str, Any]], key: KeyAttribute) -> tuple[bytes, bytes]:
+    """Return the range ``[lower, upper)`` of the index keys with ``prefix`` whose next attribute meets the condition."""
     if operator == "begins_with" and key.type == "N":
         raise Invalid(_UNSUPPORTED)
     encode = beginning if operator == "begins_with" else encoded
-    first, beyond = prefix + encode(key, given[0]), _above(prefix + encode(key, given[-1]))
+    first = prefix + encode(key, given[0])
+    beyond = _prefix_end(prefix + encode(key, given[-1]))
     open_ended = {
         "<": (prefix, first),
         "<=": (prefix, beyond),
-        ">": (beyond, _above(prefix)),
-        ">=": (first, _above(prefix)),
+        ">": (beyond, _prefix_end(prefix)),
+        ">=": (first, _prefix_end(prefix)),
     }
     return open_ended.get(operator, (first, beyond))
 
 
-def _above(prefix: bytes) -> bytes:
+def _prefix_end(prefix: bytes) -> bytes:
     above = after_prefix(prefix)
     assert above is not None, "an index's keys begin with a zero byte"
     return above
 
 
-def _by_name(condition: Condition, scope: Scope) -> dict[str, Condition]:
-    """The condition on each attribute. SDKs put every AND in parentheses, so they nest."""
+def _conditions_by_name(condition: Condition, scope: Scope) -> dict[str, Condition]:
+    """Return the condition on each attribute. SDKs put every AND in parentheses, so they nest."""
     by_name: dict[str, Condition] = {}
     parts = [condition]
     while parts:
         if isinstance(part := parts.pop(), All):
             parts += reversed(part.parts)
-        elif (name := _subject(part, scope)) in by_name:
+        elif (name := _attribute_name(part, scope)) in by_name:
             raise Invalid("KeyConditionExpressions must only contain one condition per key")
         else:
             by_name[name] = part
@@ -100,15 +109,15 @@ def _take_equal(by_name: dict[str, Condition], scope: Scope, key: KeyAttribute) 
     """Remove the key's condition, which must be an equality, and return its value."""
     if key.name not in by_name:
         raise Invalid(f"Query condition missed key schema element: {key.name}")
-    operator, given = _operation(by_name.pop(key.name), scope, key)
+    operator, given = _operator_and_values(by_name.pop(key.name), scope, key)
     if operator != "=":
         raise Invalid(_UNSUPPORTED)
     return given[0]
 
 
-def _subject(part: Condition, scope: Scope) -> str:
-    """The key attribute that ``part`` speaks of."""
-    operator = _operator(part)
+def _attribute_name(part: Condition, scope: Scope) -> str:
+    """Return the name of the attribute that ``part`` tests; raise Invalid if it cannot be a key condition."""
+    operator = _forbidden_operator(part)
     if operator:
         raise Invalid(f"Invalid operator used in KeyConditionExpression: {operator}")
     if isinstance(part, Comparison):
@@ -123,8 +132,8 @@ def _subject(part: Condition, scope: Scope) -> str:
     return str(steps[0])
 
 
-def _operator(part: Condition) -> str:
-    """The operator if a key condition may not use it."""
+def _forbidden_operator(part: Condition) -> str:
+    """Return the operator of ``part`` if a key condition may not use it, or else ""."""
     names: dict[type, str] = {AnyOf: "OR", Not: "NOT", In: "IN"}
     if isinstance(part, Exists):
         return "attribute_exists" if part.wanted else "attribute_not_exists"
@@ -135,8 +144,8 @@ def _operator(part: Condition) -> str:
     return names.get(type(part), "")
 
 
-def _operation(part: Condition, scope: Scope, attribute: KeyAttribute) -> tuple[str, list[dict[str, Any]]]:
-    """The operator (seen from the attribute) and its values, which must have the key's type."""
+def _operator_and_values(part: Condition, scope: Scope, attribute: KeyAttribute) -> tuple[str, list[dict[str, Any]]]:
+    """Return the operator and its values, which must have the key's type. ``:v < key`` is read as ``key > :v``."""
     if isinstance(part, Comparison):
         mirrored = not isinstance(part.left, Attribute)
         operator = _MIRRORED[part.operator] if mirrored else part.operator
@@ -165,13 +174,13 @@ def _bounds(operator: str, given: list[dict[str, Any]], attribute: KeyAttribute)
             return Bounds(lower=first, lower_inclusive=operator == ">=")
         case "BETWEEN":
             return Bounds(lower=first, upper=key_bytes(attribute, given[1]))
-        case _:
+        case _:  # begins_with
             if attribute.type == "N":
                 raise Invalid(_UNSUPPORTED)
             return Bounds(lower=first, upper=after_prefix(first), upper_inclusive=False)
 
 
 def after_prefix(prefix: bytes) -> bytes | None:
-    """The least bytes above everything that begins with ``prefix``; None when there are none."""
+    """Return the least bytes above everything that begins with ``prefix``; None when there are none."""
     kept = prefix.rstrip(b"\xff")
     return kept[:-1] + bytes([kept[-1] + 1]) if kept else None

@@ -86,12 +86,12 @@ class _Placeholders:
             self._taken.update(given)
 
     def name(self, name: Any) -> str:
-        """The placeholder of an attribute's name, which is checked."""
+        """Return the placeholder of an attribute's name, which is checked."""
         check_name(name)
         return self._add(NAMES, "#", name)
 
     def value(self, value: Any) -> str:
-        """The placeholder of a value, which is checked and normalised."""
+        """Return the placeholder of a value, which is checked and normalised."""
         check_value(value)
         return self._add(VALUES, ":", value)
 
@@ -104,34 +104,42 @@ class _Placeholders:
 
 
 def rewrite(parameters: dict[str, Any], shape: Shape) -> dict[str, Any]:
-    """The request, already checked against ``shape``, with expressions only. The given map keeps its fields."""
+    """Return the request with its legacy parameters replaced by expressions.
+
+    ``parameters`` must already match ``shape``, and keeps its own fields.
+    """
     if _LEGACY.isdisjoint(parameters):
         return parameters
     given = [field for field in shape if parameters.get(field) is not None]
-    old = [field for field in given if field in _LEGACY]
-    new = [field for field in given if field in _SUCCESSORS.values()]
+    legacy_fields = [field for field in given if field in _LEGACY]
+    expression_fields = [field for field in given if field in _SUCCESSORS.values()]
     # KeyConditionExpression came after the other expressions, so KeyConditions may stand beside those.
-    if old and new and (old != ["KeyConditions"] or KEY_CONDITION in new):
+    if (
+        legacy_fields
+        and expression_fields
+        and (legacy_fields != ["KeyConditions"] or KEY_CONDITION in expression_fields)
+    ):
         raise Invalid(
             "Can not use both expression and non-expression parameters in the same request: "
-            f"Non-expression parameters: {{{', '.join(old)}}} Expression parameters: {{{', '.join(new)}}}"
+            f"Non-expression parameters: {{{', '.join(legacy_fields)}}} "
+            f"Expression parameters: {{{', '.join(expression_fields)}}}"
         )
-    if not old:
+    if not legacy_fields:
         return parameters
     joiner = "AND"
-    if _JOINER in old:
-        old.remove(_JOINER)
+    if _JOINER in legacy_fields:
+        legacy_fields.remove(_JOINER)
         joiner = choice(parameters, _JOINER, ("AND", "OR"), joiner)
-        if not any(parameters[field] for field in old if field in _JOINED):
+        if not any(parameters[field] for field in legacy_fields if field in _JOINED):
             raise Invalid(f"{_JOINER} cannot be used without a condition in Expected, QueryFilter or ScanFilter")
-    placeholders = _Placeholders(parameters, new)
-    texts = {_SUCCESSORS[field]: _expression(field, parameters[field], joiner, placeholders) for field in old}
+    placeholders = _Placeholders(parameters, expression_fields)
+    texts = {_SUCCESSORS[field]: _expression(field, parameters[field], joiner, placeholders) for field in legacy_fields}
     rest = {field: value for field, value in parameters.items() if field not in _LEGACY}
     return Rewritten(rest | placeholders.fields, {kind: text for kind, text in texts.items() if text})
 
 
 def _expression(field: str, given: Any, joiner: str, placeholders: _Placeholders) -> str:
-    """One parameter as an expression; "" if it asks for nothing."""
+    """Convert one legacy parameter to an expression, which is "" if the parameter is empty."""
     if field == "AttributesToGet":
         return _projection(given, placeholders)
     if field == "AttributeUpdates":
@@ -165,7 +173,7 @@ def _projection(names: list[Any], placeholders: _Placeholders) -> str:
 
 
 def _expectation(name: str, entry: Any) -> Any:
-    """An entry of Expected as a condition: Value and Exists become an operator."""
+    """Convert an entry of Expected to a Condition: Value and Exists become an operator."""
     _check_entry(entry, _EXPECTED)
     value, exists, operator = entry.get("Value"), entry.get("Exists"), entry.get("ComparisonOperator")
     if operator is not None and value is not None and exists is None and entry.get("AttributeValueList") is None:
@@ -191,10 +199,11 @@ def _condition(name: str, entry: Any, placeholders: _Placeholders) -> str:
     _check_entry(entry, _CONDITION)
     required(entry, "ComparisonOperator")
     operator = choice(entry, "ComparisonOperator", tuple(_OPERATORS), "")
-    template, wanted, types = _OPERATORS[operator]
+    template, operand_count, types = _OPERATORS[operator]
     operands: list[Value] = entry.get("AttributeValueList") or []
     values = [placeholders.value(operand) for operand in operands]
-    if not operands if wanted is None else len(operands) != wanted:
+    has_wrong_count = not operands if operand_count is None else len(operands) != operand_count
+    if has_wrong_count:
         raise Invalid(f"{_INVALID}Invalid number of argument(s) for the {operator} ComparisonOperator")
     kinds = set(map(type_of, operands))
     if wrong := kinds - types:
@@ -215,7 +224,7 @@ def _update(updates: dict[str, Any], placeholders: _Placeholders) -> str:
 
 
 def _action(path: str, entry: Any, placeholders: _Placeholders) -> tuple[str, str]:
-    """The section of the update expression, and the clause in it."""
+    """Return the section of the update expression, and the clause in it."""
     _check_entry(entry, _UPDATE)
     action = choice(entry, "Action", ("ADD", "PUT", "DELETE"), "PUT")
     if entry.get("Value") is None:

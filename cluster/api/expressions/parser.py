@@ -9,7 +9,10 @@ MAX_PATH_STEPS = 32  # developer guide, "Document paths"
 
 
 class Parser:
-    """A position in an expression; remembers which placeholders the expression uses."""
+    """The base of the parsers: a cursor over the tokens, which records the placeholders that it reads.
+
+    ``kind`` is the request field that holds the expression. ``limited`` enforces DynamoDB's limits on its size.
+    """
 
     max_nesting = MAX_OPERATORS
     """Keeps the parser's recursion within Python's stack."""
@@ -21,6 +24,7 @@ class Parser:
         self.names: set[str] = set()
         self.values: set[str] = set()
         self.tops: set[str] = set()
+        """The top-level attribute, or its placeholder, of each path."""
         self._nesting = 0
         self._operators = 0
 
@@ -51,21 +55,21 @@ class Parser:
         return True
 
     def expect(self, word: str) -> None:
-        """Read ``word`` or complain."""
+        """Read ``word``, or raise a syntax error."""
         if not self.accept(word):
             raise self.syntax_error()
 
     def finish(self) -> None:
-        """Complain unless everything is read."""
+        """Raise a syntax error unless all tokens have been read."""
         if self.next.kind is not TokenKind.END:
             raise self.syntax_error()
 
     def syntax_error(self) -> Invalid:
-        """The complaint about the next token."""
+        """Return a syntax error at the next token."""
         return self.expression.syntax_error(self.position)
 
     def wrong(self, complaint: str) -> Invalid:
-        """A complaint about the expression."""
+        """Return a validation error for this expression, with the given message."""
         return self.expression.wrong(complaint)
 
     def deeper(self) -> None:

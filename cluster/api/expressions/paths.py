@@ -28,11 +28,11 @@ class Path(msgspec.Struct, frozen=True):
     steps: Steps
 
     def resolved(self, scope: Scope) -> Steps:
-        """Its steps with the placeholders replaced."""
-        return tuple(scope.names[s] if type(s) is str and s[0] == "#" else s for s in self.steps)
+        """Return its steps with the placeholders replaced."""
+        return tuple(scope.names[step] if type(step) is str and step[0] == "#" else step for step in self.steps)
 
     def read(self, item: Item, scope: Scope) -> Value | None:
-        """The value at this path, or None."""
+        """Return the value at this path, or None."""
         first = self.steps[0]
         assert type(first) is str
         if first[0] == "#":
@@ -44,7 +44,7 @@ class Path(msgspec.Struct, frozen=True):
 
 
 def descend(value: Value, steps: Steps) -> Value | None:
-    """The value at ``steps`` below ``value``, or None."""
+    """Return the value at ``steps`` below ``value``, or None."""
     found: Value | None = value
     for step in steps:
         if found is None:
@@ -59,26 +59,30 @@ def descend(value: Value, steps: Steps) -> Value | None:
 
 
 def shown(steps: Steps) -> str:
-    """A path as DynamoDB's messages show it: ``[a, [0], b]``."""
+    """Return a path as DynamoDB's messages show it: ``[a, [0], b]``."""
     return "[" + ", ".join(f"[{step}]" if isinstance(step, int) else step for step in steps) + "]"
 
 
 def refuse_overlaps(kind: str, paths: list[Steps]) -> None:
-    """Raise Invalid when one path is (part of) another, or two take the same value for a list and for a map.
+    """Raise Invalid if one path equals or contains another, or two use the same value as a list and as a map.
 
-    Sorted, a path's first extension stands right after it, so that n paths need no n² comparisons.
+    After sorting, it is enough to compare neighbours rather than all pairs.
     """
-    ordered = sorted(paths, key=lambda steps: [(1, s, "") if isinstance(s, int) else (0, 0, s) for s in steps])
+    # The key sorts names before list positions, and never compares a string with an integer.
+    ordered = sorted(
+        paths, key=lambda steps: [(1, step, "") if isinstance(step, int) else (0, 0, step) for step in steps]
+    )
     for first, second in pairwise(ordered):
-        trouble = "overlap" if second[: len(first)] == first else _conflict(first, second)
-        if trouble:
+        problem = "overlap" if second[: len(first)] == first else _conflict(first, second)
+        if problem:
             raise Invalid(
-                f"Invalid {kind}: Two document paths {trouble} with each other; must remove or rewrite one of these "
+                f"Invalid {kind}: Two document paths {problem} with each other; must remove or rewrite one of these "
                 f"paths; path one: {shown(first)}, path two: {shown(second)}"
             )
 
 
 def _conflict(first: Steps, second: Steps) -> str:
+    """Return "conflict" if, where the paths diverge, one has a list position and the other a name; or else ""."""
     for one, other in zip(first, second, strict=False):
         if one != other:
             return "conflict" if isinstance(one, int) != isinstance(other, int) else ""

@@ -1,4 +1,7 @@
-"""Select the parts of an item that a response shows (pure)."""
+"""Parse a ProjectionExpression, and select the parts of an item that it names (pure).
+
+A path is a tuple of steps: ``a.b[0]`` is ``("a", "b", 0)``. In DynamoDB's JSON, "M" marks a map and "L" a list.
+"""
 
 from typing import Any
 
@@ -12,7 +15,7 @@ class ProjectionParser(Parser):
     """Reads a ProjectionExpression."""
 
     def parse(self) -> tuple[Path, ...]:
-        """The paths."""
+        """Parse the comma-separated paths."""
         paths = [self.path()]
         while self.accept(","):
             paths.append(self.path())
@@ -21,9 +24,9 @@ class ProjectionParser(Parser):
 
 
 def project(item: Item, paths: list[Steps]) -> Item:
-    """Only what ``paths`` name: nested parts keep their place in maps; list members keep their order, without gaps."""
+    """Return only the parts at ``paths``. Maps keep their nesting, and list members their order, without gaps."""
     chosen: Item = {}
-    deep: dict[str, list[Steps]] = {}
+    nested_paths: dict[str, list[Steps]] = {}
     for steps in paths:
         top = steps[0]
         value = item.get(top)  # type: ignore[arg-type]  # a path begins with a name
@@ -32,23 +35,24 @@ def project(item: Item, paths: list[Steps]) -> Item:
         if len(steps) == 1:
             chosen[top] = value  # type: ignore[index]
         elif descend(value, steps[1:]) is not None:
-            deep.setdefault(top, []).append(steps[1:])  # type: ignore[arg-type]
-    for name, inner in deep.items():
-        chosen[name] = _inside(item[name], inner)
+            nested_paths.setdefault(top, []).append(steps[1:])  # type: ignore[arg-type]
+    for name, inner in nested_paths.items():
+        chosen[name] = _project_container(item[name], inner)
     return chosen
 
 
-def _inside(value: Value, paths: list[Steps]) -> Value:
-    """The parts of a map or list at ``paths``, all of which exist."""
+def _project_container(value: Value, paths: list[Steps]) -> Value:
+    """Return the parts of a map or list at ``paths``, all of which exist."""
     groups: dict[str | int, list[Steps]] = {}
     for steps in paths:
         groups.setdefault(steps[0], []).append(steps[1:])
     inner: Any = value.get("M", value.get("L"))
-    parts = {step: _part(inner[step], rest) for step, rest in groups.items()}
+    parts = {step: _project_value(inner[step], rest) for step, rest in groups.items()}
     if "M" in value:
         return {"M": parts}
     return {"L": [parts[position] for position in sorted(parts)]}
 
 
-def _part(value: Value, rest: list[Steps]) -> Value:
-    return value if any(not steps for steps in rest) else _inside(value, rest)
+def _project_value(value: Value, rest: list[Steps]) -> Value:
+    """Return the whole value if a path ends here, or else the parts that the remaining steps select."""
+    return value if any(not steps for steps in rest) else _project_container(value, rest)

@@ -1,4 +1,4 @@
-"""Cuts an expression into tokens, and tells where it went wrong in DynamoDB's words (pure)."""
+"""Split an expression into tokens, and report syntax errors with DynamoDB's messages (pure)."""
 
 import re
 from dataclasses import dataclass
@@ -31,7 +31,7 @@ class Token:
 
     @property
     def word(self) -> str:
-        """Upper case if it is a bare name (keywords know no case), else its text."""
+        """The token's text, in upper case if it is a bare name, because keywords are case-insensitive."""
         return self.text.upper() if self.kind is TokenKind.NAME else self.text
 
 
@@ -43,7 +43,7 @@ _BLANK = re.compile(r"\s*\Z")
 
 
 class Expression:
-    """The tokens of one expression and its kind (``ConditionExpression``, …), which every complaint names."""
+    """The tokens of one expression. Every error names its ``kind``, such as ``ConditionExpression``."""
 
     def __init__(self, kind: str, text: str, *, limited: bool) -> None:
         self.kind = kind
@@ -53,31 +53,31 @@ class Expression:
         size = len(text) if text.isascii() else len(text.encode())
         if limited and size > MAX_BYTES:
             raise self.wrong(f"Expression size has exceeded the maximum allowed size; expression size: {size}")
-        self.tokens = self._cut()
+        self.tokens = self._tokenize()
 
     def wrong(self, complaint: str) -> Invalid:
-        """The error that says what is wrong with this expression."""
+        """Return the error that says what is wrong with this expression."""
         return Invalid(f"Invalid {self.kind}: {complaint}")
 
     def syntax_error(self, position: int) -> Invalid:
-        """The error at token number ``position``: the token, and its neighbourhood."""
+        """Return a syntax error that quotes the token at ``position`` and its neighbours."""
         token = self.tokens[position]
         before = self.tokens[position - 1].start if position else token.start
         after = self.tokens[min(position + 1, len(self.tokens) - 1)].end
         shown = "<EOF>" if token.kind is TokenKind.END else token.text
         return self.wrong(f'Syntax error; token: "{shown}", near: "{self.text[before:after].strip()}"')
 
-    def _cut(self) -> tuple[Token, ...]:
+    def _tokenize(self) -> tuple[Token, ...]:
         tokens: list[Token] = []
-        at, text = 0, self.text
-        while _BLANK.match(text, at) is None:
-            match = _TOKEN.match(text, at)
+        offset, text = 0, self.text
+        while _BLANK.match(text, offset) is None:
+            match = _TOKEN.match(text, offset)
             if match is None:
-                start = at + len(text[at:]) - len(text[at:].lstrip())
+                start = offset + len(text[offset:]) - len(text[offset:].lstrip())
                 near = text[max(0, start - 10) : start + 10].strip()
                 raise self.wrong(f'Syntax error; token: "{text[start]}", near: "{near}"')
             group = match.lastgroup or "SIGN"
             tokens.append(Token(TokenKind[group], match[group], match.start(group), match.end()))
-            at = match.end()
+            offset = match.end()
         tokens.append(Token(TokenKind.END, "", len(text), len(text)))
         return tuple(tokens)

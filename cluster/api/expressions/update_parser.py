@@ -31,7 +31,7 @@ class UpdateParser(Parser):
     """Reads one update."""
 
     def parse(self) -> Update:
-        """The whole expression."""
+        """Parse the whole expression."""
         sections: dict[str, list[Assignment | Path | SetChange]] = {}
         while self.next.kind is not TokenKind.END:
             section = self.next.word

@@ -26,11 +26,11 @@ class Term(Protocol):
     """A right-hand side."""
 
     def value(self, item: Item, scope: Scope, /) -> Value:
-        """Its value; raises Invalid when an operand is absent or of the wrong type."""
+        """Return its value; raise Invalid when an operand is absent or of the wrong type."""
         ...
 
     def known_type(self, scope: Scope, /) -> str | None:
-        """Its type if that does not depend on the item; raises Misuse."""
+        """Return its type, or None if that depends on the item. Raise Misuse for an operand of the wrong type."""
         ...
 
 
@@ -40,14 +40,14 @@ class PathTerm(msgspec.Struct, frozen=True):
     path: Path
 
     def value(self, item: Item, scope: Scope) -> Value:
-        """The value at the path."""
+        """Return the value at the path."""
         found = self.path.read(item, scope)
         if found is None:
             raise Invalid(NO_SUCH_ATTRIBUTE)
         return found
 
     def known_type(self, _scope: Scope, /) -> str | None:
-        """Unknown without the item."""
+        """Return None, because the type depends on the item."""
         return None
 
 
@@ -57,11 +57,11 @@ class ValueTerm(msgspec.Struct, frozen=True):
     name: str
 
     def value(self, _item: Item, scope: Scope, /) -> Value:
-        """The value that the request gives."""
+        """Return the value that the request gives."""
         return scope.values[self.name]
 
     def known_type(self, scope: Scope) -> str | None:
-        """Its type."""
+        """Return its type."""
         return type_name(scope.values[self.name])
 
 
@@ -72,12 +72,12 @@ class IfNotExists(msgspec.Struct, frozen=True):
     otherwise: Term
 
     def value(self, item: Item, scope: Scope) -> Value:
-        """The value at the path, else the other."""
+        """Return the value at the path if there is one, or else that of ``otherwise``."""
         found = self.path.read(item, scope)
         return self.otherwise.value(item, scope) if found is None else found
 
     def known_type(self, scope: Scope) -> str | None:
-        """Unknown without the item."""
+        """Validate ``otherwise``, and return None, because the type depends on the item."""
         self.otherwise.known_type(scope)
         return None
 
@@ -89,14 +89,14 @@ class ListAppend(msgspec.Struct, frozen=True):
     second: Term
 
     def value(self, item: Item, scope: Scope) -> Value:
-        """Both lists, one after the other."""
+        """Return both lists, one after the other."""
         first, second = self.first.value(item, scope), self.second.value(item, scope)
         if "L" not in first or "L" not in second:
             raise Invalid(WRONG_TYPE)
         return {"L": first["L"] + second["L"]}
 
     def known_type(self, scope: Scope) -> str | None:
-        """A list; raises Misuse when given something else."""
+        """Return "L"; raise Misuse if an operand is known not to be a list."""
         for term in (self.first, self.second):
             kind = term.known_type(scope)
             if kind not in (None, "L"):
@@ -115,7 +115,7 @@ class Arithmetic(msgspec.Struct, frozen=True):
     right: Term
 
     def value(self, item: Item, scope: Scope) -> Value:
-        """The sum or difference of two numbers."""
+        """Return the sum or difference of two numbers."""
         left, right = self.left.value(item, scope), self.right.value(item, scope)
         if "N" not in left or "N" not in right:
             raise Invalid(WRONG_TYPE)
@@ -123,7 +123,7 @@ class Arithmetic(msgspec.Struct, frozen=True):
         return {"N": compute(left["N"], right["N"])}
 
     def known_type(self, scope: Scope) -> str | None:
-        """A number; raises Misuse when given something else."""
+        """Return "N"; raise Misuse if an operand is known not to be a number."""
         for term in (self.left, self.right):
             kind = term.known_type(scope)
             if kind not in (None, "N"):
@@ -149,7 +149,7 @@ class SetChange(msgspec.Struct, frozen=True):
     add: bool
 
     def check(self, scope: Scope) -> None:
-        """ADD takes a number or a set, DELETE a set."""
+        """Require a number or a set for ADD, and a set for DELETE."""
         kind = type_name(scope.values[self.value])
         if kind not in _SETS and not (self.add and kind == "N"):
             operator = "ADD" if self.add else "DELETE"
@@ -159,7 +159,7 @@ class SetChange(msgspec.Struct, frozen=True):
             )
 
     def result(self, item: Item, scope: Scope) -> Value | None:
-        """The attribute afterwards; None: it is gone."""
+        """Return the attribute's new value, or None if it is absent afterwards."""
         old, given = self.path.read(item, scope), scope.values[self.value]
         ((kind, members),) = given.items()
         if old is None:
@@ -168,8 +168,8 @@ class SetChange(msgspec.Struct, frozen=True):
             raise Invalid(WRONG_TYPE)
         if kind == "N":
             return {"N": numbers.add(old["N"], str(members))}
-        have, change = old[kind], set(members)
-        kept = [member for member in have if self.add or member not in change]
+        existing, change = old[kind], set(members)
+        kept = [member for member in existing if self.add or member not in change]
         if self.add:
             kept += [member for member in members if member not in set(kept)]
         return {kind: kept} if kept else None
@@ -188,8 +188,12 @@ class Update(msgspec.Struct, frozen=True):
         return not self.assignments and not any(change.add for change in self.changes)
 
     def paths(self, scope: Scope) -> list[Steps]:
-        """Every path that is written."""
-        written = [a.path for a in self.assignments] + list(self.removals) + [c.path for c in self.changes]
+        """Return every path that is written."""
+        written = (
+            [assignment.path for assignment in self.assignments]
+            + list(self.removals)
+            + [change.path for change in self.changes]
+        )
         return [path.resolved(scope) for path in written]
 
     def check(self, scope: Scope) -> None:
@@ -200,67 +204,74 @@ class Update(msgspec.Struct, frozen=True):
             change.check(scope)
 
     def apply(self, item: Item, scope: Scope) -> Item:
-        """The item afterwards; ``item`` stays as it is. Raises Invalid."""
-        sets = [(a.path.resolved(scope), a.term.value(item, scope)) for a in self.assignments]
-        gone = [path.resolved(scope) for path in self.removals]
+        """Return an updated copy of the item, or raise Invalid."""
+        writes = [
+            (assignment.path.resolved(scope), assignment.term.value(item, scope)) for assignment in self.assignments
+        ]
+        removals = [path.resolved(scope) for path in self.removals]
         for change in self.changes:
             steps, result = change.path.resolved(scope), change.result(item, scope)
             if result is not None:
-                sets.append((steps, result))
+                writes.append((steps, result))
             elif change.path.read(item, scope) is not None:
-                gone.append(steps)
-        return _changed(item, sets, gone)
+                removals.append(steps)
+        return _changed_copy(item, writes, removals)
 
 
-def _changed(item: Item, sets: list[tuple[Steps, Value]], gone: list[Steps]) -> Item:
+def _changed_copy(item: Item, writes: list[tuple[Steps, Value]], removals: list[Steps]) -> Item:
     new = dict(item)
-    for top in {steps[0] for steps in [*(s for s, _ in sets), *gone] if len(steps) > 1}:
+    # Deep-copy only the attributes that change below the top level.
+    paths = [*(steps for steps, _ in writes), *removals]
+    for top in {steps[0] for steps in paths if len(steps) > 1}:
         if top in new:
             new[top] = deepcopy(new[top])
-    # List positions mean the list as it was: lower ones are set first (beyond the end appends), higher ones go first, and what was
-    # appended is no longer one of them. "DynamoDB evaluates every action against the item's attribute values as they were before the
-    # update" (https://docs.aws.amazon.com/amazondynamodb/latest/developerguide/Expressions.UpdateExpressions.html).
-    for steps, value in sorted(sets, key=lambda change: _order(change[0])):
+    # List positions refer to the list before the update. Writes go in ascending order, because one beyond the end
+    # appends. Removals go in descending order, so that none shifts the position of the next.
+    # "DynamoDB evaluates every action against the item's attribute values as they were before the update"
+    # (https://docs.aws.amazon.com/amazondynamodb/latest/developerguide/Expressions.UpdateExpressions.html).
+    for steps, value in sorted(writes, key=lambda change: _sort_key(change[0])):
         _put(new, steps, value)
-    for steps in sorted(gone, key=_order, reverse=True):
-        _drop(new, steps, _container(item, steps))
+    for steps in sorted(removals, key=_sort_key, reverse=True):
+        _remove(new, steps, _container(item, steps))
     return new
 
 
-def _order(steps: Steps) -> list[tuple[int, int, str]]:
+def _sort_key(steps: Steps) -> list[tuple[int, int, str]]:
+    """Return a key that sorts paths without comparing a name with a list position."""
     return [(1, step, "") if isinstance(step, int) else (0, 0, step) for step in steps]
 
 
 def _container(item: Item, steps: Steps) -> dict[str, Any] | list[Any] | None:
     """Return the container of the path's last step: a map's fields or a list's members."""
-    holder: Any = item
+    container: Any = item
     for step, following in pairwise(steps):
-        inside = isinstance(step, int)
-        if isinstance(holder, list) is not inside or (inside and step >= len(holder)):  # type: ignore[operator]
+        is_position = isinstance(step, int)
+        if isinstance(container, list) is not is_position or (is_position and step >= len(container)):  # type: ignore[operator]
             return None
-        value = holder[step] if inside else holder.get(step)
-        holder = None if value is None else value.get("L" if isinstance(following, int) else "M")
-        if holder is None:
+        value = container[step] if is_position else container.get(step)
+        container = None if value is None else value.get("L" if isinstance(following, int) else "M")
+        if container is None:
             return None
-    return holder  # type: ignore[no-any-return]
+    return container  # type: ignore[no-any-return]
 
 
 def _put(item: Item, steps: Steps, value: Value) -> None:
-    holder, last = _container(item, steps), steps[-1]
-    if isinstance(holder, list) and isinstance(last, int):
-        holder[last : last + 1] = [value]
-    elif isinstance(holder, dict) and isinstance(last, str):
-        holder[last] = value
+    container, last = _container(item, steps), steps[-1]
+    if isinstance(container, list) and isinstance(last, int):
+        container[last : last + 1] = [value]
+    elif isinstance(container, dict) and isinstance(last, str):
+        container[last] = value
     else:
         raise Invalid(WRONG_PATH)
 
 
-def _drop(item: Item, steps: Steps, before: dict[str, Any] | list[Any] | None) -> None:
-    """``before``: what held the last step before the update."""
-    holder, last = _container(item, steps), steps[-1]
-    if isinstance(holder, list) and isinstance(before, list) and isinstance(last, int):
-        del holder[last : min(last + 1, len(before))]
-    elif isinstance(holder, dict) and isinstance(before, dict) and isinstance(last, str):
-        holder.pop(last, None)
+def _remove(item: Item, steps: Steps, before: dict[str, Any] | list[Any] | None) -> None:
+    """Remove the value at ``steps``. ``before`` is its container as it was before the update."""
+    container, last = _container(item, steps), steps[-1]
+    if isinstance(container, list) and isinstance(before, list) and isinstance(last, int):
+        # A member that this same update appended is not removed.
+        del container[last : min(last + 1, len(before))]
+    elif isinstance(container, dict) and isinstance(before, dict) and isinstance(last, str):
+        container.pop(last, None)
     else:
         raise Invalid(WRONG_PATH)

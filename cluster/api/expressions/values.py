@@ -13,7 +13,7 @@ ORDERED = frozenset({"S", "N", "B"})
 
 
 def same(left: Value, right: Value) -> bool:
-    """Deep equality; the members of a set have no order."""
+    """Return whether two values are deeply equal, ignoring the order of a set's members."""
     if left == right:
         return True
     ((kind, one),) = left.items()
@@ -30,7 +30,7 @@ def same(left: Value, right: Value) -> bool:
 
 
 def compare(left: Value, right: Value) -> int | None:
-    """-1, 0 or 1; None when the two have no order (different types, or types without one)."""
+    """Return -1, 0 or 1 as ``left`` is less, equal or greater; None if the types differ or have no order."""
     ((kind, one),) = left.items()
     other = right.get(kind)
     if other is None or kind not in ORDERED:
@@ -58,7 +58,8 @@ def contains(value: Value, operand: Value) -> bool:
     if kind == "L":
         return any(same(member, operand) for member in inner)
     if kind in _SETS:
-        return operand.get(kind[0]) in inner
+        member_type = kind[0]  # "SS" holds "S", and so on
+        return operand.get(member_type) in inner
     part = operand.get(kind)
     if part is None or kind not in ("S", "B"):
         return False

@@ -1,4 +1,8 @@
-"""BatchGetItem and BatchWriteItem (shell). What the store could not do now comes back as unprocessed; all of it: an error."""
+"""BatchGetItem and BatchWriteItem (shell).
+
+Each item is a separate *job* for the store, and the jobs run concurrently. Those that fail are returned to the client
+as unprocessed. If all of them fail, the whole request fails.
+"""
 
 import asyncio
 from collections.abc import Awaitable, Callable, Iterable
@@ -31,49 +35,53 @@ _GET_SHAPE: Shape = {
 _NOT_EMPTY = "Member must have length greater than or equal to 1"
 _DUPLICATES = "Provided list of item keys contains duplicates"
 _Job = TypeVar("_Job")
-_Done = TypeVar("_Done")
+_Result = TypeVar("_Result")
 
 
 @dataclass(frozen=True, slots=True)
 class Get:
-    """One key of a BatchGetItem. ``asked_as``: the name or ARN that the request has for the table."""
+    """One key of a BatchGetItem."""
 
-    asked_as: str
+    name_or_arn: str
+    """The table as the request names it. The response uses the same name."""
     table: Table
     key: ItemKey
     given: dict[str, Any]
+    """The key as the client sent it, for UnprocessedKeys."""
     strong: bool
     paths: list[Steps] | None
+    """The projection, or None for the whole item."""
 
 
 @dataclass(frozen=True, slots=True)
 class Write:
-    """One put or delete of a BatchWriteItem. ``asked_as``: as in :class:`Get`."""
+    """One put or delete of a BatchWriteItem."""
 
-    asked_as: str
+    name_or_arn: str
     table: Table
     key: ItemKey
     given: dict[str, Any]
+    """The PutRequest or DeleteRequest as the client sent it, for UnprocessedItems."""
     operation: str
     parameters: dict[str, Any]
 
 
-async def _all(
-    call: Call, jobs: list[_Job], do: Callable[[_Job], Awaitable[_Done]]
-) -> list[tuple[_Job, _Done | StoreError]]:
-    """Every job with its result or the store's refusal, in order; raises the first refusal when nothing was done.
+async def _run_jobs(
+    call: Call, jobs: list[_Job], run: Callable[[_Job], Awaitable[_Result]]
+) -> list[tuple[_Job, _Result | StoreError]]:
+    """Return each job with its result or error, in order. If all jobs fail, raise the first error.
 
-    The answer's headers name a node that refused, if any did: what is unprocessed is unprocessed because of it.
+    If some fail, ``call.via`` makes the response's headers name the storage node of the first failure.
     """
 
-    async def one(job: _Job) -> tuple[_Job, _Done | StoreError]:
+    async def run_job(job: _Job) -> tuple[_Job, _Result | StoreError]:
         async with call.gate:
             try:
-                return job, await do(job)
+                return job, await run(job)
             except StoreError as error:
                 return job, error
 
-    results = await asyncio.gather(*(one(job) for job in jobs))
+    results = await asyncio.gather(*(run_job(job) for job in jobs))
     refusals = [result for _, result in results if isinstance(result, StoreError)]
     if refusals and len(refusals) == len(jobs):
         raise refusals[0]
@@ -93,10 +101,10 @@ def _tables(parameters: dict[str, Any]) -> dict[str, Any]:
 def _refuse_duplicates(jobs: Iterable[Get | Write]) -> None:
     seen = set()
     for job in jobs:
-        place = (job.table.name, job.key.partition_key, job.key.sort_key)
-        if place in seen:
+        identity = (job.table.name, job.key.partition_key, job.key.sort_key)
+        if identity in seen:
             raise Invalid(_DUPLICATES)
-        seen.add(place)
+        seen.add(identity)
 
 
 def _consumed(units: dict[str, float], mode: str) -> dict[str, Any]:
@@ -106,76 +114,77 @@ def _consumed(units: dict[str, float], mode: str) -> dict[str, Any]:
 
 
 async def batch_get_item(call: Call, parameters: dict[str, Any]) -> dict[str, Any]:
-    """Up to 100 items of several tables."""
+    """Read up to 100 items from one or more tables."""
     mode, tables = capacity_mode(parameters), _tables(parameters)
-    jobs = await _gets(call, tables)
+    jobs = await _parse_gets(call, tables)
 
     async def read(job: Get) -> ReadAnswer:
         answer = await call.store.read(job.table, job.key, strong=job.strong)
         call.via = answer.via
         return answer
 
-    answers: dict[str, list[Any]] = {job.asked_as: [] for job in jobs}
-    left: dict[str, Any] = {}
+    answers: dict[str, list[Any]] = {job.name_or_arn: [] for job in jobs}
+    unprocessed: dict[str, Any] = {}
     units: dict[str, float] = {}
-    total = 0
-    for job, result in await _all(call, jobs, read):
+    total_bytes = 0
+    for job, result in await _run_jobs(call, jobs, read):
         name = job.table.name
         size = 0
         if not isinstance(result, StoreError):
             size = capacity.item_bytes(result.item) if result.item else 0
-        if isinstance(result, StoreError) or total + size > MAX_ANSWER_BYTES:
-            left.setdefault(job.asked_as, tables[job.asked_as] | {"Keys": []})["Keys"].append(job.given)
+        if isinstance(result, StoreError) or total_bytes + size > MAX_ANSWER_BYTES:
+            retry_request = unprocessed.setdefault(job.name_or_arn, tables[job.name_or_arn] | {"Keys": []})
+            retry_request["Keys"].append(job.given)
             continue
-        total += size
+        total_bytes += size
         units[name] = units.get(name, 0.0) + capacity.read_units(size, strong=job.strong)
         if result.item is not None:
-            answers[job.asked_as].append(result.item if job.paths is None else project(result.item, job.paths))
-    return {"Responses": answers, "UnprocessedKeys": left, **_consumed(units, mode)}
+            answers[job.name_or_arn].append(result.item if job.paths is None else project(result.item, job.paths))
+    return {"Responses": answers, "UnprocessedKeys": unprocessed, **_consumed(units, mode)}
 
 
-async def _gets(call: Call, tables: dict[str, Any]) -> list[Get]:
+async def _parse_gets(call: Call, tables: dict[str, Any]) -> list[Get]:
     count = 0
-    for name, wanted in tables.items():
-        if type(wanted) is not dict:
+    for name, table_request in tables.items():
+        if type(table_request) is not dict:
             raise Unreadable("Unexpected field type")
-        check_shape(wanted, _GET_SHAPE)
-        count += len(required(wanted, "Keys"))
-        if len(wanted["Keys"]) > MAX_GETS:
+        check_shape(table_request, _GET_SHAPE)
+        count += len(required(table_request, "Keys"))
+        if len(table_request["Keys"]) > MAX_GETS:
             rule = f"Member must have length less than or equal to {MAX_GETS}"
-            raise constraint(f"{len(wanted['Keys'])} keys", f"requestItems.{name}.member.keys", rule)
+            raise constraint(f"{len(table_request['Keys'])} keys", f"requestItems.{name}.member.keys", rule)
     if count > MAX_GETS:
         raise Invalid("Too many items requested for the BatchGetItem call")
     jobs: list[Get] = []
-    for name, wanted in tables.items():
-        keys = [check_item(key) for key in wanted["Keys"]]
+    for name, table_request in tables.items():
+        keys = [check_item(key) for key in table_request["Keys"]]
         if not keys:
             raise constraint(keys, f"requestItems.{name}.member.keys", _NOT_EMPTY)
-        paths = binding.bind(legacy.rewrite(wanted, _GET_SHAPE), binding.PROJECTION).projection
+        paths = binding.bind(legacy.rewrite(table_request, _GET_SHAPE), binding.PROJECTION).projection
         table = await call.find(checked_table_name(name, "RequestItems"))
-        strong = wanted.get("ConsistentRead") is True
+        strong = table_request.get("ConsistentRead") is True
         jobs += [Get(name, table, key_of(table, key), key, strong, paths) for key in keys]
     _refuse_duplicates(jobs)
     return jobs
 
 
 async def batch_write_item(call: Call, parameters: dict[str, Any]) -> dict[str, Any]:
-    """Up to 25 puts and deletes in several tables, each on its own."""
+    """Put or delete up to 25 items in one or more tables. Each write succeeds or fails independently."""
     mode, tables = capacity_mode(parameters), _tables(parameters)
     wants_collections = write_reports.wants_collections(parameters)
-    jobs = await _writes(call, tables)
+    jobs = await _parse_writes(call, tables)
 
-    async def do(job: Write) -> WriteResult:
+    async def run(job: Write) -> WriteResult:
         return await write(call, job.table, job.key, job.operation, job.parameters | {"ReturnConsumedCapacity": mode})
 
-    left: dict[str, list[Any]] = {}
+    unprocessed: dict[str, list[Any]] = {}
     done: list[tuple[Write, WriteResult]] = []
-    for job, result in await _all(call, jobs, do):
+    for job, result in await _run_jobs(call, jobs, run):
         if isinstance(result, StoreError):
-            left.setdefault(job.asked_as, []).append(job.given)
+            unprocessed.setdefault(job.name_or_arn, []).append(job.given)
         else:
             done.append((job, result))
-    answer: dict[str, Any] = {"UnprocessedItems": left}
+    answer: dict[str, Any] = {"UnprocessedItems": unprocessed}
     if mode != "NONE":
         answer["ConsumedCapacity"] = write_reports.consumed(((job.table, result) for job, result in done), mode)
     written = ((job.table, job.parameters.get("Item") or job.parameters["Key"]) for job, _ in done)
@@ -184,7 +193,7 @@ async def batch_write_item(call: Call, parameters: dict[str, Any]) -> dict[str, 
     return answer
 
 
-async def _writes(call: Call, tables: dict[str, Any]) -> list[Write]:
+async def _parse_writes(call: Call, tables: dict[str, Any]) -> list[Write]:
     for name, requests in tables.items():
         if type(requests) is not list:
             raise Unreadable("Unexpected field type")
@@ -195,9 +204,9 @@ async def _writes(call: Call, tables: dict[str, Any]) -> list[Write]:
         raise Invalid("Too many items requested for the BatchWriteItem call")
     checked = [(name, [_checked_write(call, request) for request in requests]) for name, requests in tables.items()]
     jobs: list[Write] = []
-    for name, pairs in checked:
+    for name, writes in checked:
         table = await call.find(checked_table_name(name, "RequestItems"))
-        for operation, content, given in pairs:
+        for operation, content, given in writes:
             if operation == "PutItem":
                 jobs.append(Write(name, table, key_of_item(table, content), given, operation, {"Item": content}))
             else:
@@ -207,7 +216,7 @@ async def _writes(call: Call, tables: dict[str, Any]) -> list[Write]:
 
 
 def _checked_write(call: Call, request: Any) -> tuple[str, dict[str, Any], dict[str, Any]]:
-    """Operation, item or key, and the request as given."""
+    """Validate one write, and return its operation, its item or key, and the request as given."""
     if type(request) is not dict:
         raise Unreadable("Unexpected field type")
     given = {name: value for name, value in request.items() if value is not None}

@@ -1,4 +1,7 @@
-"""Query and Scan of a secondary index: what may be asked of it, its cursors and its cost (shell). Source: the API reference, Query."""
+"""The steps of Query and Scan that are specific to a secondary index: validation, paging and cost (shell).
+
+:mod:`cluster.api.operations.ranges` calls them. Source: DynamoDB's API reference, Query.
+"""
 
 from collections.abc import Collection, Sequence
 from typing import Any
@@ -15,7 +18,10 @@ _INVALID = "One or more parameter values were invalid: "
 
 
 async def find(call: Call, table_name: str, name: str) -> tuple[Table, Index]:
-    """The table and its index. The router's cache may not have a new index yet, so the catalogue is asked before a refusal."""
+    """Return the table and its index called ``name``.
+
+    ``call.find`` reads the router's cache, which may lack a new index, so the latest definition is tried next.
+    """
     for look_up in (call.find, call.definition):
         table = await look_up(table_name)
         for index in table.indexes:
@@ -25,29 +31,33 @@ async def find(call: Call, table_name: str, name: str) -> tuple[Table, Index]:
 
 
 def fetches(table: Table, index: Index, select: str, shown: Collection[str], filtered: Collection[str]) -> bool:
-    """Return True if the attributes to show or filter need the table's items. Only a local index fetches them."""
+    """Return whether whole items must be fetched from the table, because the index lacks a needed attribute.
+
+    ``shown`` and ``filtered`` are the attributes that the request's projection and filter name. Only a local index can
+    fetch items: raise Invalid if the request selects attributes that a global index lacks.
+    """
     if index.projection == "ALL":
         return False
-    held = {*key_names(table, index), *index.included}
+    in_index = {*key_names(table, index), *index.included}
     if index.local:
-        return select == "ALL_ATTRIBUTES" or not held.issuperset((*shown, *filtered))
+        return select == "ALL_ATTRIBUTES" or not in_index.issuperset((*shown, *filtered))
     if select == "ALL_ATTRIBUTES":
         raise Invalid(
             f"{_INVALID}Select type ALL_ATTRIBUTES is not supported for global secondary index {index.name} "
             "because its projection type is not ALL"
         )
-    if missing := sorted(set(shown) - held):
+    if missing := sorted(set(shown) - in_index):
         raise Invalid(f"{_INVALID}Global secondary index {index.name} does not project [{', '.join(missing)}]")
     return False
 
 
 def resumed(table: Table, index: Index, wanted: IndexRange, start: Item | None) -> IndexRange:
-    """The part of the range after an ExclusiveStartKey."""
+    """Return the part of the range after an ExclusiveStartKey."""
     if start is None:
         return wanted
     if set(check_item(start)) != set(key_names(table, index)) or index_key_problem(index, start):
         raise Invalid("The provided starting key is invalid: The provided key element does not match the schema")
-    key_of(table, key_part(table, start))
+    key_of(table, key_part(table, start))  # raises Invalid if the table's key is malformed
     key = index_key(table, index, start)
     if not wanted.lower <= key < wanted.upper:
         raise Invalid("The provided starting key is outside query boundaries based on provided conditions")
@@ -55,7 +65,10 @@ def resumed(table: Table, index: Index, wanted: IndexRange, start: Item | None) 
 
 
 async def read(call: Call, table: Table, index: Index, wanted: IndexRange) -> RangeAnswer:
-    """A page. An index that is being backfilled, or was just deleted, is the customer's error and no outage."""
+    """Read one page of the index.
+
+    Reading an index that is being backfilled, or was just deleted, is the customer's error and not an outage.
+    """
     if wanted.strong and not index.local:
         raise Invalid("Consistent reads are not supported on global secondary indexes")
     try:
@@ -71,9 +84,15 @@ async def read(call: Call, table: Table, index: Index, wanted: IndexRange) -> Ra
 
 
 def consumed(table: Table, index: Index, wanted: IndexRange, items: Sequence[Item], mode: str) -> dict[str, Any]:
-    """The index's entries count together, and each fetched item by itself (guide, "Local secondary indexes")."""
+    """Return the page's ConsumedCapacity.
+
+    The index entries are rounded up to read units together, and each item fetched from the table separately (developer
+    guide, "Local secondary indexes").
+    """
     size = sum(capacity.item_bytes(projected(table, index, item)) for item in items)
-    fetched = (capacity.read_units(capacity.item_bytes(item), strong=wanted.strong) for item in items if wanted.whole)
-    return capacity.consumed(
-        table.name, sum(fetched, 0.0), mode, {index: capacity.read_units(size, strong=wanted.strong)}
+    fetch_units = (
+        capacity.read_units(capacity.item_bytes(item), strong=wanted.strong) for item in items if wanted.whole
     )
+    table_units = sum(fetch_units, 0.0)
+    index_units = capacity.read_units(size, strong=wanted.strong)
+    return capacity.consumed(table.name, table_units, mode, {index: index_units})

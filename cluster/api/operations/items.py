@@ -1,4 +1,8 @@
-"""PutItem, GetItem, UpdateItem, DeleteItem (shell)."""
+"""PutItem, GetItem, UpdateItem and DeleteItem (shell).
+
+The request router validates the request here; ``binding.bind`` does so for its expressions. The partition's leader
+evaluates the condition and the update. ``call.via`` records which storage node responded, for the response's headers.
+"""
 
 from typing import Any
 
@@ -16,7 +20,7 @@ from cluster.model.shapes import capacity_mode, choice, required, table_name
 _RETURN_VALUES = ("ALL_NEW", "UPDATED_OLD", "ALL_OLD", "NONE", "UPDATED_NEW")
 _ON_FAILURE = ("ALL_OLD", "NONE")
 _REPORTS = ("ReturnValues", "ReturnConsumedCapacity", "ReturnItemCollectionMetrics")
-_EVALUATED = (
+_FIELDS_FOR_LEADER = (
     "Item",
     "Key",
     binding.CONDITION,
@@ -27,7 +31,7 @@ _EVALUATED = (
 
 
 async def get_item(call: Call, parameters: dict[str, Any]) -> dict[str, Any]:
-    """One item, or ``{}``."""
+    """Read one item. The response has no ``Item`` if it does not exist."""
     name, mode = table_name(parameters), capacity_mode(parameters)
     key_given = check_item(required(parameters, "Key"))
     paths = binding.bind(parameters, binding.PROJECTION).projection
@@ -46,31 +50,31 @@ async def get_item(call: Call, parameters: dict[str, Any]) -> dict[str, Any]:
 
 async def put_item(call: Call, parameters: dict[str, Any]) -> dict[str, Any]:
     """Create or replace an item."""
-    name = _written_table(parameters)
-    returned = _old_or_none(parameters)
+    name = _check_table_and_reports(parameters)
+    return_values = _check_return_values(parameters)
     item = check_item(required(parameters, "Item"))
     binding.bind(parameters, binding.CONDITION)
     refuse_too_large(call, item)
     table = await call.find(name)
     result = await write(call, table, key_of_item(table, item), "PutItem", parameters)
-    return await _answer(call, table, parameters, result, result.old if returned == "ALL_OLD" else None)
+    return await _answer(call, table, parameters, result, result.old if return_values == "ALL_OLD" else None)
 
 
 async def delete_item(call: Call, parameters: dict[str, Any]) -> dict[str, Any]:
     """Delete an item if there is one."""
-    name = _written_table(parameters)
-    returned = _old_or_none(parameters)
+    name = _check_table_and_reports(parameters)
+    return_values = _check_return_values(parameters)
     key_given = check_item(required(parameters, "Key"))
     binding.bind(parameters, binding.CONDITION)
     table = await call.find(name)
     result = await write(call, table, key_of(table, key_given), "DeleteItem", parameters)
-    return await _answer(call, table, parameters, result, result.old if returned == "ALL_OLD" else None)
+    return await _answer(call, table, parameters, result, result.old if return_values == "ALL_OLD" else None)
 
 
 async def update_item(call: Call, parameters: dict[str, Any]) -> dict[str, Any]:
     """Change an item, or create it."""
-    name = _written_table(parameters)
-    returned = choice(parameters, "ReturnValues", _RETURN_VALUES, "NONE")
+    name = _check_table_and_reports(parameters)
+    return_values = choice(parameters, "ReturnValues", _RETURN_VALUES, "NONE")
     choice(parameters, "ReturnValuesOnConditionCheckFailure", _ON_FAILURE, "NONE")
     key_given = check_item(required(parameters, "Key"))
     bound = binding.bind(parameters, binding.UPDATE, binding.CONDITION)
@@ -78,10 +82,14 @@ async def update_item(call: Call, parameters: dict[str, Any]) -> dict[str, Any]:
     key = key_of(table, key_given)
     paths = updated_paths(table, bound)
     result = await write(call, table, key, "UpdateItem", parameters)
-    shown = result.new if returned.endswith("NEW") else result.old if returned.endswith("OLD") else None
-    if shown is not None and returned.startswith("UPDATED"):
-        shown = project(shown, paths)
-    return await _answer(call, table, parameters, result, shown)
+    attributes: Item | None = None
+    if return_values.endswith("NEW"):
+        attributes = result.new
+    elif return_values.endswith("OLD"):
+        attributes = result.old
+    if attributes is not None and return_values.startswith("UPDATED"):
+        attributes = project(attributes, paths)
+    return await _answer(call, table, parameters, result, attributes)
 
 
 def updated_paths(table: Table, bound: binding.Bound) -> list[Steps]:
@@ -105,31 +113,35 @@ def refuse_too_large(call: Call, item: Item) -> None:
 
 async def write(call: Call, table: Table, key: ItemKey, operation: str, parameters: dict[str, Any]) -> WriteResult:
     """Send one write to the store; a failed condition or an impossible update becomes its API error."""
-    evaluated = {name: parameters[name] for name in _EVALUATED if parameters.get(name) is not None}
+    for_leader = {name: parameters[name] for name in _FIELDS_FOR_LEADER if parameters.get(name) is not None}
+    # The store returns the old and new item only if the response needs them.
     shows = any(parameters.get(field, "NONE") != "NONE" for field in _REPORTS)
-    blind = operation != "UpdateItem" and binding.CONDITION not in evaluated
+    # A blind write does not depend on the current item.
+    blind = operation != "UpdateItem" and binding.CONDITION not in for_leader
     try:
-        request = WriteRequest(operation=operation, parameters=evaluated, blind=blind, shows=shows)
+        request = WriteRequest(operation=operation, parameters=for_leader, blind=blind, shows=shows)
         answer = await call.store.write(table, key, request)
     except ConditionFailed as failed:
-        shows = parameters.get("ReturnValuesOnConditionCheckFailure") == "ALL_OLD" and failed.item is not None
-        raise ApiError("ConditionalCheckFailedException", extra={"Item": failed.item} if shows else None) from failed
+        returns_item = parameters.get("ReturnValuesOnConditionCheckFailure") == "ALL_OLD" and failed.item is not None
+        raise ApiError(
+            "ConditionalCheckFailedException", extra={"Item": failed.item} if returns_item else None
+        ) from failed
     except InvalidWrite as invalid:
         raise Invalid(str(invalid)) from invalid
     call.via = answer.via
     return answer.result
 
 
-def _old_or_none(parameters: dict[str, Any]) -> str:
-    returned = choice(parameters, "ReturnValues", _RETURN_VALUES, "NONE")
+def _check_return_values(parameters: dict[str, Any]) -> str:
+    return_values = choice(parameters, "ReturnValues", _RETURN_VALUES, "NONE")
     choice(parameters, "ReturnValuesOnConditionCheckFailure", _ON_FAILURE, "NONE")
-    if returned not in ("NONE", "ALL_OLD"):
+    if return_values not in ("NONE", "ALL_OLD"):
         raise Invalid("ReturnValues can only be ALL_OLD or NONE")
-    return returned
+    return return_values
 
 
-def _written_table(parameters: dict[str, Any]) -> str:
-    """The table's name. The wanted reports are checked here, before anything is written."""
+def _check_table_and_reports(parameters: dict[str, Any]) -> str:
+    """Return the table's name. Validate the options for reports too, so that they cannot fail after the write."""
     name = table_name(parameters)
     capacity_mode(parameters)
     write_reports.wants_collections(parameters)
@@ -137,9 +149,9 @@ def _written_table(parameters: dict[str, Any]) -> str:
 
 
 async def _answer(
-    call: Call, table: Table, parameters: dict[str, Any], result: WriteResult, shown: Item | None
+    call: Call, table: Table, parameters: dict[str, Any], result: WriteResult, attributes: Item | None
 ) -> dict[str, Any]:
-    answer: dict[str, Any] = {"Attributes": shown} if shown else {}
+    answer: dict[str, Any] = {"Attributes": attributes} if attributes else {}
     if (mode := capacity_mode(parameters)) != "NONE":
         (answer["ConsumedCapacity"],) = write_reports.consumed([(table, result)], mode)
     if table.indexes and write_reports.wants_collections(parameters):

@@ -1,4 +1,8 @@
-"""Query and Scan: pages of items (shell: it yields to other requests while it filters)."""
+"""Query and Scan, which return one page of items from a table or an index (shell).
+
+A page is read from the store, cut to 1 MB, filtered and projected. Long loops yield to other requests. A parallel scan
+divides the *ring*, the range of the 64-bit hashes of partition keys, into equal segments.
+"""
 
 import asyncio
 from dataclasses import dataclass
@@ -30,9 +34,9 @@ from cluster.model.shapes import at_least_one, capacity_mode, checked_name, choi
 
 _SELECT = ("SPECIFIC_ATTRIBUTES", "COUNT", "ALL_ATTRIBUTES", "ALL_PROJECTED_ATTRIBUTES")
 _MAX_SEGMENTS = 1_000_000
-_RING = 2**64
-_AT_A_TIME = 256
-_OPERANDS_AT_A_TIME = 65_536
+_RING_SIZE = 2**64
+_ITEMS_PER_YIELD = 256
+_OPERANDS_PER_YIELD = 65_536
 _PAGE_BYTES = 1024 * 1024
 
 
@@ -41,19 +45,26 @@ class Page:
     """The paging parameters that queries and scans share."""
 
     name: str
+    """The table's name."""
     mode: str
+    """The value of ReturnConsumedCapacity."""
     select: str
     limit: int | None
     strong: bool
     bound: binding.Bound
+    """The request's parsed expressions."""
     index: str | None
 
     def stops_early(self, found: RangeAnswer) -> bool:
-        """A page that reaches its limit has a LastEvaluatedKey, even if no item follows (API reference, Query, Limit)."""
+        """Return whether the response needs a LastEvaluatedKey.
+
+        A page that reaches its limit has one even if no item follows (API reference, Query, Limit).
+        """
         return bool(found.items) and (found.more or len(found.items) == self.limit)
 
 
-def _page(parameters: dict[str, Any], *kinds: str) -> Page:
+def _parse_page(parameters: dict[str, Any], *kinds: str) -> Page:
+    """Validate the shared parameters. ``kinds`` names any expressions besides the filter and the projection."""
     name = table_name(parameters)
     index = None if parameters.get("IndexName") is None else checked_name(parameters["IndexName"], "IndexName")
     everything = "ALL_ATTRIBUTES" if index is None else "ALL_PROJECTED_ATTRIBUTES"
@@ -87,8 +98,8 @@ def _start_key(parameters: dict[str, Any], table: Table) -> ItemKey | None:
 
 
 async def query(call: Call, parameters: dict[str, Any]) -> dict[str, Any]:
-    """A page of one partition key's items."""
-    page = _page(parameters, binding.KEY_CONDITION)
+    """Return a page of the items that have one partition key."""
+    page = _parse_page(parameters, binding.KEY_CONDITION)
     condition = page.bound.condition(binding.KEY_CONDITION)
     if condition is None:
         raise Invalid("Either the KeyConditions or KeyConditionExpression parameter must be specified in the request.")
@@ -106,9 +117,8 @@ async def query(call: Call, parameters: dict[str, Any]) -> dict[str, Any]:
         raise Invalid("The query can return at most one row and cannot be restarted")
     if start is not None and start.partition_key != partition_key:
         raise Invalid("The provided starting key is outside query boundaries based on provided conditions")
-    if start is not None and not _within(
-        start.sort_key, bounds
-    ):  # AWS's message: github.com/aws/aws-sdk-js/issues/3283
+    if start is not None and not _within(start.sort_key, bounds):
+        # AWS's message: github.com/aws/aws-sdk-js/issues/3283
         raise Invalid("The provided starting key does not match the range key predicate")
     found = await call.store.range(
         table,
@@ -131,8 +141,8 @@ def _within(key: bytes, bounds: Bounds) -> bool:
     return above and below
 
 
-def _filtered(parameters: dict[str, Any], page: Page) -> set[str]:
-    """The top-level attributes that the filter reads."""
+def _filter_attributes(parameters: dict[str, Any], page: Page) -> set[str]:
+    """Return the top-level attributes that the filter reads."""
     text = parameters.get(binding.FILTER)
     if text is None:
         return set()
@@ -140,9 +150,9 @@ def _filtered(parameters: dict[str, Any], page: Page) -> set[str]:
 
 
 def _refuse_keys_in_filter(parameters: dict[str, Any], page: Page, attributes: tuple[KeyAttribute, ...]) -> None:
-    tops = _filtered(parameters, page)
+    filtered = _filter_attributes(parameters, page)
     for attribute in attributes:
-        if attribute.name in tops:
+        if attribute.name in filtered:
             raise Invalid(
                 "Filter Expression can only contain non-primary key attributes: "
                 f"Primary key attribute: {attribute.name}"
@@ -150,12 +160,12 @@ def _refuse_keys_in_filter(parameters: dict[str, Any], page: Page, attributes: t
 
 
 async def scan(call: Call, parameters: dict[str, Any]) -> dict[str, Any]:
-    """A page of the whole table, or of one segment of it."""
-    page = _page(parameters)
+    """Return a page of the whole table, or of one segment of it."""
+    page = _parse_page(parameters)
     segment = _segment(parameters)
     if page.index is not None:
         table, index = await index_pages.find(call, page.name, page.index)
-        lower, upper = map(ring_prefix, segment or (0, _RING))
+        lower, upper = map(ring_prefix, segment or (0, _RING_SIZE))
         return await _from_index(call, parameters, page, table, index, wanted=IndexRange(lower=lower, upper=upper))
     table = await call.find(page.name)
     start = _start_key(parameters, table)
@@ -169,7 +179,11 @@ async def scan(call: Call, parameters: dict[str, Any]) -> dict[str, Any]:
 async def _scan_segment(
     call: Call, page: Page, table: Table, start: ItemKey | None, segment: tuple[int, int]
 ) -> RangeAnswer:
-    """A page with only the segment's items, although a node of an older version sends its whole partition."""
+    """Return a page with only the segment's items.
+
+    A storage node of an older version ignores ``segment`` and scans its whole partition. So skip the pages that end
+    before the segment, and drop the items outside it.
+    """
     low, high = segment
     if start is not None and not low <= key_hash(start.partition_key) < high:
         raise Invalid(
@@ -177,20 +191,20 @@ async def _scan_segment(
         )
     while True:
         found = await call.store.scan(table, strong=page.strong, limit=page.limit, after=start, segment=(low, high - 1))
-        if not page.stops_early(found) or _position(table, found.items[-1]) >= low:
+        if not page.stops_early(found) or _ring_position(table, found.items[-1]) >= low:
             break
         start = key_of(table, key_part(table, found.items[-1]))
-    items = tuple(item for item in found.items if low <= _position(table, item) < high)
-    more = page.stops_early(found) and _position(table, found.items[-1]) < high
+    items = tuple(item for item in found.items if low <= _ring_position(table, item) < high)
+    more = page.stops_early(found) and _ring_position(table, found.items[-1]) < high
     return RangeAnswer(items=items, more=more, via=found.via)
 
 
-def _position(table: Table, item: Item) -> int:
+def _ring_position(table: Table, item: Item) -> int:
     return key_hash(partition_key_bytes(table, item[table.hash_key.name]))
 
 
 def _segment(parameters: dict[str, Any]) -> tuple[int, int] | None:
-    """The part ``[low, high)`` of the ring that a parallel scan's worker reads."""
+    """Return the part ``[low, high)`` of the ring that a parallel scan's worker reads."""
     total, number = at_least_one(parameters, "TotalSegments", at_most=_MAX_SEGMENTS), parameters.get("Segment")
     if total is None and number is None:
         return None
@@ -209,36 +223,36 @@ def _segment(parameters: dict[str, Any]) -> tuple[int, int] | None:
             "The Segment parameter is zero-based and must be less than parameter TotalSegments: "
             f"Segment: {number} is not less than TotalSegments: {total}"
         )
-    return number * _RING // total, (number + 1) * _RING // total
+    return number * _RING_SIZE // total, (number + 1) * _RING_SIZE // total
 
 
 async def _first_megabyte(found: RangeAnswer) -> RangeAnswer:
-    """A page has "a maximum of 1 MB of data" before any filter (API reference, Scan); storage only stops near that size."""
+    """Cut the page to 1 MB before any filter (API reference, Scan). Storage nodes stop only near that size."""
     size = 0
     for count, item in enumerate(found.items, 1):
         size += capacity.item_bytes(item)
         if size > _PAGE_BYTES:
             return RangeAnswer(items=found.items[: count - 1], more=True, via=found.via)
-        if count % _AT_A_TIME == 0:
+        if count % _ITEMS_PER_YIELD == 0:
             await asyncio.sleep(0)
     return found
 
 
-async def _kept(page: Page, items: tuple[Item, ...]) -> list[Item]:
-    """Those that the filter lets through, a few at a time, so that a long page does not hold up other requests."""
-    wanted = page.bound.condition(binding.FILTER)
-    if wanted is None:
+async def _apply_filter(page: Page, items: tuple[Item, ...]) -> list[Item]:
+    """Return the items that pass the filter. Yield regularly, so that a long page does not delay other requests."""
+    condition = page.bound.condition(binding.FILTER)
+    if condition is None:
         return list(items)
     kept: list[Item] = []
     operands = len(page.bound.scope.names) + len(page.bound.scope.values)
-    step = min(_AT_A_TIME, 1 + _OPERANDS_AT_A_TIME // (1 + operands))  # a legacy filter can have thousands
+    step = min(_ITEMS_PER_YIELD, 1 + _OPERANDS_PER_YIELD // (1 + operands))  # a legacy filter can have thousands
     for first in range(0, len(items), step):
-        kept += [item for item in items[first : first + step] if wanted.holds(item, page.bound.scope)]
+        kept += [item for item in items[first : first + step] if condition.holds(item, page.bound.scope)]
         await asyncio.sleep(0)
     return kept
 
 
-def _shown(page: Page, kept: list[Item], scanned: int) -> dict[str, Any]:
+def _items_and_counts(page: Page, kept: list[Item], scanned: int) -> dict[str, Any]:
     answer: dict[str, Any] = {"Count": len(kept), "ScannedCount": scanned}
     if page.select != "COUNT":
         paths = page.bound.projection
@@ -250,15 +264,15 @@ async def _from_index(
     call: Call, parameters: dict[str, Any], page: Page, table: Table, index: Index, *, wanted: IndexRange
 ) -> dict[str, Any]:
     named = [str(steps[0]) for steps in page.bound.projection or ()]
-    whole = index_pages.fetches(table, index, page.select, named, _filtered(parameters, page))
+    whole = index_pages.fetches(table, index, page.select, named, _filter_attributes(parameters, page))
     wanted = replace(wanted, limit=page.limit, strong=page.strong, whole=whole)
     wanted = index_pages.resumed(table, index, wanted, parameters.get("ExclusiveStartKey"))
     found = await _first_megabyte(await index_pages.read(call, table, index, wanted))
     call.via = found.via
-    kept = await _kept(page, found.items)
+    kept = await _apply_filter(page, found.items)
     if whole and page.select == "ALL_PROJECTED_ATTRIBUTES":
         kept = [projected(table, index, item) for item in kept]
-    answer = _shown(page, kept, len(found.items))
+    answer = _items_and_counts(page, kept, len(found.items))
     if page.stops_early(found):
         answer["LastEvaluatedKey"] = {name: found.items[-1][name] for name in key_names(table, index)}
     if page.mode != "NONE":
@@ -268,7 +282,7 @@ async def _from_index(
 
 async def _answer(call: Call, page: Page, table: Table, found: RangeAnswer) -> dict[str, Any]:
     call.via = found.via
-    answer = _shown(page, await _kept(page, found.items), len(found.items))
+    answer = _items_and_counts(page, await _apply_filter(page, found.items), len(found.items))
     if page.stops_early(found):
         answer["LastEvaluatedKey"] = key_part(table, found.items[-1])
     if page.mode != "NONE":

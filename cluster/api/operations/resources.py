@@ -9,8 +9,8 @@ from cluster.model.errors import ApiError, Invalid
 from cluster.model.shapes import checked_table_name, required, table_name
 from cluster.model.table_settings import with_option
 
-_TAGS_A_PAGE = 10
-_TOKEN_PREFIX = "after:"  # noqa: S105  # of a page
+_TAGS_PER_PAGE = 10
+_TOKEN_PREFIX = "after:"  # noqa: S105  # not a secret: a NextToken is this prefix and the previous page's last key
 
 
 def _table_in_arn(call: Call, parameters: dict[str, Any]) -> str:
@@ -20,7 +20,7 @@ def _table_in_arn(call: Call, parameters: dict[str, Any]) -> str:
     return checked_table_name(arn, "ResourceArn")
 
 
-def _some(parameters: dict[str, Any], field: str) -> Any:
+def _required_non_empty(parameters: dict[str, Any], field: str) -> Any:
     if not required(parameters, field):
         raise Invalid(f"At least one element of {field} must be provided")
     return parameters[field]
@@ -28,31 +28,31 @@ def _some(parameters: dict[str, Any], field: str) -> Any:
 
 async def tag_resource(call: Call, parameters: dict[str, Any]) -> dict[str, Any]:
     """Add tags, or replace their values."""
-    name, given = _table_in_arn(call, parameters), _some(parameters, "Tags")
+    name, given = _table_in_arn(call, parameters), _required_non_empty(parameters, "Tags")
     await call.redefine(name, lambda table: with_option(table, tags=tags.added(table.options.tags, given)))
     return {}
 
 
 async def untag_resource(call: Call, parameters: dict[str, Any]) -> dict[str, Any]:
     """Remove tags."""
-    name, keys = _table_in_arn(call, parameters), _some(parameters, "TagKeys")
+    name, keys = _table_in_arn(call, parameters), _required_non_empty(parameters, "TagKeys")
     await call.redefine(name, lambda table: with_option(table, tags=tags.removed(table.options.tags, keys)))
     return {}
 
 
 async def list_tags_of_resource(call: Call, parameters: dict[str, Any]) -> dict[str, Any]:
-    """A page of tags in the order of their keys."""
+    """Return a page of tags in the order of their keys."""
     token = parameters.get("NextToken") or _TOKEN_PREFIX
     if not token.startswith(_TOKEN_PREFIX):
         raise Invalid("Invalid NextToken: copy it from the previous answer")
     table = await call.definition(_table_in_arn(call, parameters))
-    left = [{"Key": key, "Value": value} for key, value in table.options.tags if _TOKEN_PREFIX + key > token]
-    page = left[:_TAGS_A_PAGE]
-    return {"Tags": page} if page == left else {"Tags": page, "NextToken": _TOKEN_PREFIX + page[-1]["Key"]}
+    remaining = [{"Key": key, "Value": value} for key, value in table.options.tags if _TOKEN_PREFIX + key > token]
+    page = remaining[:_TAGS_PER_PAGE]
+    return {"Tags": page} if page == remaining else {"Tags": page, "NextToken": _TOKEN_PREFIX + page[-1]["Key"]}
 
 
 async def get_resource_policy(call: Call, parameters: dict[str, Any]) -> dict[str, Any]:
-    """The policy that CreateTable was given. Nothing enforces it."""
+    """Return the policy that CreateTable was given. Nothing enforces it."""
     policy = (await call.definition(_table_in_arn(call, parameters))).options.policy
     if policy is None:
         raise ApiError("PolicyNotFoundException")
@@ -60,7 +60,7 @@ async def get_resource_policy(call: Call, parameters: dict[str, Any]) -> dict[st
 
 
 async def describe_continuous_backups(call: Call, parameters: dict[str, Any]) -> dict[str, Any]:
-    """Disabled: no operation restores a table. The archive is restored from the command line."""
+    """Report backups as disabled: the store's archive is restored from the command line, not through the API."""
     name = table_name(parameters)
     if await call.store.definition(name, at=call.now()) is None:
         raise ApiError("TableNotFoundException", f"Table not found: {name}")
@@ -70,5 +70,5 @@ async def describe_continuous_backups(call: Call, parameters: dict[str, Any]) ->
 
 
 async def describe_streaming_destination(call: Call, parameters: dict[str, Any]) -> dict[str, Any]:
-    """No table streams to Kinesis."""
+    """Return no destinations, because the store does not stream to Kinesis."""
     return {"TableName": (await call.definition(table_name(parameters))).name, "KinesisDataStreamDestinations": []}

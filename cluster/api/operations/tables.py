@@ -20,7 +20,7 @@ _TABLE_UNITS = 40_000
 
 
 async def create_table(call: Call, parameters: dict[str, Any]) -> dict[str, Any]:
-    """Create a table; it can be used when this answers."""
+    """Create a table, which is usable as soon as this returns."""
     table_id = uuid.UUID(int=random.getrandbits(128), version=4)  # a simulated drill can seed this, unlike uuid4
     table = new_table(parameters, table_id=str(table_id), at=call.now())
     try:
@@ -34,7 +34,7 @@ async def create_table(call: Call, parameters: dict[str, Any]) -> dict[str, Any]
 
 
 def new_table(parameters: dict[str, Any], *, table_id: str, at: float) -> Table:
-    """The table that a CreateTable asks for; raises Invalid."""
+    """Return the table that a CreateTable asks for; raise Invalid."""
     name = table_name(parameters)
     (hash_key,), range_keys = key_schemas.parsed(parameters, key_schemas.defined_types(parameters))
     table = Table(
@@ -50,8 +50,8 @@ def new_table(parameters: dict[str, Any], *, table_id: str, at: float) -> Table:
 
 
 def description(call: Call, table: Table, sizes: Sizes) -> dict[str, Any]:
-    """A table as DynamoDB describes it."""
-    items, size = sizes.get("", (0, 0))
+    """Return a table as DynamoDB describes it."""
+    items, size = sizes.get("", (0, 0))  # the key "" is the table itself; the others are its indexes
     described: dict[str, Any] = {
         "AttributeDefinitions": key_schemas.attribute_definitions(table),
         "TableName": table.name,
@@ -72,7 +72,7 @@ def description(call: Call, table: Table, sizes: Sizes) -> dict[str, Any]:
 
 
 def _replicas(replication: Replication | None) -> dict[str, Any]:
-    """The other regions of a global table (DynamoDB's API reference, TableDescription)."""
+    """Return the other regions of a global table (DynamoDB's API reference, TableDescription)."""
     if replication is None:
         return {}
     witness = replication.witness
@@ -104,6 +104,7 @@ async def update_table(call: Call, parameters: dict[str, Any]) -> dict[str, Any]
         return new
 
     table = await call.redefine(name, change)
+    # A deleted index has already left the definition, but this response still lists it as DELETING.
     shown = replace(table, indexes=(*table.indexes, *deleted))
     return {"TableDescription": description(call, shown, await call.store.sizes(table))}
 
@@ -111,7 +112,7 @@ async def update_table(call: Call, parameters: dict[str, Any]) -> dict[str, Any]
 async def delete_table(call: Call, parameters: dict[str, Any]) -> dict[str, Any]:
     """Delete a table with all its items."""
     name = table_name(parameters)
-    await call.definition(name)
+    await call.definition(name)  # raises if the table does not exist
     try:
         deleted = await call.store.delete_table(name)
     except InvalidWrite as error:
@@ -124,7 +125,7 @@ async def delete_table(call: Call, parameters: dict[str, Any]) -> dict[str, Any]
 
 
 async def list_tables(call: Call, parameters: dict[str, Any]) -> dict[str, Any]:
-    """Up to 100 names."""
+    """Return a page of up to 100 table names."""
     limit = at_least_one(parameters, "Limit", at_most=100) or 100
     start = parameters.get("ExclusiveStartTableName") or ""
     names = [name for name in await call.store.tables() if name > start]
@@ -135,12 +136,12 @@ async def list_tables(call: Call, parameters: dict[str, Any]) -> dict[str, Any]:
 
 
 async def describe_endpoints(call: Call, _parameters: dict[str, Any]) -> dict[str, Any]:
-    """The name by which we were called."""
+    """Return the request's own Host header as the only endpoint."""
     return {"Endpoints": [{"Address": call.host, "CachePeriodInMinutes": _ENDPOINT_CACHE_MINUTES}]}
 
 
 async def describe_limits(_call: Call, _parameters: dict[str, Any]) -> dict[str, Any]:
-    """DynamoDB's default quotas."""
+    """Return DynamoDB's default quotas."""
     return {
         "AccountMaxReadCapacityUnits": _ACCOUNT_UNITS,
         "AccountMaxWriteCapacityUnits": _ACCOUNT_UNITS,

@@ -13,7 +13,7 @@ _MAX_NAME = 255  # API reference, TimeToLiveSpecification
 
 
 async def update(call: Call, parameters: dict[str, Any]) -> dict[str, Any]:
-    """Enable or disable it."""
+    """Enable or disable time to live for a table."""
     name, wanted = table_name(parameters), required(parameters, "TimeToLiveSpecification")
     check_shape(wanted, {"Enabled": bool, "AttributeName": str})
     enabled, attribute = required(wanted, "Enabled"), required(wanted, "AttributeName")

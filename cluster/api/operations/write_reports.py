@@ -1,4 +1,7 @@
-"""A write's optional reports: ConsumedCapacity with its indexes, and ItemCollectionMetrics (shell)."""
+"""A write's optional reports: ConsumedCapacity and ItemCollectionMetrics (shell).
+
+An *item collection* is all items with one partition key, together with their entries in local indexes.
+"""
 
 from collections.abc import Iterable
 from math import ceil
@@ -17,17 +20,19 @@ _GIGABYTE = 1024**3
 
 
 def consumed(writes: Iterable[tuple[Table, WriteResult]], mode: str, *, times: int = 1) -> list[dict[str, Any]]:
-    """The ConsumedCapacity of each table. An item costs its units so many ``times``, its index entries once."""
+    """Return each table's ConsumedCapacity. ``times`` multiplies the units of items, but not of index entries."""
     by_table: dict[str, tuple[Table, list[WriteResult]]] = {}
     for table, result in writes:
-        by_table.setdefault(table.name, (table, []))[1].append(result)
+        _, results = by_table.setdefault(table.name, (table, []))
+        results.append(result)
     reports = []
     for table, results in by_table.values():
-        own = times * sum(capacity.write_units(result.old, result.new) for result in results)
+        table_units = times * sum(capacity.write_units(result.old, result.new) for result in results)
         indexes = {
-            index: sum(index_write_units(table, index, r.old, r.new) for r in results) for index in table.indexes
+            index: sum(index_write_units(table, index, result.old, result.new) for result in results)
+            for index in table.indexes
         }
-        reports.append(capacity.consumed(table.name, own, mode, indexes))
+        reports.append(capacity.consumed(table.name, table_units, mode, indexes))
     return reports
 
 
@@ -37,7 +42,7 @@ def wants_collections(parameters: dict[str, Any]) -> bool:
 
 
 async def collections(call: Call, written: Iterable[tuple[Table, Item]]) -> dict[str, list[dict[str, Any]]]:
-    """By table: the metrics of the collections of written items or keys. Only a table with a local index has any."""
+    """Return the ItemCollectionMetrics of the written items or keys, for each table that has a local index."""
     distinct = {
         (table.name, partition_key_bytes(table, item[table.hash_key.name])): (table, item)
         for table, item in written
@@ -50,8 +55,10 @@ async def collections(call: Call, written: Iterable[tuple[Table, Item]]) -> dict
 
 
 async def _collection(call: Call, table: Table, item: Item) -> dict[str, Any]:
-    """A collection is at most the whole table, and a copy of that in each local index. The router caches the table's own size."""
-    _, size = (await call.store.sizes(replace(table, indexes=()))).get("", (0, 0))
+    """Estimate a collection's size: at most the whole table, plus a copy of it in each local index."""
+    # Without the indexes, this needs only the table's own size, which the router caches.
+    sizes = await call.store.sizes(replace(table, indexes=()))
+    _, size = sizes.get("", (0, 0))  # the item count and bytes; the key "" is the table itself
     copies = 1 + sum(index.local for index in table.indexes)
     return {
         "ItemCollectionKey": {table.hash_key.name: item[table.hash_key.name]},

@@ -11,7 +11,7 @@ from cluster.api.deadlines import Deadlines
 @pytest.fixture(autouse=True)
 def quick(monkeypatch):
     """Looks follow each other at once."""
-    monkeypatch.setattr(deadlines, "_LOOK_SECONDS", 0.001)
+    monkeypatch.setattr(deadlines, "_CHECK_SECONDS", 0.001)
 
 
 async def served(limits, seconds, work):
@@ -53,5 +53,5 @@ async def test_the_timer_runs_only_while_there_are_requests():
     for _ in range(2):
         assert await served(limits, 60.0, asyncio.sleep(0, "done")) == "done"
         async with asyncio.timeout(5):
-            while limits._looks:
+            while limits._timer_is_set:
                 await asyncio.sleep(0.001)

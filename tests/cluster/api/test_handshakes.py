@@ -80,7 +80,7 @@ async def test_the_newest_client_is_served_first_and_all_are_served(listening):
 
 async def test_a_full_queue_drops_its_oldest(listening):
     """So descriptors stay bounded."""
-    with patch.object(handshakes, "WAITING_MOST", 2):
+    with patch.object(handshakes, "MAX_WAITING", 2):
         for number in range(5):
             listening.knock(f"c{number}")
         await listening.settled(5)

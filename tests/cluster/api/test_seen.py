@@ -8,7 +8,7 @@ import urllib.request
 import pytest
 from botocore.exceptions import ClientError
 
-from cluster.api.seen import ASKED_PER_SECOND, IDS_MAX, KEPT_GOOD, SeenRequests
+from cluster.api.seen import IDS_MAX, KEPT_GOOD, LOOKUPS_PER_SECOND, SeenRequests
 from cluster.contract.store import ErrorKind, StoreError, Via
 from tests.cluster.api.front_world import create, serving
 
@@ -51,7 +51,7 @@ def test_many_good_requests_do_not_push_out_a_failure() -> None:
 def test_lookups_are_limited_in_size_and_rate() -> None:
     seen = remembered((1, "last", 200, 0.1))
     assert not seen.find([*(str(i) for i in range(IDS_MAX)), "last"], 110.0).found
-    assert [seen.admits(5.0) for _ in range(ASKED_PER_SECOND + 1)] == [True] * ASKED_PER_SECOND + [False]
+    assert [seen.admits(5.0) for _ in range(LOOKUPS_PER_SECOND + 1)] == [True] * LOOKUPS_PER_SECOND + [False]
     assert seen.admits(6.0)
 
 

@@ -111,10 +111,10 @@ def test_only_verified_requests_are_cached():
     for number in range(20):
         with pytest.raises(ApiError):
             keyring.verify(signed(region=f"r{number}", secret="t"), b"{}", time.time())
-    assert not keyring._known
+    assert not keyring._verifiers
     for number in range(600):
         keyring.verify(signed(region=f"r{number}"), b"{}", time.time())
-    assert 0 < len(keyring._known) <= 256
+    assert 0 < len(keyring._verifiers) <= 256
 
 
 def test_the_canonical_request_matches_the_aws_reference():
