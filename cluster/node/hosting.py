@@ -34,7 +34,7 @@ from cluster.storage.records import GroupLog, WalRecord
 from cluster.storage.rows import place_of
 from cluster.storage.snapshot import SLICE_SECONDS, Snapshot, fetch_snapshot
 from cluster.storage.table import ItemTable
-from cluster.storage.table_keeping import TableKeeping
+from cluster.storage.table_keeping import TableMaintenance
 from cluster.transport.hub import Hub, NoAnswer, Unreachable
 
 logger = logging.getLogger("cluster")
@@ -55,7 +55,7 @@ class HostingNode(Protocol):
     name: str
     items: ItemTable
     log: GroupCommit
-    keeping: TableKeeping
+    keeping: TableMaintenance
     metrics: NodeMetrics
     lost: set[str]
 

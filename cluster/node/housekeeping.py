@@ -10,7 +10,7 @@ from cluster.archive.hosting import NodeArchive
 from cluster.replica.group import HostedGroup
 from cluster.storage.group_commit import GroupCommit
 from cluster.storage.table import ItemTable
-from cluster.storage.table_keeping import TableKeeping
+from cluster.storage.table_keeping import TableMaintenance
 
 logger = logging.getLogger("cluster")
 
@@ -36,7 +36,7 @@ class Housekeeping:
         *,
         items: ItemTable,
         log: GroupCommit,
-        keeping: TableKeeping,
+        keeping: TableMaintenance,
         groups: Mapping[str, HostedGroup],
         archive: NodeArchive | None,
         resting: Callable[[], bool],

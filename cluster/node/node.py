@@ -75,7 +75,7 @@ from cluster.storage.disk import Disk
 from cluster.storage.group_commit import GroupCommit
 from cluster.storage.records import replay
 from cluster.storage.table import CorruptItem, ItemTable, TableDamaged
-from cluster.storage.table_keeping import TableKeeping
+from cluster.storage.table_keeping import TableMaintenance
 from cluster.storage.wal import Wal
 from cluster.storage.worker import Worker
 from cluster.transport.hub import Hub, NoAnswer, Unreachable
@@ -124,7 +124,7 @@ class StorageNode:
         recovery = wal.recover()
         self.items = ItemTable(disk)
         self.log = GroupCommit(wal, worker, took=self._fsync_took, name=settings.name)
-        self.keeping = TableKeeping(settings.name, items=self.items, log=self.log, disk=disk)
+        self.keeping = TableMaintenance(settings.name, items=self.items, log=self.log, disk=disk)
         self.lost = recovery.lost_among(self.items.groups())
         """Groups that may have lost Paxos promises or log entries to disk damage."""
         wal.settle(self.lost)

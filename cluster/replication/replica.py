@@ -100,14 +100,14 @@ class Replica:
         log_only: bool = False,
         lost: bool = False,
     ) -> None:
-        self._s = State(group, node, members, timing, recovered, at)
-        self._s.log_only = log_only
+        self._state = State(group, node, members, timing, recovered, at)
+        self._state.log_only = log_only
         if lost:
-            self._s.past = LOST
+            self._state.past = LOST
 
     def step(self, event: Input, at: float) -> list[Effect]:
         """Take one input at monotonic time ``at`` (never less than before); the effects are to be carried out in order."""
-        state = self._s
+        state = self._state
         state.effects = []
         # Check the lease first: the process may have been paused, and must not handle this input as an expired leader.
         if state.lead is not None and at >= state.lead.lease.until:
@@ -129,7 +129,7 @@ class Replica:
         return state.effects
 
     def _receive(self, event: Receive, at: float) -> None:
-        state, kind = self._s, type(event.message)
+        state, kind = self._state, type(event.message)
         if kind in _HANDLERS:
             handler = _HANDLERS[kind]
         elif kind in _ELECTION_HANDLERS and event.sender in state.peers:
@@ -141,7 +141,7 @@ class Replica:
         handler(state, event.sender, event.message, at)
 
     def _local(self, event: Input, at: float) -> None:
-        state = self._s
+        state = self._state
         match event:
             case Tick():
                 self._tick(at)
@@ -159,7 +159,7 @@ class Replica:
                 changing.change(state, event, at)
 
     def _tick(self, at: float) -> None:
-        state = self._s
+        state = self._state
         if state.role is LEADER:
             leading.tick_leader(state, at)
         elif state.role is FOLLOWER:
@@ -169,7 +169,7 @@ class Replica:
 
     def _persisted(self, token: int, at: float) -> None:
         """Do the work that was waiting for the disk writes up to ``token``."""
-        state = self._s
+        state = self._state
         leaders_to_acknowledge: list[str] = []
         while state.waiting and state.waiting[0].token <= token:
             done = state.waiting.popleft()
@@ -186,11 +186,11 @@ class Replica:
 
     def truncate(self, upto_lsn: int) -> None:
         """Forget log entries up to ``upto_lsn`` (as far as they are applied): the table holds them durably."""
-        self._s.log.truncate(min(upto_lsn, self._s.applied))
+        self._state.log.truncate(min(upto_lsn, self._state.applied))
 
     def next_wakeup(self, at: float) -> float:
         """Return the earliest time, from ``at`` on, at which a Tick would do anything. Any input may change it."""
-        state = self._s
+        state = self._state
         if state.lead is not None:
             handover = state.lead.handover.deadline if state.lead.handover else state.lead.deadline
             return max(at, min(state.lead.next_heartbeat, state.lead.deadline, handover))
@@ -208,17 +208,17 @@ class Replica:
 
         ``lease`` explains why such a read cannot be stale.
         """
-        lead = self._s.lead
-        return lead is not None and leading.established(self._s, lead, at)
+        lead = self._state.lead
+        return lead is not None and leading.established(self._state, lead, at)
 
     def holds_lease(self, at: float) -> bool:
         """Return True if it leads under a valid lease. It may still be catching up with earlier leaders' commits."""
-        lead = self._s.lead
+        lead = self._state.lead
         return lead is not None and lead.lease.valid(at)
 
     def health(self, at: float) -> Health | None:
         """Return the health of the nodes that get the leader's log, or None unless this replica may change the members."""
-        state = self._s
+        state = self._state
         lead = state.lead
         if lead is None or not leading.established(state, lead, at):
             return None
@@ -237,81 +237,81 @@ class Replica:
     @property
     def teaches(self) -> bool:
         """True if it leads, and sends its log to a node that is not a member yet."""
-        return self._s.lead is not None and bool(self._s.lead.learners)
+        return self._state.lead is not None and bool(self._state.lead.learners)
 
     @property
     def members(self) -> Members:
         """The members as of what is committed here."""
-        return self._s.membership
+        return self._state.membership
 
     @property
     def config_lsn(self) -> int:
         """The LSN of the latest committed membership change (0: the first members, or those of a snapshot)."""
-        return self._s.config_lsn
+        return self._state.config_lsn
 
     @property
     def born(self) -> int:
         """The replica's incarnation, which tells it from an earlier replica on this node. See :class:`Recovered`."""
-        return self._s.born
+        return self._state.born
 
     @property
     def votes(self) -> bool:
         """True if it is a member that has not lost its data."""
-        return self._s.votes and self._s.past is SOUND
+        return self._state.votes and self._state.past is SOUND
 
     @property
     def log_only(self) -> bool:
         """True if it is or will be a log replica, or its items are being rebuilt. It then votes, but does not lead."""
-        return self._s.log_only
+        return self._state.log_only
 
     def hold_items(self, *, hold: bool) -> None:
         """Set whether the replica has the items, and so may lead."""
-        self._s.log_only = not hold
+        self._state.log_only = not hold
 
     def entries(self, first: int, last: int) -> tuple[Entry, ...]:
         """Return the committed entries from ``first`` to ``last``, as far as the log still holds them."""
-        return self._s.log.between(first, min(last, self._s.committed))
+        return self._state.log.between(first, min(last, self._state.committed))
 
     def unapplied(self) -> tuple[Entry, ...]:
         """Return the entries in the log that are not applied yet."""
-        return self._s.log.between(self._s.applied + 1, self._s.log.last)
+        return self._state.log.between(self._state.applied + 1, self._state.log.last)
 
     @property
     def role(self) -> str:
         """``follower``, ``candidate`` or ``leader``."""
-        return self._s.role.value
+        return self._state.role.value
 
     @property
     def ballot(self) -> Ballot:
         """The ballot of the leader that it follows, or its own."""
-        return self._s.ballot
+        return self._state.ballot
 
     @property
     def promised(self) -> Ballot:
         """The highest ballot promised."""
-        return self._s.promised
+        return self._state.promised
 
     @property
     def leader_hint(self) -> str | None:
         """The leader as far as this replica knows; may be out of date."""
-        return self._s.leader
+        return self._state.leader
 
     @property
     def commit_lsn(self) -> int:
         """The highest LSN known to be committed."""
-        return self._s.committed
+        return self._state.committed
 
     @property
     def applied_lsn(self) -> int:
         """The highest LSN passed to the caller to apply."""
-        return self._s.applied
+        return self._state.applied
 
     @property
     def last_lsn(self) -> int:
         """The highest LSN in the log."""
-        return self._s.log.last
+        return self._state.log.last
 
     @property
     def first_lsn(self) -> int:
         """The lowest LSN that the log still holds."""
-        return self._s.log.first
+        return self._state.log.first

@@ -16,7 +16,7 @@ from cluster.storage.table_file import FILE
 logger = logging.getLogger("cluster")
 
 
-class TableKeeping:
+class TableMaintenance:
     """The maintenance of one node's item table.
 
     A table is *condemned* when it is found damaged. It is not used again: the node must close, and reopen its files.

@@ -219,6 +219,6 @@ async def test_a_replica_that_knows_of_its_removal_is_dropped_without_word_from_
     node.replicas.drop_removed()
     assert group in node.groups, "it may yet be taught"
     removal = partition.epoch + 1
-    hosted.replica._s.config_lsn = removal  # it was a member, and has learnt that it is none any more
+    hosted.replica._state.config_lsn = removal  # it was a member, and has learnt that it is none any more
     hosted.partition = msgspec.structs.replace(partition, epoch=removal)
     await until(lambda: group not in node.groups, 3.0)

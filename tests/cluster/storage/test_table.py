@@ -14,7 +14,7 @@ from cluster.storage.page_checksums import LogLayer, UnknownLog
 from cluster.storage.recent import RecentItems
 from cluster.storage.records import Change, encode_change
 from cluster.storage.table import GATHERED_CHANGES, CorruptItem, ItemTable
-from cluster.storage.table_keeping import TableKeeping
+from cluster.storage.table_keeping import TableMaintenance
 from tests.cluster.storage.storage_world import BALLOT, GROUP, DiskTrouble, got, put, table
 
 
@@ -373,7 +373,7 @@ async def test_the_databases_log_restarts_while_writes_continue(tmp_path):
     items = ItemTable(disk)
     items.host("t/0", table())
     busy = BusyWorker(items)
-    keeping = TableKeeping("n", items=items, log=busy, disk=disk)
+    keeping = TableMaintenance("n", items=items, log=busy, disk=disk)
     sizes = []
     for _ in range(10):
         busy.write(2000)
