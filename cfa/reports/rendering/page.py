@@ -1,10 +1,12 @@
 """Render the report as a self-contained HTML page and as a mail body, with Jinja templates (shell)."""
 
 import datetime as dt
+import re
 from pathlib import Path
 from typing import Any
 
 import jinja2
+import jinja2.ext
 import numpy as np
 
 from cfa.reports.figures.strip import SHADES, merge_runs, shade, strip, strip_title
@@ -23,6 +25,10 @@ from fivenines_core.model.plain_text import one_line, shorten
 PAGE_ROWS = 1000
 MAIL_ROWS = 10
 """The maximum number of rows per list in the mail, because Gmail clips long messages."""
+
+_INDENTATION = re.compile(r"^ +", re.MULTILINE)
+_BREAKS_NEXT_TO_TAG = re.compile(r"(?<=>)\n+|\n+(?=<|\{[%#])")
+_ENDS_OF_OUTPUT_LINES = ("</tr>", "</p>", "</li>", "</h1>", "</h2>", "</h3>", "</section>")
 
 
 def render(
@@ -80,10 +86,32 @@ def render_mail_body(report: Report, link: str) -> tuple[str, str]:
     return text, html
 
 
+class _CompactHtml(jinja2.ext.Extension):
+    """Keeps the layout of the HTML templates out of the output, because Gmail clips long messages.
+
+    Indentation is removed, and so are line breaks next to an HTML tag or a Jinja statement, except after a row, a
+    paragraph and the like. A template that needs a space at such a break writes ``{{ " " }}``.
+    """
+
+    def preprocess(self, source: str, name: str | None, filename: str | None = None) -> str:  # noqa: ARG002
+        """Return the source to compile. That of the text mail stays as it is."""
+        if name and name.endswith(".txt.j2"):
+            return source
+        return _BREAKS_NEXT_TO_TAG.sub(_hide_line_breaks, _INDENTATION.sub("", source))
+
+
+def _hide_line_breaks(breaks: re.Match[str]) -> str:
+    """Put line breaks into a Jinja comment. Deleting them would change the line numbers in tracebacks."""
+    if breaks.string.endswith(_ENDS_OF_OUTPUT_LINES, 0, breaks.start()):
+        return breaks.group()
+    return "{#" + breaks.group() + "#}"
+
+
 def _environment(report: Report) -> jinja2.Environment:
     environment = jinja2.Environment(
         loader=jinja2.FileSystemLoader(Path(__file__).with_name("templates")),
         autoescape=jinja2.select_autoescape(["html.j2"]),
+        extensions=[_CompactHtml],
         trim_blocks=True,
         lstrip_blocks=True,
         undefined=jinja2.StrictUndefined,
