@@ -1,4 +1,9 @@
-"""Compare an HTTP response with its configured expectations (pure)."""
+"""Compare an HTTP response with its configured expectations (pure).
+
+:func:`verify_response` checks a finished response, and :func:`is_enough` decides whether to stop reading one early.
+``values`` fill the placeholders in an expectation, such as a token from an earlier step of the check. ``search`` runs a
+regular expression with a time limit.
+"""
 
 import gc
 import re
@@ -22,8 +27,8 @@ from fivenines_core.model.masking import MASK, SECRET_NAME, without_secrets
 
 _MAX_SHOWN_CHARS = 80
 _MAX_MASKED_CHARS = 2000
-_STREAM = re.compile(r"(?i)text/event-stream|multipart/x-mixed-replace|application/(x-ndjson|ogg)|audio/|video/")
-_DOCUMENT = re.compile(r"(?i)[^;]*[/+](html|xml|json)\s*(;|$)")
+_STREAM_TYPE = re.compile(r"(?i)text/event-stream|multipart/x-mixed-replace|application/(x-ndjson|ogg)|audio/|video/")
+_DOCUMENT_TYPE = re.compile(r"(?i)[^;]*[/+](html|xml|json)\s*(;|$)")
 
 
 class Mismatch(Exception):
@@ -31,7 +36,9 @@ class Mismatch(Exception):
 
     def __init__(self, reason: str, template: str, *parts: object) -> None:
         super().__init__(reason)
-        self.reason, self._template, self._parts = reason, template, parts
+        self.reason = reason
+        self._template = template
+        self._parts = parts
 
     def detail(self, secrets: Sequence[str]) -> str:
         """Describe the mismatch without ``secrets``."""
@@ -50,13 +57,18 @@ class Quoted(NamedTuple):
 
     def masked(self, secrets: Sequence[str]) -> str:
         """Return the start of the value, without secrets."""
-        start = _trimmed(self.value, iter(range(_MAX_MASKED_CHARS // 2)))
+        max_items = _MAX_MASKED_CHARS // 2  # an item and its separator take at least two characters
+        start = _trimmed(self.value, allowance=iter(range(max_items)))
         text = without_secrets(repr(start)[:_MAX_MASKED_CHARS], secrets, anywhere=True)
         return text if len(text) <= _MAX_SHOWN_CHARS else f"{text[:_MAX_SHOWN_CHARS]}…"
 
 
 def _trimmed(value: object, allowance: Iterator[int], depth: int = _MAX_SHOWN_CHARS) -> object:
-    """Return the start of a JSON value, with one item for each of ``allowance``. The whole would be slow to print."""
+    """Return the start of a JSON value, because the whole would be slow to print.
+
+    All levels share the iterator ``allowance``. Each item uses up one of its elements, so that its length limits the
+    total number of items. Lists and objects below ``depth`` levels are left empty.
+    """
     if isinstance(value, list):
         return [_trimmed(item, allowance, depth - 1) for item, _ in zip(value, allowance, strict=False) if depth]
     if isinstance(value, dict):
@@ -83,7 +95,9 @@ async def verify_response(
         await _verify_headers(request, response, values, search)
     if request.max_body_bytes < min(len(body), MAX_BODY_BYTES):
         raise Mismatch("body_too_large", "more than {} bytes", request.max_body_bytes)
-    if len(body) > MAX_BODY_BYTES and request.needs_body and await _start_suffices(request, response, values, search):
+    # A body that is too long to read in full still passes if its start meets the expectations.
+    is_cut_short = len(body) > MAX_BODY_BYTES
+    if is_cut_short and request.needs_body and await _start_suffices(request, response, values, search):
         return
     if request.needs_body:
         text = body_text(response.headers, body, request.max_body_bytes)
@@ -101,15 +115,15 @@ async def is_enough(request: HttpRequest, values: Values, response: Response, se
     if request.follow and response.status in REDIRECTS and "location" in response.headers:
         return True
     if response.status not in accepted_codes(request.expect_status):
-        return bool(response.body)
+        return bool(response.body)  # the probe has failed, whatever follows
     content_type = response.headers.get("content-type", "")
     if request.needs_body or request.needs_whole_body:
-        may_be_endless = is_late or not _DOCUMENT.match(content_type)
+        may_be_endless = is_late or not _DOCUMENT_TYPE.match(content_type)
         try:
             return may_be_endless and await _start_suffices(request, response, values, search)
         except SlowPattern:
             return True  # more text would not help, and the verdict then names the pattern
-    return _STREAM.match(content_type) is not None
+    return _STREAM_TYPE.match(content_type) is not None
 
 
 async def _start_suffices(request: HttpRequest, response: Response | Trace, values: Values, search: Search) -> bool:
@@ -153,7 +167,7 @@ def json_document(text: str) -> object:
 
 
 async def find_match(pattern: str, text: str, values: Values, search: Search) -> Match[str] | None:
-    """Fill the pattern and search for it. Raises :class:`SlowPattern`, which quotes no kept value."""
+    """Fill the pattern and search for it. Raises :class:`SlowPattern`, which quotes none of ``values``."""
     try:
         return await search(fill(pattern, values, re.escape), text)
     except PatternTooSlow as error:
@@ -163,8 +177,11 @@ async def find_match(pattern: str, text: str, values: Values, search: Search) ->
 async def _verify_headers(request: HttpRequest, response: Response | Trace, values: Values, search: Search) -> None:
     async def matches(name: str, pattern: str) -> bool:
         """Search the joined value of a repeated header, and each of its lines."""
-        value, lines = response.headers.get(name), (response.repeated_headers or {}).get(name, ())
-        for text in () if value is None else (value, *lines):
+        value = response.headers.get(name)
+        if value is None:
+            return False
+        lines = (response.repeated_headers or {}).get(name, ())
+        for text in (value, *lines):
             if await find_match(pattern, text, values, search):
                 return True
         return False
@@ -211,6 +228,7 @@ async def _verify_json(request: HttpRequest, document: object, values: Values, s
         condition = parse_condition(text)
         if not await condition.holds(document, values, partial(find_match, values=values, search=search)):
             actual = condition.actual(document)
-            is_secret = actual and isinstance(actual, str) and SECRET_NAME.search(condition.path.rpartition(".")[2])
+            _, _, field_name = condition.path.rpartition(".")
+            is_secret = actual and isinstance(actual, str) and SECRET_NAME.search(field_name)
             shown = MASK if is_secret else Quoted(actual)
             raise Mismatch("json_mismatch", "{} is {}, required: {}", condition.subject, shown, text)

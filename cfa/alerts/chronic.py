@@ -117,16 +117,20 @@ class ChronicRule(msgspec.Struct, array_like=True):
             deserves_page = self.test.deserves_page(allowed_ratio, sample_size, target.voters, service.quorum)
             self.test.failures = self.test.failures[-sample_size:]
             if self.alert is None:
-                first, *later = self.test.failures
-                self.alert = from_votes.new_alert(votes, "chronic", first.at)
-                # The alert starts at the first failure, so the successes since then count among its attempts.
-                self.alert.counts.attempts += sum(each.successes_before for each in later)
-                self.alert.counts.attempts += sum(each.successes_while_held for each in self.test.failures)
+                self.alert = self._alert_from_test(votes)
             is_first_page = deserves_page and self.alert.severity != "page"
             if is_first_page:
                 self.paged_share = self.alert.counts.failures / max(1, self.alert.counts.attempts)
             self._report(votes, "page" if deserves_page else "ticket", "chronic_failures", failure.target)
         self.apply_burn_rates(votes, failure.target)
+
+    def _alert_from_test(self, votes: ServiceVotes) -> Alert:
+        """Return an alert that starts at the test's first failure, with the successes since then among its attempts."""
+        first, *later = self.test.failures
+        alert = from_votes.new_alert(votes, "chronic", first.at)
+        alert.counts.attempts += sum(each.successes_before for each in later)
+        alert.counts.attempts += sum(each.successes_while_held for each in self.test.failures)
+        return alert
 
     def _report(self, votes: ServiceVotes, severity: Severity, reason: str, key: TargetKey) -> None:
         """Add the target to the alert, and fire it or raise it to a page. Create the alert if there is none."""
@@ -145,7 +149,7 @@ class ChronicRule(msgspec.Struct, array_like=True):
 
 
 def _follow_recovery(alert: Alert) -> None:
-    """Count the service as working once enough failures have not come. Its alert is watched for much longer."""
+    """Mark the service as working after enough successes in a row. Its alert stays open for much longer."""
     counts = alert.counts
     failure_share = counts.failures / max(1, counts.attempts - counts.successes_since)
     has_recovered = counts.successes_since * failure_share >= MISSING_FAILURES

@@ -1,8 +1,13 @@
 """Give a service one alert when its traffic fails, whether or not its checks fail too (pure).
 
-While traffic is involved, grouping sees only the *joint* alert. The rules for checks go on opening and ending their own
-alerts, which are then its *members* and have no incident. If one of those has paged first, the joint alert takes over
-its incident. It ends when every member and every failure of traffic has, apart from muted parts.
+*Traffic* is the service's real requests, as counted by a *source*: its servers, or clients such as a load balancer. A
+*part* is a tenant or a route. The detector reports the failures of traffic every ten seconds, in a *tick*. A failure is
+*due* once it deserves a page or a ticket. An *echo* is one source's failure of the whole service that only repeats the
+failed requests of the other source's failing parts. A *count* is the increase of a counter between two samples.
+
+While traffic is involved, only the *joint* alert is grouped into an incident. The rules for checks go on opening and
+ending their own alerts, which are then its *members* and have no incident. If one of those has paged first, the joint
+alert takes over its incident. It ends when every member and every failure of traffic has ended, apart from muted parts.
 """
 
 from collections.abc import Sequence
@@ -28,6 +33,7 @@ from fivenines_core.wire.marks import NEVER, Timestamp
 from fivenines_core.wire.traffic import FailingTraffic
 
 SEVERE_SHARE = 0.5
+"""From this share of failed requests on, a page gives a sustained failure as its reason, and not the error budget."""
 OUTLASTED_SECONDS = 30.0
 """So long after the checks have recovered, the latest counts no longer describe their outage."""
 
@@ -45,8 +51,11 @@ class JointRule(msgspec.Struct, omit_defaults=True):
     """The failing parts that the incident lists."""
     muted: MutedFailures = msgspec.field(default_factory=MutedFailures)
     coverage: Coverage = msgspec.field(default_factory=Coverage)
+    """The failures that the open page covers, as opposed to those that are news."""
     retrospect: Retrospect = msgspec.field(default_factory=Retrospect)
+    """All that has failed during the alert, for the message that resolves it."""
     ends: list[End] = []
+    """The reasons for which its failures have ended. They decide whether the service counts as recovered."""
     checks_up_since: Timestamp = NEVER
     """The latest recovery of a member."""
     last_count: Span | None = None
@@ -145,6 +154,7 @@ class JointRule(msgspec.Struct, omit_defaults=True):
             alert.traffic = replace(alert.traffic, further_parts=tuple(self.coverage.further_parts))
 
     def _add_signs(self, alert: Alert, report: TrafficReport, *, is_due: bool) -> None:
+        """Record which sources and parts fail. By these *signs* the outage is recognised if it returns."""
         signs = signs_of(report, self.parts)
         do_checks_fail = bool(alert.targets) and self.checks_up_since < (alert.unbroken_since or NEVER)
         if do_checks_fail:
@@ -154,7 +164,7 @@ class JointRule(msgspec.Struct, omit_defaults=True):
             self._record_failing(alert, members=())
             alert.add_signs(signs)
 
-    def _holding(self, alert: Alert) -> list[TrafficFailure]:
+    def _keeping_open(self, alert: Alert) -> list[TrafficFailure]:
         """Return the failures that keep the alert open. A page does not wait for what deserves only a ticket."""
         failures = self.muted.remaining(self.failures)
         if alert.severity == "page":
@@ -162,8 +172,8 @@ class JointRule(msgspec.Struct, omit_defaults=True):
         return failures
 
     def _failing(self, alert: Alert) -> list[TrafficFailure]:
-        """Return those of them that fail now. A burst counts before it has lasted only in an outage of the checks."""
-        failing = [failure for failure in self._holding(alert) if failure.is_failing]
+        """Return the alert's failures that are still going on. One that is not yet due counts only if checks fail."""
+        failing = [failure for failure in self._keeping_open(alert) if failure.is_failing]
         are_checks_failing = bool(alert.targets) and alert.recovered_at is None
         return [failure for failure in failing if failure.is_due or are_checks_failing]
 
@@ -196,9 +206,10 @@ class JointRule(msgspec.Struct, omit_defaults=True):
             alert.record_recovery(self._up_since(alert))
             if alert.returns:
                 self.coverage.told_at = None  # the flapping rule decides about the next failure
+        # The alert of a flapping service stays open for a while, to see whether this recovery lasts.
         is_watched_return = alert.returns is not None and now - self._up_since(alert) < alert.recovery_seconds
         reason = end_reason(self.ends)
-        if members or self._holding(alert) or (is_watched_return and reason == RECOVERED):
+        if members or self._keeping_open(alert) or (is_watched_return and reason == RECOVERED):
             return False
         if alert.traffic:
             still_muted = {failure.part for failure in self.failures if failure.is_muted and failure.is_failing}
@@ -209,6 +220,7 @@ class JointRule(msgspec.Struct, omit_defaults=True):
         return True
 
     def _record_failing(self, alert: Alert, members: Sequence[Alert]) -> None:
+        """Set whether the alert is failing, and over which time, from its traffic and ``members``."""
         spans = [(max(failure.since, alert.started_at), failure.until) for failure in self._failing(alert)]
         for member in members:
             if member.is_failing:
@@ -233,7 +245,10 @@ class JointRule(msgspec.Struct, omit_defaults=True):
             alert.down_span = fired[0].down_span
 
     def _update_scope(self, alert: Alert, failing_members: Sequence[Alert]) -> None:
-        """Set the scope of each failure, and the narrowest that holds them all. Traffic counts once it has lasted."""
+        """Set the scope of each failure, and the narrowest that holds them all. Traffic counts once it is due.
+
+        A *scope* is a set of labels that say what fails, such as the service and a zone.
+        """
         due = [failure for failure in self._failing(alert) if failure.is_due]
         scopes = [member.scope for member in failing_members]
         failing = [member.scope | {"endpoint": key.check} for member in failing_members for key in member.targets]
@@ -242,10 +257,11 @@ class JointRule(msgspec.Struct, omit_defaults=True):
             if any(failure.is_general for failure in due):
                 failing.append(scopes[-1])
             failing += [scope_of_part(alert.service, part) for part in self.parts]
+        # Counts lag behind probes. Traffic that still fails just after the checks have recovered keeps their scope.
         is_last_of_checks_outage = bool(alert.targets) and not failing_members
         if is_last_of_checks_outage or not scopes:
             return
-        # A check is listed once for each of its failing addresses.
+        # Remove duplicates: ``failing`` has a check once for each of its failing addresses.
         alert.failing = list({tuple(scope.items()): scope for scope in failing}.values())
         first = scopes[0]
         if all(scope == first for scope in scopes):

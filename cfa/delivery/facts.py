@@ -10,7 +10,12 @@ question here is whether an alert needs a page of its own. It does not in two ca
 alert counts how often it has called for a page, so ``told.pages == alert.pages`` means that the destination knows of
 the latest time. An alert is *pending* until its service has been down for long enough to page, and then it *fires*.
 
-``context.at`` is the time of day. ``context.now`` measures waits, and does not jump when the system clock is set.
+There are two clocks, and a time is compared only with others of the same clock:
+
+* ``context.now`` measures waits, and does not jump when the system clock is set. The times from which updates and
+  reminders wait are on this clock: ``record.sent_at``, ``told.at`` and ``told.reminded_at``.
+* ``context.at`` is the time of day. So are all other times, such as ``alert.changed_at`` (when the alert last paged or
+  entered its phase), ``alert.released_at`` (when its mute ended) and ``told.page_sent_at``.
 """
 
 from typing import NamedTuple

@@ -1,7 +1,16 @@
 """Decide which pages to ask PagerDuty about, and which alerts an acknowledgement there covers (pure).
 
 An acknowledgement is read up to half a minute after it was given, and PagerDuty goes on showing it whatever happens
-next. So it counts like a tap on the link of the last message that its page had by then, and covers nothing newer.
+next. So it covers only what the page's last message had said by then, as that message's acknowledgement link would.
+
+An *alert* is one service's problem within an incident. An incident can page several times, and several alerts can share
+a page. PagerDuty knows each page by a key, whose *suffix* gives the page's number. ``tracked`` has the incident's alerts
+as they are now, and a ``record`` for each destination: ``held`` lists the suffixes that are open there, and ``told`` is
+an alert as it was last reported, with an *entry* for each key that it is under. ``alert.pages`` and ``alert.changes``
+are counters, so a higher number than was reported means news.
+
+A *return* is a failure soon after a recovery. An alert is *released* when its mute ends. ``renames`` gives the current
+name of a service that has been renamed since a message.
 """
 
 from collections.abc import Sequence
@@ -71,7 +80,7 @@ def last_message_seen(
 
 
 def covered_services(page: Page, seen: Notification, tracked: TrackedIncident, renames: Renames) -> list[str]:
-    """Return the unacknowledged services that somebody has taken who acknowledged a page after the message ``seen``."""
+    """Return the unacknowledged services that are covered if ``page`` was acknowledged after the message ``seen``."""
     known = {renames.name(told.service): told for told in seen.told if told.is_open}
     listed = {renames.name(each.service) for each in seen.incident.affected if each.until is None}
     covered = []

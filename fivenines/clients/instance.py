@@ -1,4 +1,4 @@
-"""What a command must know of an instance's settings in order to talk to it (shell).
+"""Define the few settings that a command needs in order to connect to an instance (shell).
 
 Importing the configuration's models takes longer than all the rest of such a command. ``fivenines up`` therefore saves
 these few settings in its note (:mod:`fivenines.clients.running`), from where they can be read without the models.

@@ -37,7 +37,7 @@ class ReloadRequest(msgspec.Struct, frozen=True):
 
 
 class Comparison(msgspec.Struct, frozen=True):
-    """How the settings of one process differ from its file.
+    """The differences between the settings that one process runs with and those in its file.
 
     ``changed`` lists the keys, and ``problems`` the reasons why a reload cannot apply the file. If the process runs the
     alarm engine, ``paging`` says for the digest of each destination in effect whether an outage can page it.

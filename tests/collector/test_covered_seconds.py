@@ -1,4 +1,4 @@
-"""Each count says for which time it stands."""
+"""Each count says over how many seconds its requests were made."""
 
 import json
 import time
@@ -27,7 +27,7 @@ def test_a_single_second_is_not_sent_because_an_older_collector_would_refuse_it(
     assert decode_batch(encode_batch(batch_covering(15))).readings[0].covered_seconds == 15
 
 
-@pytest.mark.parametrize("seconds", [0, 1.5, 86_401])
+@pytest.mark.parametrize("seconds", [0, 1.5, 86_401], ids=["zero", "a fraction", "more than a day"])
 async def test_an_impossible_time_is_refused(client, seconds):
     status, body = await client.post(batch_covering(seconds))
     assert status == 400
@@ -41,14 +41,17 @@ def test_a_page_covers_the_time_since_its_replicas_last_stored_page():
         page = f'process_start_time_seconds {started_at}\nshop_requests_total{{code="200"}} {count}\n'
         return [reading.covered_seconds for reading in ledger.read(page, **options).by_part]
 
-    assert covered(100, 10) == covered(200, 10) == []
-    assert covered(100, 11) == [4]
-    assert covered(100, 12, is_written=False) == [2]
-    assert covered(100, 13) == [4]
+    # Two replicas answer at one address, and differ in their start times. Each read comes 2 s after the previous one.
+    first, second = 100, 200
+    assert covered(first, count=10) == covered(second, count=10) == []  # nothing to compare with yet
+    assert covered(first, count=11) == [4]  # its last page was two reads ago
+    assert covered(first, count=12, is_written=False) == [2]
+    assert covered(first, count=13) == [4]  # the page that was not stored does not count
     ledger.at += 60  # missed scrapes
-    assert covered(200, 50) == [68]
+    assert covered(second, count=50) == [60 + 4 * 2]  # the gap, and four reads
     ledger.at += 60
-    assert covered(ledger.at - 5, 3) == [7]  # a restart
+    restarted_at = ledger.at - 5
+    assert covered(restarted_at, count=3) == [5 + 2]  # only the time since the restart
 
 
 def test_remote_write_dates_a_new_series_by_the_samples_of_the_others():
@@ -59,12 +62,15 @@ def test_remote_write_dates_a_new_series_by_the_samples_of_the_others():
         point = mapper.to_stream_point(labels, RemoteSample(at * 1000, at))
         covered.append(tracker.covered_seconds(point))
         tracker.apply(point)
+    # Series "200" covers the gaps between its own samples. The new "500" at 1215 goes back to the sample at 1200.
     assert covered[1:] == [200, 15, 15, 15]
 
 
 def test_after_a_restart_failures_are_not_spread_over_the_time_in_which_their_counter_stood_still():
+    # The collector stored its last point at second 4000, and restarted at 4005. Failures last rose at second 1000.
     known = [LastPoint(digest_of(name), at * SECOND_NS, 0, (1,)) for name, at in (("bad", 1000), ("good", 4000))]
     tracker = StreamTracker(10, born_ns=4005 * SECOND_NS, known=known)
     point = StreamPoint(stream="good", source="web", at_ns=4010 * SECOND_NS, values=(9,))
     assert tracker.covered_seconds(point) == 10
-    assert tracker.covered_seconds(replace(point, stream="bad")) == 70
+    # The failures go back one usual reporting interval of 60 s before second 4000, and not to second 1000.
+    assert tracker.covered_seconds(replace(point, stream="bad")) == 60 + 10

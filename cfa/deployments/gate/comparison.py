@@ -4,7 +4,8 @@ A version is "worse", and is rolled back, only if it clearly misses the objectiv
 baseline. The baseline is the other versions running at the same time, or the service before the deployment.
 
 Each source of counts (canaries, servers, storage nodes) is compared separately. Counts come in slots of five seconds
-from :mod:`cfa.statistics.versions`.
+from :mod:`cfa.statistics.versions`. A request is *named* if its response said which version served it. ``Events`` has
+a row for each slot, with the number of bad requests and of all requests.
 """
 
 from collections.abc import Mapping
@@ -31,7 +32,10 @@ TIMES_WORSE = 2
 Significance alone is not enough, because under heavy traffic even a tiny difference is significant.
 """
 JUST_BEFORE_SLOTS = 3
+"""The last slots with requests before the deployment, which show whether the service was failing already."""
 BASELINE_QUANTILE, MIN_SLOW_LIMIT_MS = 0.95, 100
+_BAD, _TOTAL = 0, 1
+"""The columns of ``Events``."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -69,10 +73,16 @@ class VersionComparison:
 
     def default_latency_objective(self) -> SlowObjective | None:
         """Derive a latency objective for a service that has none: slow is twice the baseline's 95th percentile."""
-        within = (self._before if self._before.any() else self._others)[:, :UNTIMED].sum(axis=0).cumsum()
-        baseline_ms = (*LATENCY_BOUNDS_MS, np.inf)[int(np.searchsorted(within, BASELINE_QUANTILE * within[-1]))]
+        baseline = self._before if self._before.any() else self._others
+        responses_up_to_bucket = baseline[:, :UNTIMED].sum(axis=0).cumsum()
+        responses = responses_up_to_bucket[-1]
+        quantile_bucket = int(np.searchsorted(responses_up_to_bucket, BASELINE_QUANTILE * responses))
+        baseline_ms = (*LATENCY_BOUNDS_MS, np.inf)[quantile_bucket]
+        # Latencies are counted in buckets, so the limit is rounded up to a bucket's bound.
         limits = [bound for bound in LATENCY_BOUNDS_MS if bound >= max(2 * baseline_ms, MIN_SLOW_LIMIT_MS)]
-        return SlowObjective(limit_ms=limits[0], objective=BASELINE_QUANTILE) if limits and within[-1] else None
+        if not limits or not responses:
+            return None
+        return SlowObjective(limit_ms=limits[0], objective=BASELINE_QUANTILE)
 
     def evaluate(self, allowed: float, limit_ms: float | None = None) -> GateFinding:
         """Evaluate the version's errors, or its latency if ``limit_ms`` is given.
@@ -83,31 +93,43 @@ class VersionComparison:
         named, unnamed, others, before = (
             _bad_and_total(counts, limit_ms) for counts in (self._named, self._unnamed, self._others, self._before)
         )
-        charged = unnamed[:, [0, 0]] * (limit_ms is None) if self.saw_version else unnamed
+        if not self.saw_version:
+            charged = unnamed  # this source has nothing else to measure the version by
+        elif limit_ms is None:
+            charged = unnamed[:, [_BAD, _BAD]]  # only the failures, so they are also the total
+        else:
+            charged = np.zeros_like(unnamed)  # a slow response is a success
         bad, total = _sums(named + charged)
-        baseline_bad, baseline_total = _sums(others if others[1:].any() else before)
+        others_still_run = others[1:].any()  # the first slot holds the restart itself
+        baseline_bad, baseline_total = _sums(others if others_still_run else before)
         finding = GateFinding(
             source=self._source,
             limit_ms=limit_ms,
             allowed=round(allowed, 12),
             bad=bad,
             total=total,
-            unnamed=_sums(charged)[0],
-            baseline="other versions" if others[1:].any() else "before",
+            unnamed=_sums(charged)[_BAD],
+            baseline="other versions" if others_still_run else "before",
             baseline_bad=baseline_bad,
             baseline_total=baseline_total,
             result="over objective" if evidence_above(bad, total, allowed) >= SUSPECT else "ok",
         )
-        # Failures are reported sooner than successes, so the present slot looks worse than it is.
+
+        # First compare with the other versions. Failures are reported sooner than successes, so the present slot looks
+        # worse than it is, and ``[:-1]`` leaves it out.
         if _breaches(named[:-1], allowed, others) and evidence_worse(named[:-1], others[:-1]) >= WORSE:
             return replace(finding, result="worse")
-        alone = (named + unnamed)[:-1][self._rollout.alone[self._rollout.start : -1]]
-        just_before = before[before[:, 1] > 0][-JUST_BEFORE_SLOTS:]
+
+        # Then compare with the time before. In the slots in which the version ran alone, all requests were its own.
+        ran_alone = self._rollout.alone[self._rollout.start : -1]
+        alone = (named + unnamed)[:-1][ran_alone]
+        had_requests = before[:, _TOTAL] > 0
+        just_before = before[had_requests][-JUST_BEFORE_SLOTS:]
         if _breaches(alone, allowed, before, just_before, others):
-            earlier = _sums(before)
-            if evidence_worse(np.array([_sums(alone)]), np.array([earlier])) >= WORSE:
+            bad_before, total_before = _sums(before)
+            if evidence_worse(np.array([_sums(alone)]), np.array([(bad_before, total_before)])) >= WORSE:
                 return replace(
-                    finding, result="worse", baseline="before", baseline_bad=earlier[0], baseline_total=earlier[1]
+                    finding, result="worse", baseline="before", baseline_bad=bad_before, baseline_total=total_before
                 )
         return finding
 
@@ -129,7 +151,7 @@ def _breaches(candidate: Events, allowed: float, *baselines: Events) -> bool:
     """Return whether the version clearly misses the objective, beyond one burst, and far more than each baseline."""
     bad, total = _sums(candidate)
     return (
-        int(np.count_nonzero(candidate[:, 0])) >= BAD_SLOTS
+        int(np.count_nonzero(candidate[:, _BAD])) >= BAD_SLOTS
         and evidence_above(bad, total, allowed) >= BREACH
         and all(
             bad * baseline_total >= TIMES_WORSE * baseline_bad * total

@@ -23,7 +23,7 @@ from fivenines_core.wire.series import FeedEntry, Reading
 
 
 class CheckFinding(msgspec.Struct, frozen=True, kw_only=True, gc=False):
-    """What one canary host found with the probes of one check that it started in one whole ``second``."""
+    """The results of the probes of one check that one canary host started in one whole ``second``."""
 
     subject: Subject
     host: str

@@ -10,13 +10,21 @@ from cfa.delivery import commit
 from fivenines.commands.running import incident_lines
 from fivenines.practice.simulated_store.loop import VirtualLoop
 
+CHANGE_AT = 22.5
+STOP_AT = 29.5
+# The seconds at which polls are expected: six in a row after the start or a change, and otherwise every tenth.
+AFTER_START = range(6)
+AT_REST = (10, 20)
+AFTER_CHANGE = range(23, 29)
+EVERY_SECOND = list(range(30))
+
 
 @pytest.mark.parametrize(
     ("services", "level", "expected"),
     [
-        (["shop"], logging.INFO, [*range(6), 10, 20, *range(23, 29)]),
-        (["shop"], logging.WARNING, [*range(30)]),
-        ([], logging.INFO, [*range(30)]),
+        (["shop"], logging.INFO, [*AFTER_START, *AT_REST, *AFTER_CHANGE]),
+        (["shop"], logging.WARNING, EVERY_SECOND),
+        ([], logging.INFO, EVERY_SECOND),
     ],
     ids=["own services", "changes are not logged", "demo"],
 )
@@ -29,11 +37,10 @@ def test_polls_are_skipped_only_while_a_change_would_be_noticed(monkeypatch, cap
 
     async def run():
         loop, stop = asyncio.get_running_loop(), asyncio.Event()
-        loop.call_later(22.5, commit.logger.info, "opened")
-        loop.call_later(29.5, stop.set)
-        await incident_lines.print_incident_changes(
-            SimpleNamespace(config=SimpleNamespace(services=services)), 0, stop, print
-        )
+        loop.call_later(CHANGE_AT, commit.logger.info, "opened")
+        loop.call_later(STOP_AT, stop.set)
+        reloader = SimpleNamespace(config=SimpleNamespace(services=services))
+        await incident_lines.print_incident_changes(reloader, since=0, stop=stop, say=print)
 
     monkeypatch.setattr(incident_lines, "_poll", poll)
     with asyncio.Runner(loop_factory=VirtualLoop) as runner:
