@@ -11,6 +11,7 @@ import itertools
 from collections import deque
 from collections.abc import Iterable
 from dataclasses import dataclass
+from typing import Final
 
 KEPT_GOOD = 8192
 KEPT_OTHERS = 8192
@@ -23,7 +24,7 @@ LOOKUPS_PER_SECOND = 10
 
 Entry = tuple[int, str, float, int, str, float]
 """The router's id, the client's id, arrival (UTC epoch seconds), HTTP status (0: in flight), error, and seconds taken."""
-_ARRIVAL_COLUMN = 2
+_ARRIVAL_COLUMN: Final = 2
 _ROUTER_ID_DIGITS = 52
 
 

@@ -9,7 +9,7 @@ with its kind.
 import asyncio
 from collections.abc import Callable, Iterable, Sequence
 from itertools import takewhile
-from typing import TypeVar
+from typing import Final, TypeVar
 
 import msgspec
 
@@ -21,7 +21,7 @@ from cluster.storage.system_rows import beside, item_beside
 from cluster.transactions import intents, records
 
 T = TypeVar("T")
-_SORT_KEY = 2
+_SORT_KEY: Final = 2
 """The index of the sort key in a place."""
 _UNRESOLVED = "the outcome of a transaction on the item is not known yet"
 
