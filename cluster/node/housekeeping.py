@@ -1,4 +1,8 @@
-"""A storage node's periodic work: commit its items, make them durable, and drop unneeded log entries (shell)."""
+"""A storage node's periodic work: commit its items, make them durable, and drop unneeded log entries (shell).
+
+A *group* is a partition's replication group, and an LSN is an entry's position in its log. The log has a disk budget,
+which is *tight* when so much of it is used that fewer entries than usual are kept for followers.
+"""
 
 import asyncio
 import logging

@@ -74,6 +74,7 @@ class Splitter:
     def take_routes(self, tables: Sequence[Table]) -> None:
         """Record the current table definitions, and start or stop working on splits."""
         self._tables = {table.id: table for table in tables}
+        # An unrouted partition is a child that is not published yet, or a parent that is not retired yet.
         if any(table.unrouted for table in tables):
             self._has_splits.set()
         else:
@@ -187,6 +188,7 @@ class Splitter:
 def _has_caught_up(parent: HostedGroup, request: WhatToCopy) -> bool:
     """Return True if one more step would complete the child's copy."""
     progress, replica = request.progress, parent.replica
+    # The child is not ready if it has not begun, still has rows to copy, or needs log entries that are truncated.
     if progress is None or progress.after is not None or progress.lsn + 1 < replica.first_lsn:
         return False
     _, reached_lsn = copying.tail(parent, progress.lsn)

@@ -2,6 +2,10 @@
 
 An *intent* is a prepared write that locks its item. A transaction's *record*, stored under the client's token, says
 whether it committed. Each partition's leader looks for overdue intents, and applies or drops them as the record says.
+
+An *attempt* is one try at a transaction. A :class:`Vote` identifies one of its intents, by the table, the item's key
+hash and a *stamp*: the id that the leader gave to the intent when it prepared it. A committed record lists the votes of
+the intents to apply.
 """
 
 import asyncio
@@ -83,6 +87,7 @@ class TransactionRecovery:
         participant = group.requests.participant
         with self._handling_errors(group):
             record = participant.rows.read(place, records.Record) if group.serves() else None
+            # The votes are passed twice: as the intents to finish, and as those of them that committed, which is all.
             if record is not None and await self._coordinator.finish(record.attempt, record.votes, record.votes):
                 await participant.expire(place, record)
             else:

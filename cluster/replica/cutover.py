@@ -44,7 +44,11 @@ class Cutover:
         """The seal is proposed, and not decided yet."""
 
     def stage(self) -> Stage:
-        """Return the current stage, and update ``clear``. The result is exact on a leader; a follower may be behind."""
+        """Return the current stage, and update ``clear``.
+
+        The result is exact on a leader that has its lease and has applied all that earlier leaders committed. A
+        follower or a newly elected leader may be behind.
+        """
         if self.clear:
             return Stage.SERVING
         group = self._group

@@ -219,7 +219,7 @@ class HostedGroup:
         return not self.stopped and self.replica.holds_lease(self._clock())
 
     def is_warm(self) -> bool:
-        """Return True if it has caught up with its group, so that eventual reads are no older than usual."""
+        """Return True if it may serve eventual reads: it has caught up once, or was opened ``WARMING_SECONDS`` ago."""
         if not self._warm:
             heard = self._heard_committed
             caught_up = self.leads() or (heard is not None and self.replica.applied_lsn >= heard)
@@ -257,8 +257,8 @@ class HostedGroup:
     async def propose(self, payload: bytes, *, must_serve: bool = True) -> Decision:
         """Propose ``payload`` for the log, and wait for the decision.
 
-        It is rejected unless this replica :meth:`serves`. Splits and scrubs pass ``must_serve=False``, and need only a
-        leader.
+        A running replica rejects it unless it :meth:`serves`. Splits and scrubs pass ``must_serve=False``, and need
+        only a leader. A proposal that is made after :meth:`close` may never get a decision.
         """
         future, then = _future()
         self.propose_then(payload, then, must_serve=must_serve)

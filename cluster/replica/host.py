@@ -95,7 +95,7 @@ class Group(Protocol):
         ...
 
     def is_warm(self) -> bool:
-        """Return True if eventual reads are no older than usual."""
+        """Return True if it may serve eventual reads: since it was opened, it has caught up or waited long enough."""
         ...
 
     async def propose(self, payload: bytes) -> Accepted | Rejected:

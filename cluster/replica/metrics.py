@@ -150,7 +150,7 @@ class NodeMetrics:
             registry=self.registry,
         )
         self.archive = ArchiveCounts(self.registry)
-        # prometheus_client leaves a Gauge for constant labels to us: one sample that is always 1.
+        # The version, node and zone are exported as the labels of one gauge, whose value is always 1.
         self.registry.register(_Build(node, zone))
         self.registry.register(_Groups(views))
         ProcessCollector(registry=self.registry)

@@ -60,7 +60,10 @@ from cluster.storage.table import CorruptItem, Page, TableDamaged
 
 Writes = WriteItem | Overwrite
 ANSWER_SECONDS = 0.1
-"""A request stops waiting this long before its deadline, so that the response still reaches the router."""
+"""Waits with a timeout end this long before the request's deadline, so that the response still reaches the router.
+
+A plain write has no timeout while it waits for its key's lock or for the commit.
+"""
 REPAIR_BATCH_ROWS = 100
 """When a read of many items finds a damaged row, this many rows after it are checked and repaired too."""
 
@@ -340,6 +343,7 @@ class Requests:
             self._intents.must_be_free(body.key)
         position = key_hash(body.key.partition_key)
         stored = self._node.items.get(self._group.name, position, body.key)
+        # A ``blind`` write does not depend on the stored item. ``shows`` asks for the old and new item in the response.
         request = body.request
         try:
             result = self._evaluate(request, self._group.table, None if request.blind else _decode(stored))

@@ -51,7 +51,8 @@ def begin(
 
     ``committed`` is each voter's commit position. ``provisional`` means that the last entry is a membership change. The
     leader then only commits it and resigns, so that the new members hold an election. It gets no lease meanwhile,
-    because a quorum of the old members may not overlap a quorum of later ones.
+    because a quorum of the old members may not overlap a quorum of later ones. The exception is a leader without peers:
+    its lease never ends, but it too serves nothing while it is provisional.
     """
     if entries:
         state.log.replace(entries)

@@ -56,9 +56,10 @@ def storage(members: Members) -> tuple[str, ...]:
 
 
 def differ_by_one(before: Members, after: Members) -> bool:
-    """Return True if exactly one member was added, removed or made a storage replica, and one that can lead remains.
+    """Return True if exactly one member was added, removed or changed, and one that can lead remains.
 
-    Whether a member has the items makes no difference to quorums.
+    A changed member stays on its node, but has another zone, or turns from a log replica into a storage replica or
+    back. Whether a member has the items makes no difference to quorums.
     """
     old, new = set(before), set(after)
     one_changed_kind = len(old ^ new) == 2 and set(names(before)) == set(names(after))

@@ -217,7 +217,7 @@ class Replica:
         return lead is not None and lead.lease.valid(at)
 
     def health(self, at: float) -> Health | None:
-        """Return the health of the nodes that get the leader's log, or None unless this replica may change the members."""
+        """Return the health of the nodes that get the leader's log, or None unless :meth:`may_serve_strong_read`."""
         state = self._state
         lead = state.lead
         if lead is None or not leading.established(state, lead, at):
@@ -246,7 +246,7 @@ class Replica:
 
     @property
     def config_lsn(self) -> int:
-        """The LSN of the latest committed membership change (0: the first members, or those of a snapshot)."""
+        """The LSN of the committed change or the snapshot that set the current members, or 0 for the first members."""
         return self._state.config_lsn
 
     @property

@@ -44,7 +44,7 @@ class Waiting(msgspec.Struct, frozen=True, gc=False):
     """
 
     token: int
-    """The serial number of the latest Append (disk write)."""
+    """The serial number of the Append (disk write) that this work waits for."""
     first: int = 0
     to: str = ""
     message: Message | None = None
@@ -115,7 +115,7 @@ class State:
         self.canvass: Canvass | None = None
         self.campaign: Campaign | None = None
         self.effects: list[Effect] = []
-        self.token = 0
+        self.token = 0  # the serial number of the latest Append
         self.promise_token = 0
         """The token of the Append that wrote the latest promise."""
         self.waiting: deque[Waiting] = deque()

@@ -63,6 +63,7 @@ class FastPath:
                 then(None)
             else:
                 error = self._error_for(node, partition, outcome)
+                # A refusal here is throttling, which is final. After other errors an eventual read tries elsewhere.
                 then(error if strong or isinstance(outcome, Refused) else None)
 
         patience = self._timeout_seconds if strong else EVENTUAL_SECONDS

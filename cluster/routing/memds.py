@@ -75,7 +75,10 @@ class MemDs:
         return Refused(ErrorKind.INTERNAL, "not a request for MemDS")
 
     def table(self, name: str) -> Table | None:
-        """Return a table, even one that clients cannot see because this region is only its witness."""
+        """Return a table, even one that clients cannot see because this region is only its witness.
+
+        A *witness* region takes part in a global table's consensus, but does not serve the table to clients.
+        """
         return self._table_of.get(name)
 
     def names(self) -> set[str]:

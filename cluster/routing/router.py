@@ -123,7 +123,7 @@ class RouterBack:
         )
 
     async def create_table(self, table: Table) -> Table:
-        """Let autoadmin place its partitions and add it to the catalogue, and wait until every partition has a leader."""
+        """Add the table to the catalogue, whose leader places its partitions, and wait until each has a leader."""
         if table.indexes:
             self._hub.formats.require("secondary indexes")
         if table.deletion_protection:
@@ -156,9 +156,10 @@ class RouterBack:
                 return
 
     async def definition(self, name: str, *, at: float) -> Table | None:
-        """Return the table as the catalogue's leader has it; from the cache while that does not answer.
+        """Return the table as the catalogue's leader has it, or from the cache if that leader does not answer.
 
-        A settled table that was never changed always comes from the cache, so probing it does not depend on the catalogue.
+        A table that is older than ``catalogue.CREATE_SECONDS`` and was never changed always comes from the cache, so
+        probing it does not depend on the catalogue.
         """
         cached = await self.table(name)
         if cached is not None and cached.version == 0 and at - cached.created_at > catalogue.CREATE_SECONDS:

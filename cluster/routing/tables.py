@@ -87,7 +87,7 @@ class TableCache:
             self._schedule_batch()
         if isinstance(answer := await waiting, LookedUp):
             return answer.tables[name]
-        # An older zone's MemDS takes no batches.
+        # During an upgrade, a MemDS of the older release cannot read batches, so ask for this table alone.
         if self._hub.formats.behind and isinstance(answer := await self._ask(WhatTable(name)), TableNow):
             self.put(answer.table, name=name)
             return answer.table
@@ -127,6 +127,7 @@ class TableCache:
 
     async def all(self) -> tuple[Table, ...]:
         """Return every table; raises UNAVAILABLE."""
+        # The version -1 says that no routes are known here, so that MemDS sends them all.
         answer = await self._ask(WhatRoutes(-1))
         if not isinstance(answer, Routes):
             raise StoreError(ErrorKind.UNAVAILABLE, "no routes are known")

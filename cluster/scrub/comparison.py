@@ -58,5 +58,6 @@ def suspicious(prints: Mapping[str, Iterable[Print]], upto: int) -> tuple[Positi
 def _suspicious(prints: list[Print | None], upto: int) -> bool:
     if any(found is not None and not found.sound for found in prints):
         return True
+    # None stands for a replica that lacks the row, and counts as a version of its own.
     seen = {found and (found.lsn, found.checksum) for found in prints if found is None or found.lsn <= upto}
     return len(seen) > 1

@@ -15,9 +15,9 @@ from cluster.storage.records import item_checksum
 from cluster.storage.system_rows import position_of
 
 BUCKET_SHIFT = 56
-"""The top eight bits of a key's hash are its bucket, so a ninth of the ring has about 28 buckets."""
+"""The top eight bits of a key's hash are its bucket, so the whole ring has 256 buckets."""
 _DIGEST_BYTES = 16
-# Signed where SQLite's integers are: a damaged row may hold any of them.
+# The LSN and the checksum are packed as signed 64-bit integers, because a damaged row may hold any SQLite integer.
 _HEAD = struct.Struct(">QIIqqI")
 
 

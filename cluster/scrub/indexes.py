@@ -42,6 +42,7 @@ class IndexUpkeep:
 
     def _step(self) -> float | None:
         """Do one slice. Returns the pause before the next, or None when all is done."""
+        # A build is one index of one replication group. Its cursor is None once the backfill is complete.
         unfinished = [build for build in self._rows.builds() if build.cursor is not None]
         for build in unfinished:
             try:

@@ -83,6 +83,7 @@ class Schedule:
             return False
         standing.begun_at, standing.due_at = at, at + self.settings.every_seconds
         standing.scrubs += 1
+        # The hash of the name staggers the groups, so that they do not all read the archive in the same round.
         return (standing.scrubs + zlib.crc32(name.encode())) % self.settings.reference_every == 0
 
     def ended(self, name: str, found: GroupScrub, at: float) -> None:

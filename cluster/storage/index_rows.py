@@ -99,6 +99,7 @@ class IndexRows:
             build = stored.pop(index.id, None) or self._begin(number, index)
             ((cursor,),) = self._rows("SELECT cursor FROM index_builds WHERE build = ?", build)
             builds.append(Build(build, group, number, table, index, _decode_cursor(cursor)))
+        # The remaining builds belong to indexes that the table no longer has. A NULL group marks a build as retired.
         for build in stored.values():
             self._execute("UPDATE index_builds SET grp = NULL WHERE build = ?", (build,))
         self.forget(number)

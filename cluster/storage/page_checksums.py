@@ -139,7 +139,10 @@ def torn_mark(mark: bytes | None) -> bool:
 
 
 def inspect(log: bytes, mark: bytes | None) -> LogProgress | None:
-    """Return the sound extent of a log that is about to be opened, or None if the log is unneeded and must be removed.
+    """Check a log against its mark before SQLite opens it, and return its salts and its number of sound frames.
+
+    ``log`` and ``mark`` are the contents of the two files; ``mark`` is None if its file is missing. Returns None if the
+    log is unneeded and must be removed.
 
     Raises :class:`DatabaseDamaged` if durable frames are lost. If the mark is unreadable, any damaged frame of the
     current generation is assumed to have been durable.
@@ -151,18 +154,21 @@ def inspect(log: bytes, mark: bytes | None) -> LogProgress | None:
         return LogProgress()
     salts = log[_LOG_SALTS]
     if not _sound_log_header(log[:LOG_HEADER_BYTES]):
-        # Use the first frame's salts instead. If they are not the mark's, that generation ended before the header was
-        # written. If the mark counts no frames, none was copied yet: without the log the database is only a little out
-        # of date, as its applied log sequence numbers show. In both cases the log can be dropped.
+        # The header is damaged, so take the salts from the first frame. The log can be dropped in two cases:
+        # * The mark has other salts. The log was restarting, so all its frames are already in the database file.
+        # * The mark counts no frames, so no checkpoint has copied any. The database file is then consistent, though
+        #   out of date, and it records how far each replication group's entries were applied to it.
         salts = log[LOG_HEADER_BYTES + 8 :][:8]
         if marked is None or (marked.salts == salts and marked.durable_frames):
             raise DatabaseDamaged("the header of SQLite's log is damaged")
         return None
+    # A restart of the log writes the mark first. If the log still has other salts, all its frames were already copied.
     if marked is not None and marked.salts != salts:
         return None
     frames = 0
     for frame in _frames(log):
         if frame[_FRAME_SALTS] != salts or not sound_frame(frame):
+            # The mark exists but is unreadable, so this damaged frame of the current generation may have been durable.
             if marked is None and mark and frame[_FRAME_SALTS] == salts:
                 raise DatabaseDamaged(f"frame {frames + 1} of SQLite's log is damaged, and so is its mark")
             break

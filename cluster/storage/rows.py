@@ -149,6 +149,8 @@ def system_places(db: Any, number: int, kind: bytes, after: bytes, limit: int) -
     """Return the places of at most ``limit`` (-1: all) system rows of one kind, after the sort key ``after``."""
     source = f"items INDEXED BY {system_rows.INDEX} WHERE {system_rows.IS_SYSTEM}"
     query = f"SELECT hash, sk FROM {source} AND grp = ? AND sk > ? AND sk < ? ORDER BY sk LIMIT ?"  # noqa: S608 (constants)
+    # System rows hold the store's own state. Their sort keys begin with the kind, a single byte, so the next byte value
+    # is the upper bound.
     found = db.execute(query, (number, max(kind, after), bytes([kind[0] + 1]), limit))
     return [(hash_ + HALF_RING, b"", sk) for hash_, sk in found]
 

@@ -109,7 +109,10 @@ class ItemTable:
         self.indexes.define(group, self._ids[group], table)
 
     def drop(self, group: str, *, lazily: bool = False) -> None:
-        """Forget a group and its items. ``lazily`` leaves the rows to :meth:`sweep`, which versions before format 4 lack."""
+        """Forget a group and its items.
+
+        With ``lazily``, :meth:`sweep` deletes the rows later. Releases before data format 4 have no sweep.
+        """
         number = self._ids[group]
         drop_rows = RESERVE_NUMBER if lazily else "DELETE FROM items WHERE grp = ?"
         drop_group = "DELETE FROM groups WHERE id = ?"

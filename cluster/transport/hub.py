@@ -309,6 +309,7 @@ class Hub:
         zone = self._zone_of.get(frame.receiver, "")
         if zone == self.zone:
             # These are safe to deliver synchronously: a response only wakes its waiter, and ``at_once`` sends nothing.
+            # The kinds of response are ANSWER and the two after it, GONE and LOST.
             if frame.kind >= FrameKind.ANSWER or (frame.kind == FrameKind.ASK and frame.receiver in self._at_once):
                 self._arrive(frame)
             else:

@@ -103,6 +103,7 @@ class ZoneComponents:
     def _on_task_done(self, name: str, task: asyncio.Task[None]) -> None:
         if task.cancelled() or (error := task.exception()) is None:
             return
+        # ``split`` returns the matching errors and the rest. Reopen the node only if every error is a damaged table.
         if isinstance(error, BaseExceptionGroup) and error.split(TableDamaged)[1] is None:
             self._reopening[name] = asyncio.create_task(self._reopen(name))
         else:

@@ -37,6 +37,7 @@ class FaultActions:
         self._check(fault)
         if fault_id in self.installed:
             raise NotHere(409, f"there is a fault {fault_id} already; remove it first")
+        # A restart is over when this call returns, so it is not kept as an active fault.
         if fault.kind != FaultKind.RESTART:
             self._faults.add(fault_id, fault)
         for name in self._targets(fault):
