@@ -18,7 +18,10 @@ RENEW_SECONDS = 1.0
 EARLY_SECONDS = 0.01
 """The shortest pause before a router that has spent half of its tokens asks for more."""
 SHARE_GROWTH = 1.5
-"""A share of a table at its limit grows slowly, because a new server offers everything to the first router that asks."""
+"""The largest factor by which one grant can raise a router's share of a table that is at its limit.
+
+Growth is capped because a new server offers everything to the first router that asks.
+"""
 HOLD_SECONDS = 60.0
 """A last share is kept for this long. After that it says too little about where the traffic goes."""
 
@@ -66,6 +69,7 @@ class Allowance:
     def report(self, at: float) -> WantTokens | None:
         """Return a request for a new grant, if one is due. Pass the reply to :meth:`renew`."""
         grant, waited = self._grant, at - self._asked_at
+        # Ask early only if the grant is still valid and less than half of this router's tokens are left.
         if waited < RENEW_SECONDS:
             is_low = self._tokens < self._share * grant.level / 2 and self._used > 0
             if not is_low:

@@ -13,7 +13,7 @@ from cluster.contract.messages import Grant, WantTokens
 GRANT_SECONDS = 2.0
 """Granted tokens expire after this long."""
 EVEN_PART = 0.2
-"""This part is shared evenly, so that a quiet router can speed up. The rest follows demand."""
+"""The fraction of the bucket that routers share evenly, so that a quiet one can speed up. The rest follows demand."""
 PEAK_SECONDS = 10.0
 """A peak is the mean over this long."""
 

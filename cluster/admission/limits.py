@@ -27,6 +27,7 @@ def limit_of(table: Table, index: Index | None, access: Access, config: ClusterC
     most = _units_for(access, options.on_demand_limits)
     if most > 0:
         return Limit(table.id, name, access, Cause.MAX_ON_DEMAND, min(initial, most), most, ON_DEMAND_BURST_SECONDS)
+    # The account's quota does not apply to the store's internal tables, or to those in its configuration.
     if is_reserved(table, [configured.name for configured in config.tables]):
         return None
     return Limit(table.id, name, access, Cause.ACCOUNT, initial, max(initial, ACCOUNT_UNITS), ON_DEMAND_BURST_SECONDS)

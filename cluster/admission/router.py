@@ -108,6 +108,7 @@ class AdmittingRouter(RouterBack):
 
     def _try_admit(self, meter: Meter, refuse: Callable[[StoreError], None]) -> bool:
         if (refusal := self._admitter.refusal(meter)) is not None:
+            # A throttled request still counts as a hit in the table cache, which may refresh its entry.
             self._tables.hit(meter.table.name)
             refuse(refusal)
             return False

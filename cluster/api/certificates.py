@@ -93,6 +93,7 @@ def _ensure_all(paths: Paths, topology: Topology, now: datetime) -> None:
 
 def _names(endpoint: str, host: str, topology: Topology) -> list[x509.GeneralName]:
     names: list[x509.GeneralName] = [x509.DNSName(host)]
+    # A client that connects by IP address or to localhost gets the first endpoint's certificate.
     if endpoint == next(iter(topology.endpoint_hosts)):
         addresses = sorted({router.https.host for router in topology.routers} | {"127.0.0.1"})
         names += [x509.IPAddress(ipaddress.ip_address(address)) for address in addresses]

@@ -164,7 +164,7 @@ class Connection(asyncio.Protocol):
         self._known_head: KnownHead | None = None
         """An earlier request's head (request line and headers). A request that matches it skips the parser."""
         self._closing = False
-        self._in_head = True
+        self._in_head = True  # False only while a request's body is being read
         self._received = 0
         self.deadline = 0.0
         self._reset()
@@ -285,6 +285,7 @@ class Connection(asyncio.Protocol):
         if "transfer-encoding" in self._headers:
             return self._max_body_bytes
         length = self._headers.get("content-length", "0")
+        # A malformed or absurdly long Content-Length counts as over the limit, so that the request is refused.
         return int(length) if len(length) < 16 and length.isdecimal() else self._max_body_bytes + 1
 
     def on_body(self, body: bytes) -> None:

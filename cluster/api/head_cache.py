@@ -67,6 +67,7 @@ def _constant_parts(data: bytes, headers: dict[str, str]) -> tuple[tuple[bytes, 
     """Return the head's fixed pieces and the names of the varying headers between them, or None if it is unusual."""
     end = data.find(_END, 0, MAX_HEAD_BYTES)
     lines = data[:end].split(b"\r\n")
+    # A repeated header has several lines but one entry in ``headers``, so comparing the counts rules it out.
     if end < 0 or lines[0] != b"POST / HTTP/1.1" or len(lines) != len(headers) + 1:
         return None
     parts, varies = [lines[0]], []

@@ -8,7 +8,7 @@ from cluster.contract.admission import Throttled
 from cluster.contract.counters import Count, Counts, Durations, Times
 
 MAX_TABLES = 500
-"""More tables than this share the label "": whoever creates tables must not be able to fill the memory."""
+"""The most values of the ``table`` label, which bounds the memory. Further tables share the label ""."""
 _BUCKETS = (0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 2.5, 5.0)
 
 

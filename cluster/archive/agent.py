@@ -244,6 +244,7 @@ class ArchiveAgent:
         place = source.place
         data = await self._worker.run(lambda: segment.encode(place, entries))
         key = segment_key(chain.group, first)
+        # If the segment exists already, ``chain.taken()`` makes the next step compare it with the local log.
         if not await self._store.put_if_absent(key, data):
             chain.taken()
             return
@@ -309,6 +310,8 @@ class ArchiveAgent:
             check_manifest(manifest, segment.manifest(found, data), key=key)
 
     async def _on_missing_segment(self, source: Source, chain: Chain, *, held: bool) -> None:
+        # ``held`` is True if the local log still has the segment's first entry. ``chain.absent`` returns True only once
+        # that entry has been missing from both places for long enough to count as lost.
         if not chain.absent(held=held, at=self._clock()):
             return
         found = await take_inventory(self._store, chain.group)

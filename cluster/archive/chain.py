@@ -1,7 +1,8 @@
 """One replica's progress in archiving its group's log, with a method for each outcome of a step (pure).
 
 The *chain* is the group's sequence of archived segments. A segment holds consecutive log entries, which are numbered by
-log sequence number (LSN).
+log sequence number (LSN). To *seal* a segment is to encode and upload it, which the leader does when the segment is
+full or ``seal_seconds`` old. To *verify* one is to compare it with the local log.
 """
 
 from dataclasses import dataclass, field
@@ -23,23 +24,20 @@ GAP_PATIENCE = 6.0
 
 @dataclass(slots=True)
 class Chain:
-    """One replica's position in the chain. Times are monotonic seconds.
-
-    :class:`cluster.archive.decision.View` explains the fields that the two classes share.
-    """
+    """One replica's position in the chain. Times are monotonic seconds."""
 
     group: str
     limits: Limits
-    position: int | None = None
-    searched: int | None = None
+    position: int | None = None  # the last LSN that is archived and verified; None until the archive is searched
+    searched: int | None = None  # the local log's first LSN when the archive was last searched
     ceiling: int | None = None
     """The first LSN of a later segment: the next seal must not reach into it."""
-    found: bool = False
-    stopped: bool = False
+    found: bool = False  # True if the next segment is believed to be archived already
+    stopped: bool = False  # True if truncation has stopped, because the archive is damaged or differs from the log
     gap: bool = False
     """True if the archive lacks entries that no replica seems to have."""
-    not_before: float = 0.0
-    missing_since: float | None = None
+    not_before: float = 0.0  # no step is taken before this time
+    missing_since: float | None = None  # since when neither the archive nor this replica has had the next entry
     sealed: int = 0
     """The number of segments that this replica has archived or verified."""
     backlog: Backlog = field(default_factory=Backlog)
@@ -50,8 +48,13 @@ class Chain:
         return self.position or 0
 
     def view(self, *, leads: bool, first: int, committed: int, between: Between) -> View:
-        """Return the input of :func:`cluster.archive.decision.decide`."""
+        """Return the input of :func:`cluster.archive.decision.decide`.
+
+        The local log begins at LSN ``first`` and is committed up to ``committed``. ``between(a, b)`` returns its
+        entries from LSN ``a`` to ``b``.
+        """
         position = self.position or 0
+        # Find the LSN at which the next segment would end, and whether that segment has reached its size limits.
         end, full = self.backlog.cut(position, committed, between, self.limits)
         if self.ceiling is not None and position + 1 < self.ceiling <= end:
             end, full = self.ceiling - 1, True

@@ -63,6 +63,7 @@ def _walk(data: bytes) -> tuple[list[bytes], int]:
             raise Truncated(f"it ends at byte {len(data)}, after {max(0, len(found) - 1)} records")
         length, checksum = _RECORD.unpack_from(data, at)
         at += _RECORD.size
+        # A length of zero is the end mark, whose second field is the number of records instead of a checksum.
         if length == 0:
             if checksum != len(found) - 1:
                 raise ChecksumWrong(f"{len(found) - 1} records where {checksum} were sealed")

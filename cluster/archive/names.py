@@ -87,6 +87,7 @@ class Inventory:
         if snapshot is None:
             return None
         following = self.next_segment(position + 1)
+        # If segments resume at or before the snapshot's LSN, continue with the first of them.
         return snapshot if following is None or following > snapshot else following - 1
 
 

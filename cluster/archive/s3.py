@@ -66,7 +66,7 @@ class S3Store:
     def __init__(self, client: Any, *, bucket: str, prefix: str = "") -> None:
         self._client, self._bucket = client, bucket
         self._prefix = f"{prefix.strip('/')}/" if prefix.strip("/") else ""
-        self._overwrites: bool | None = None
+        self._overwrites: bool | None = None  # whether the store ignores If-None-Match; None until that is tested
 
     async def put_if_absent(self, key: str, data: bytes) -> bool:
         """See :class:`cluster.archive.store.ObjectStore`."""

@@ -64,7 +64,7 @@ class Zone:
     name: str
     routers: tuple[Router, ...]
     nodes: tuple[Node, ...]
-    memds: str
+    memds: str  # the name of the zone's in-memory metadata service
     transport: Address
     admin: Address
 
@@ -161,7 +161,11 @@ def build(config: ClusterConfig, *, single: bool) -> Topology:
 
 
 def gateways(config: ClusterConfig, *, single: bool) -> Topology:
-    """Build the network between regions. It has a zone ``REGION/ZONE`` for each zone, with one component so named."""
+    """Build the topology of the gateways, which carry the traffic between regions.
+
+    Each zone of each region appears as a zone named ``REGION/ZONE``, without routers or storage nodes. Its gateway has
+    the same name, and is stored in the ``memds`` field.
+    """
     zones = []
     for region in config.region_names:
         regional = config.model_copy(update={"region": region, "transport_port": config.gateway_port})

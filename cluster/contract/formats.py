@@ -11,14 +11,18 @@ from cluster.contract.store import ErrorKind, StoreError
 OLDEST = 2
 """Every supported version reads this format. Format 3 adds only a local SQLite index, which older versions keep up to date too."""
 NEWEST = 4
-"""Log entries with several changes, system rows, split partitions, and tables with indexes, regions or changed definitions."""
+"""The newest format.
+
+It adds log entries with several changes, system rows, split partitions, and tables with indexes, regions or changed
+definitions.
+"""
 _OLDEST_MESSAGES = frozenset((
     "Replicate", "RoutesChanged", "WantTable", "TableNow", "ReadItem", "ReadRange", "ReadPage", "WriteItem", "Overwrite",
     "FetchSnapshot", "HostReplica", "WhatDigest", "WhatPrints", "WhatRow", "DigestIs", "PrintsAre", "RowIs", "Damaged", "Hosting",
     "DropReplica", "NodeReport", "FleetNow", "MembersAre", "WhatRoutes", "WhatTable", "ItemIs", "ItemsAre", "Written",
     "ConditionFalse", "WriteInvalid", "SnapshotPart", "Routes", "NotLeader", "Refused",
 ))  # fmt: skip
-"""An older zone closes the connection on any other message."""
+"""The message types that every supported version knows. An older zone closes the connection on any other."""
 
 
 class ZoneBehind(StoreError):

@@ -8,7 +8,10 @@ bytes, so that only the router decodes them.
 * The *ring* is the range of the partition keys' hashes.
 * The *catalogue* is the internal table that holds each table's definition and *routes*: its partitions and their nodes.
 * *Autoadmin* is the control plane, which watches the nodes and moves replicas.
-* An *intent* is a transaction's prepared write, which locks its item.
+* An *intent* is a transaction's prepared write, which locks its item. Its *stamp* is the unique id of the prepare
+  that made it, and a *vote* records where the intent is, with that stamp.
+* In a *split*, two child partitions copy their parent's rows. The parent is then *sealed*, and never serves again.
+* A *scrub* compares a group's replicas with each other, to find damaged rows.
 """
 
 import msgspec
@@ -479,9 +482,10 @@ class WhatToCopy(Payload, frozen=True):
 
 
 class RowsToCopy(Payload, frozen=True):
-    """Bodies by place (None: deleted). ``final``: the parent is sealed, and nothing follows.
+    """One step of copying a parent to its child. In ``rows``, a body of None deletes the row.
 
-    Unless ``sliced_after`` is None, they include every row from there to ``progress.after``.
+    Unless ``sliced_after`` is None, ``rows`` includes every row from there to ``progress.after``. ``final`` is True if
+    the parent is sealed and no step follows.
     """
 
     rows: tuple[tuple[Position, bytes | None], ...]
@@ -515,7 +519,10 @@ class BeginTransaction(Payload, frozen=True):
 
 
 class DecideTransaction(Payload, frozen=True):
-    """Commit with ``votes``, abort (no votes), or abort if abandoned (None). Answered by :class:`TransactionIs`."""
+    """Decide the outcome of an attempt. Answered by :class:`TransactionIs`.
+
+    Non-empty ``votes`` ask to commit it, and an empty tuple to abort it. None aborts it only if it was abandoned.
+    """
 
     group: str
     attempt: Attempt
@@ -523,7 +530,7 @@ class DecideTransaction(Payload, frozen=True):
 
 
 class TransactionIs(Payload, frozen=True):
-    """There are ``votes`` only if the attempt has committed."""
+    """The state of a transaction's attempt. ``votes`` is empty unless the attempt has committed."""
 
     attempt: Attempt
     votes: tuple[Vote, ...]

@@ -27,6 +27,7 @@ def next_moves(tables: Sequence[Table], fleet: Mapping[str, FleetNode], before: 
     load = Counter(node for partition in groups.values() for node in partition.replicas)
     moves = list(_unfinished_moves(groups, load))
     healthy = [name for name, node in sorted(fleet.items()) if node.alive and not node.slow]
+    # Start no new move while any group is being healed, or has a replica on a dead or slow node.
     for partition in groups.values():
         if len(partition.replicas) < COPIES or partition.log_replicas or set(partition.replicas) - set(healthy):
             return moves

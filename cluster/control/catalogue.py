@@ -157,11 +157,14 @@ def evaluate(
     """
     if request.operation == "ChangeMembers":
         return _members_changed(request, old)
+    # A redefinition and a completion both arrive as CreateTable, so their parameters tell them apart. A redefinition
+    # has the key "completed" too, and must be tested first.
     if "expected" in request.parameters:
         return _redefined(request, old)
     if "completed" in request.parameters:
         if old is None or table_in(old).id != request.parameters["completed"]:
             raise StoreError(ErrorKind.NO_SUCH_TABLE, "no such table")
+        # Dropping ``_CREATING_SINCE`` from the item ends the status CREATING.
         return WriteResult(old=old, new={_ATTRIBUTE: old[_ATTRIBUTE]})
     if request.operation == "CreateTable":
         if old is not None:

@@ -165,6 +165,7 @@ class Situation:
 
 def decide(situation: Situation) -> Action | None:
     """Return the next step, or None when there is nothing to do (or only to wait)."""
+    # Wait while an earlier membership change is still in progress.
     if situation.health.change_open:
         return None
     failed = bad(situation.health, situation.fleet, situation.patience)

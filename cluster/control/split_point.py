@@ -1,9 +1,8 @@
 """Decide whether a split would help a partition, and where to cut it (pure).
 
-DynamoDB cuts where the observed keys say, and splits neither for a single hot item nor for keys that are used in sequence (Elhemali
-et al., USENIX ATC 2022, §4.4).
-
-A *position* is the hash of a partition key. A partition is *hot* while it throttles requests.
+A *position* is the hash of a partition key. A partition is *hot* while it throttles requests. DynamoDB chooses the cut
+from the distribution of the keys that it has observed. It does not split for a single hot item, or for keys that are
+used in sequence (Elhemali et al., USENIX ATC 2022, §4.4).
 """
 
 from collections import Counter

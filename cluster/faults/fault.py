@@ -181,6 +181,7 @@ def check(fault: Fault) -> None:
     """Raise ValueError, with the valid choices, if ``fault`` has the wrong fields for its kind."""
     given = {name for name in type(fault).model_fields if name != "kind" and getattr(fault, name) not in (None, False)}
     places = {name for name in given if name in _PLACES} | ({"from"} if "source" in given else set())
+    # A region counts as the place only if nothing narrower is given. Otherwise it says where that place is.
     places = places or given & {"region"}
     allowed = _PLACES_OF[fault.kind]
     if allowed and (len(places) != 1 or not places <= set(allowed)):

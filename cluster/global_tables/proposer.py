@@ -50,6 +50,7 @@ class Proposer:
             if stored.version >= needed:
                 return stored.body
             await asyncio.sleep(PAUSE_SECONDS)
+        # The write in progress has not finished. Settle it with a round that leaves the item unchanged.
         return await self.change(lambda body: (body, body), self._highest, yields=False)
 
     async def change(
@@ -133,6 +134,8 @@ class Proposer:
 def own_write(proposed: list[Version], writes: tuple[Version, ...]) -> Version | None:
     """Find the request's earlier proposal among an item's writes; raise :class:`StoreError` if it may have been forgotten."""
     own = next((ballot for ballot in proposed if ballot in writes), None)
+    # An item lists only its latest writes. If that list is full and begins after our first proposal, the proposal may
+    # have taken effect and then dropped off the list.
     if own is None and proposed and len(writes) == REMEMBERED_WRITES and proposed[0] < writes[0]:
         raise StoreError(ErrorKind.TIMEOUT, "other regions overtook the write; whether it was made is unknown")
     return own

@@ -31,6 +31,7 @@ class State(msgspec.Struct, frozen=True):
 def written(state: State, body: bytes | None, replication: Replication, at: float) -> State:
     """Return the state after a customer's write to an eventual table."""
     copy = Copy.of(state.copy.version.successor(at, replication.region), body)
+    # Every other region now lacks the copy. One that is already in the outbox keeps its earlier time.
     return State(copy, dict.fromkeys(replication.others, at) | state.outbox)
 
 

@@ -24,6 +24,7 @@ def _number_bytes(text: str) -> int:
 
 
 def _binary_bytes(text: str) -> int:
+    # Four base64 characters encode three bytes, less one for each "=" of padding.
     return len(text) * 3 // 4 - text.count("=", -2)
 
 

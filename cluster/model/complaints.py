@@ -1,7 +1,8 @@
-"""List all the constraints that an invalid request violates in one ValidationException, as DynamoDB does (pure).
+"""Build one ValidationException that lists an invalid request's violations together, as DynamoDB does (pure).
 
-An operation stops at the first fault. Only then are the other fields examined, so valid requests pay nothing. Source:
-the constraints in DynamoDB's API reference.
+A *constraint* is a rule for one field in DynamoDB's API reference, such as "Limit is at least 1". A *complaint* is the
+sentence that reports its violation. An operation raises at the first error that it finds. Only then does
+:func:`gathered` examine the other fields, so that valid requests are not checked twice.
 """
 
 import re
@@ -44,6 +45,7 @@ def gathered(first: Invalid, parameters: dict[str, Any], shape: Shape) -> Invali
     fields = [field for field in shape if field in _REQUIRED or parameters.get(field) is not None]
     violations = (violation for field in fields for violation in _violations(field, parameters.get(field)))
     found = list(islice(violations, _MAX_COMPLAINTS))
+    # Keep the operation's own error too, unless a field of the same name has a complaint already.
     if isinstance(first, BrokenConstraint) and all(first.member != other.member for other in found):
         found.append(first)
     if len(found) < 2:
@@ -72,6 +74,8 @@ def _violated_rules(field: str, value: Any) -> Iterator[str]:
         yield f"satisfy enum value set: [{', '.join(_CHOICES[field])}]"
     elif field in _MINIMA and type(value) is int and value < _MINIMA[field]:
         yield f"have value greater than or equal to {_MINIMA[field]}"
+    # A table may be given by its ARN, to which the length and pattern of a name do not apply. The test uses a slice
+    # because ``value`` may be a list, which has no ``startswith``.
     elif field in _LENGTHS and type(value) in (str, list) and value[:4] != "arn:":
         shortest, longest = _LENGTHS[field]
         if field in _NAMES and not re.fullmatch(_NAME, value):

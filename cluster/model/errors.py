@@ -38,7 +38,7 @@ _CAPITAL_MESSAGE = (
     "TransactionInProgressException",
     "IdempotentParameterMismatchException",
 )
-"""The API's model spells their field with a capital."""
+"""The errors whose body has the field "Message" instead of "message", as in DynamoDB's API model."""
 _THROTTLED = (
     "The level of configured provisioned throughput for the table was exceeded. "
     "Consider increasing your provisioning level with the UpdateTable API."
@@ -77,6 +77,7 @@ MEANINGS: dict[str, Meaning] = {
     "TableNotFoundException": _customer(_MODEL, "TableNotFoundException"),
     "PolicyNotFoundException": _customer(_MODEL, "PolicyNotFoundException", "The table has no resource-based policy"),
     "TransactionCanceledException": _customer(_MODEL, "TransactionCanceledException"),
+    # This name is internal. Clients see a cancelled transaction, but the metrics count it as throttled.
     "TransactionThrottled": Meaning(_MODEL + "TransactionCanceledException", 400, False, Outcome.THROTTLED),
     "TransactionConflictException": _customer(
         _MODEL, "TransactionConflictException", "Transaction is ongoing for the item"

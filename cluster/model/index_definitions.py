@@ -82,6 +82,7 @@ def _projection(given: dict[str, Any]) -> tuple[str, tuple[str, ...]]:
     names = given.get("NonKeyAttributes")
     if not kind:
         raise Invalid(f"{_INVALID}Unknown ProjectionType: null")
+    # INCLUDE requires NonKeyAttributes, and the other projection types forbid them.
     if (kind == "INCLUDE") == (names is None):
         raise Invalid(
             f"{_INVALID}ProjectionType is {kind}, but NonKeyAttributes is {'not ' if names is None else ''}specified"
@@ -107,6 +108,7 @@ def _with_capacity(table: Table, index: Index, given: dict[str, Any]) -> Index:
         )
     if given.get("ProvisionedThroughput") or not provisioned:
         reads, writes = throughput(given, table.billing_mode)
+        # Warm throughput stays at its peak, so record it before the units are lowered.
         if reads < index.read_units or writes < index.write_units:
             index = replace(index, warm_units=warm_units(table, index))
         index = replace(index, read_units=reads, write_units=writes)

@@ -9,6 +9,7 @@ MAX_DIGITS = 38
 MAX_EXPONENT = 125
 MIN_EXPONENT = -130
 _MAX_TEXT = 512
+# An integer that is already in normal form, and needs no parsing.
 _PLAIN = re.compile(r"(?:-?[1-9][0-9]{0,36}|0)\Z")
 _NUMBER = re.compile(r"[+-]?(?:[0-9]+(?:\.[0-9]*)?|\.[0-9]+)(?:[eE][+-]?[0-9]{1,9})?\Z")
 _EXACT = Context(prec=400)

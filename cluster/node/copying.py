@@ -34,6 +34,7 @@ def offer(items: ItemTable, parent: HostedGroup, child: Partition, progress: Cop
     """Return the step that follows ``progress``. Raises :class:`CorruptItem`."""
     applied = parent.replica.applied_lsn
     if progress is None or progress.lsn + 1 < parent.replica.first_lsn:
+        # Start from the beginning. Empty keys sort before every row at the child's first hash.
         progress = CopyProgress(applied, (child.start, b"", b""))
     bodies, lsn = tail(parent, progress.lsn)
     after, sliced_after = progress.after, None
@@ -77,6 +78,7 @@ def progress_of(items: ItemTable, child: HostedGroup) -> CopyProgress | None:
 def to_log(items: ItemTable, child: HostedGroup, step: RowsToCopy) -> Bodies:
     """Return the rows that the child must write for a step: those that differ from its own, and its progress."""
     bodies, after, last = dict(step.rows), step.sliced_after, step.progress.after
+    # Compare the slice with the child's own rows in the same range. A ``last`` of None means the partition's end.
     while after is not None:
         found = items.slice(child.name, after, SLICE_ROWS, SLICE_BYTES)
         rows = {place_of(row): row for row in found if last is None or place_of(row) <= last}
@@ -89,6 +91,7 @@ def to_log(items: ItemTable, child: HostedGroup, step: RowsToCopy) -> Bodies:
                 del bodies[place]
         after = max(rows, default=None)
     start = child.partition.start
+    # The final step deletes the progress row, and writes the OPEN row, which lets the child serve requests.
     bodies[split_rows.place(start, split_rows.PROGRESS)] = None if step.final else msgspec.msgpack.encode(step.progress)
     if step.final:
         bodies[split_rows.place(start, split_rows.OPEN)] = split_rows.OPEN

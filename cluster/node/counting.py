@@ -17,6 +17,8 @@ SLICE_ITEMS = 250
 
 def count(stored: ItemTable, group: HostedGroup | None, after: ItemKey | None) -> Counted | Refused:
     """Return the number and size of the next items after ``after``, and the key to continue from."""
+    # Refuse if the replica is missing, stores no items, is catching up after being opened, or is still copying its rows
+    # from the partition that it was split from.
     if group is None or group.kept is not ITEMS or not group.is_warm() or group.cutover.stage() is Stage.FILLING:
         return Refused(ErrorKind.UNAVAILABLE, "the replica holds no current items")
     page = stored.page(group.name, hash_=key_hash(after.partition_key) if after else 0, after=after, limit=SLICE_ITEMS)

@@ -32,7 +32,10 @@ FIVE_YEARS_SECONDS = 5 * 365.25 * 86_400
 
 
 def expires_at(item: Item, attribute: str, at: float) -> float:
-    """Return an item's expiry time. It has none unless the attribute is a number at most five years in the past."""
+    """Return an item's expiry time in UTC seconds, or infinity if it does not expire.
+
+    An item does not expire if the attribute is missing, is not a number, or is more than five years before ``at``.
+    """
     expiry = float(item.get(attribute, {}).get("N", math.inf))
     return expiry if expiry >= at - FIVE_YEARS_SECONDS else math.inf
 
@@ -107,10 +110,10 @@ class Expiry:
         try:
             writes = self._expired(group, sweep, attribute, now)
         except CorruptItem as error:
-            self._node.scrub.met(group.name, error)
+            self._node.scrub.met(group.name, error)  # starts the repair of the damaged row
             sweep.rests_until = now + REST_SECONDS
         except TableDamaged as error:
-            self._node.condemn(str(error))
+            self._node.condemn(str(error))  # the node restarts with a new item table
         except apsw.Error:  # a read first flushes pending changes, which can fail
             sweep.rests_until = now + REST_SECONDS
         else:
@@ -132,6 +135,7 @@ class Expiry:
             sweep.earliest_expiry = min(sweep.earliest_expiry, expiry)
             if expiry < at:
                 writes.append(WriteItem(group.name, sweep.after, _deletion(table, item, attribute)))
+                # Each deletion lengthens the rest after this slice, which keeps deletions within WRITE_SHARE.
                 cost_seconds += write_units(len(body)) / (WRITE_SHARE * table.write_units_per_partition)
                 if cost_seconds >= REST_SECONDS:
                     break

@@ -147,6 +147,7 @@ class Healer:
         """Return the last known health of every storage node. One that just refused a replica counts as dead."""
         at = self._clock()
         known = self._fleet if at - self._fleet_at < FLEET_SECONDS else {}
+        # A node that a recent broadcast omits counts as dead. Without a recent broadcast, all nodes count as alive.
         fleet = {name: known.get(name) or FleetNode(zone_of(name), alive=not known) for name in self._nodes}
         refused = [name for name, until in self._refused_until.items() if until > at]
         return fleet | {name: FleetNode(fleet[name].zone, alive=False) for name in refused}
@@ -242,6 +243,8 @@ class Healer:
         self._metrics.set_state(group.name, state, degraded)
 
     def _report_members(self, group: HostedGroup, progress: _GroupProgress, at: float) -> None:
+        # ``config_lsn`` is the log position of the group's latest membership change, and ``epoch`` that of the latest
+        # one in the catalogue (the table definitions). Report until the catalogue has caught up.
         replica, partition = group.replica, group.partition
         if (
             group.name == catalogue.GROUP
@@ -315,6 +318,7 @@ class Healer:
             self._drop_at(group, node)
 
     def _drop_at(self, group: HostedGroup, node: str) -> None:
+        # The catalogue's fixed nodes keep their replicas, because other components look for the catalogue there.
         if group.name != catalogue.GROUP or node not in group.partition.replicas:
             self._hub.notify(self._node, node, DropReplica(group.name, group.replica.config_lsn))
 

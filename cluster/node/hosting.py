@@ -57,7 +57,7 @@ class HostingNode(Protocol):
     log: GroupCommit
     keeping: TableMaintenance
     metrics: NodeMetrics
-    lost: set[str]
+    lost: set[str]  # the groups that may have lost Paxos promises or log entries to disk damage
 
 
 class Replicas:
@@ -167,6 +167,7 @@ class Replicas:
             or not await self._node.keeping.make_durable()
         ):
             return Refused(ErrorKind.DISK_FULL, _DISK_REFUSES)
+        # Before answering, durably clear any mark in the write-ahead log that says that this group has lost data.
         logged = asyncio.get_running_loop().create_future()
         self._node.log.add(WalRecord(request.group, NO_BALLOT, 0, lost=False), lambda: logged.set_result(None))
         await logged
@@ -221,6 +222,7 @@ class Replicas:
             if hosted is not None:
                 hosted.partition = partition
                 self._take_definition(hosted, table)
+            # Epoch 0 means that the partition still has its initial members. Later ones are added by its leader.
             elif self._node.name in partition.replicas and partition.epoch == 0:
                 logger.info("%s hosts %s (%s, partition %s)", self._node.name, group, table.name, partition.id)
                 self._node.items.host(group, table)
@@ -238,6 +240,7 @@ class Replicas:
             )
             items.make_durable()
         if table.version >= hosted.table.version:
+            # The routes may announce a split, so forget the cached finding that this partition is serving.
             hosted.table, hosted.cutover.clear = table, False
 
     def take_definitions(self) -> None:

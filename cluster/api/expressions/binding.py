@@ -44,7 +44,10 @@ class Parsed(msgspec.Struct, frozen=True):
 
 
 class Rewritten(dict[str, Any]):
-    """A request with expressions that were made of legacy parameters. The limits of expressions do not apply to those."""
+    """A request whose legacy parameters, such as ``Expected``, have been rewritten as expressions.
+
+    ``generated`` names the fields that hold those expressions. DynamoDB's limits on expressions do not apply to them.
+    """
 
     def __init__(self, parameters: dict[str, Any], generated: dict[str, str]) -> None:
         super().__init__(parameters | generated)

@@ -74,6 +74,8 @@ def _index_bounds(prefix: bytes, operator: str, given: list[dict[str, Any]], key
     if operator == "begins_with" and key.type == "N":
         raise Invalid(_UNSUPPORTED)
     encode = beginning if operator == "begins_with" else encoded
+    # ``first`` is the start of the keys that match the first value, and ``beyond`` is just past those that match the
+    # last. Only BETWEEN has two values. The range between them is the result for =, BETWEEN and begins_with.
     first = prefix + encode(key, given[0])
     beyond = _prefix_end(prefix + encode(key, given[-1]))
     open_ended = {

@@ -27,6 +27,7 @@ from cluster.model.shapes import Shape, check_shape, choice, constraint, require
 MAX_PLACEHOLDERS = 10_000
 """Names and values of one request. DynamoDB documents no limit; parsing many more would delay the zone's heartbeats."""
 
+# Each legacy parameter, with the expression field that replaces it.
 _SUCCESSORS = {
     "AttributesToGet": PROJECTION,
     "AttributeUpdates": UPDATE,

@@ -258,7 +258,7 @@ def _container(item: Item, steps: Steps) -> dict[str, Any] | list[Any] | None:
 def _put(item: Item, steps: Steps, value: Value) -> None:
     container, last = _container(item, steps), steps[-1]
     if isinstance(container, list) and isinstance(last, int):
-        container[last : last + 1] = [value]
+        container[last : last + 1] = [value]  # as a slice, a position beyond the end appends
     elif isinstance(container, dict) and isinstance(last, str):
         container[last] = value
     else:
