@@ -44,6 +44,7 @@ class Deadlines:
     """All deadlines of one event loop, in monotonic seconds.
 
     ``stood_still`` returns the time of all stalls of the loop so far. Each deadline is extended by those that it spans.
+    A *stall* is a time in which the event loop did not run. The default, ``float``, always returns 0.0.
     """
 
     def __init__(self, stood_still: Callable[[], float] = float) -> None:

@@ -29,6 +29,8 @@ def build_query(name: str, kind: str, number: int) -> bytes:
 
 def is_response_to(wire: bytes, query: bytes) -> bool:
     """Return True if ``wire`` responds to ``query``: the same id and, ignoring case, the same question section."""
+    # In the header of 12 bytes, bytes 0-1 are the id, the top bit of byte 2 marks a response, and bytes 4-5 count the
+    # questions. A response that repeats no question is accepted by its id alone.
     if len(wire) < len(query) or wire[:2] != query[:2] or not wire[2] & 0x80:
         return False
     return wire[12 : len(query)].lower() == query[12:].lower() or wire[4:6] == b"\0\0"

@@ -28,6 +28,8 @@ def has_ipv6(tables: Path = PROC) -> bool:
         routes = [line.split() for line in (tables / "ipv6_route").read_text().splitlines()]
     except OSError:
         return False
+    # Each line of if_inet6 begins with the address in hex. A route's second column is its prefix length, which is 00
+    # for a default route, and its last column is the interface.
     return any(line[0] in "23" for line in addresses) and any(
         route[1] == "00" and route[-1] != "lo" for route in routes
     )

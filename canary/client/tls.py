@@ -35,7 +35,10 @@ def reloading_context(
     verified: Verified,
     alpn: tuple[str, ...],
 ) -> ReloadingValue[ssl.SSLContext]:
-    """All hosts of a process share it, because loading the system's CAs blocks for a quarter of a second."""
+    """Return a context that is rebuilt when its files change.
+
+    It is cached for the whole process, because loading the system's CAs blocks for a quarter of a second.
+    """
 
     def build() -> ssl.SSLContext:
         context = verifying_context(ca_file)

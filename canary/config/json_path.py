@@ -27,6 +27,7 @@ def parse_path(path: str) -> tuple[str | int, ...]:
     at = 0
     while at < len(text):
         step = _STEP.match(text, at)
+        # A name needs a dot before it, except at the start of a path without "$", where it must have none.
         if step is None or (text[at] != "[" and (text[at] == ".") != bool(parsed or path.startswith("$"))):
             raise ValueError(f"not a path at '{text[at:]}': names joined by dots, [0] and [\"name\"]")
         name, index, quoted = step.groups()

@@ -1,4 +1,8 @@
-"""Keep in touch with all gateways of the centre: their assignment, their time and their addresses (shell)."""
+"""Keep in touch with all gateways of the centre: their assignment, their time and their addresses (shell).
+
+The *centre* is the fivenines instance that this canary has joined, and its *gateways* are the servers that lead to it.
+Each gateway offers an *assignment*: the checks to run. A *pin* is the fingerprint of a gateway's certificate.
+"""
 
 import asyncio
 import contextlib

@@ -39,6 +39,7 @@ class CentreClock:
 
     def offset_seconds(self) -> float | None:
         """Return this machine's clock minus the centre's, or None if the centre has never responded."""
+        # Adding 0.0 turns a rounded -0.0 into 0.0.
         return round(time.time() - self.now(), 2) + 0.0 if self._is_measured else None
 
     def saved(self) -> SavedClock | None:

@@ -1,4 +1,8 @@
-"""Turn one entry of an assignment into validated settings, with this machine's variables filled in (shell)."""
+"""Turn one entry of an assignment into validated settings, with this machine's variables filled in (shell).
+
+An *assignment* is what the central fivenines instance sends to this canary. Each entry is a check, a DynamoDB endpoint
+or a group of settings. Its ``settings`` are final, while those in ``written`` may still hold variables as ``${NAME}``.
+"""
 
 import json
 import re

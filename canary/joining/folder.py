@@ -39,7 +39,11 @@ class Membership(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class SavedClock(msgspec.Struct, frozen=True):
-    """The centre's time, as the lead of this machine's clock, and as the time at which its kernel ``boot`` began."""
+    """Two ways to work out the centre's time after a restart.
+
+    ``booted_at`` is when this machine booted, by the centre's clock. It holds while the kernel's boot id is ``boot``.
+    After a reboot, ``offset_seconds`` is used instead: this machine's clock minus the centre's.
+    """
 
     offset_seconds: float
     boot: str

@@ -27,7 +27,10 @@ from fivenines_core.wire.attributes import STEPS, fitting
 from fivenines_core.wire.steps import TimedStep, encode_steps
 
 MAX_CLEANUP_SECONDS = 5.0
-"""After the deadline, the ``always`` steps get the timeout once more, but at most this. So long may a stop take."""
+"""After the deadline, the ``always`` steps get the check's timeout once more, but at most this long.
+
+A journey that is cancelled gets this long to clean up too, so it may delay the canary's shutdown by as much.
+"""
 
 
 class JourneyCheck(ClientSettings, AddressedCheck, Kind):

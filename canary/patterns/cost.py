@@ -28,13 +28,16 @@ class _Cost(NamedTuple):
 
 
 class _Plan(NamedTuple):
-    """The steps of one attempt to match, and what limits the places at which it gets anywhere."""
+    """The steps of one attempt to match, and what limits the positions at which a match can start.
+
+    A pattern that ``is_anchored`` matches only at the start of the text. Every match begins with the text ``prefix``.
+    """
 
     steps: float
     is_anchored: bool = False
     prefix: str = ""
     overlaps: int = 1
-    """The occurrences of ``prefix`` that can start within one."""
+    """How many occurrences of ``prefix`` can start within one of them: 2 for "abab". ``str.count`` misses overlaps."""
 
 
 def max_steps(pattern: AnyStr, text: AnyStr) -> float:

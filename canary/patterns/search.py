@@ -139,7 +139,9 @@ class BoundedSearch(NamedTuple):
                 return await _LONG_SEARCH.search(pattern, text, slow)
         except TimeoutError:
             if slow.needs(monotonic()) < seconds / 2:  # it has mostly waited for the searches of other checks
-                if not was_slow:  # or each of its probes might give up just before its turn
+                # Time the search in the background. Otherwise every probe of this check might give up while it is
+                # still queued, and the pattern's own cost would never be known.
+                if not was_slow:
                     _LONG_SEARCH.measure(pattern, text, slow)
                 raise PatternTooSlow(pattern, text, PATTERN_NOT_SEARCHED) from None
             raise PatternTooSlow(pattern, text) from None

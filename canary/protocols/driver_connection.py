@@ -32,7 +32,9 @@ class DriverConnections:
         self, probe: Probe, sock: socket.socket, factory: Callable[[], P], **tls: Any
     ) -> tuple[asyncio.Transport, P]:
         """Start the protocol on the socket, which only the transport closes from now on."""
-        sock = socket.socket(fileno=sock.detach())  # closed behind the loop's back, its number would fail other probes
+        # Take the descriptor from the old socket object, which ``close`` would close without the event loop knowing.
+        # Another probe that got the same descriptor number would then fail.
+        sock = socket.socket(fileno=sock.detach())
         transport, protocol = await asyncio.get_running_loop().create_connection(factory, sock=sock, **tls)
         self._opened.callback(_abort, transport)
         probe.trace.phase = Phase.WAIT

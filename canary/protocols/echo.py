@@ -137,6 +137,8 @@ class Echo:
 
 def checksum(data: bytes) -> int:
     """Return the Internet checksum (RFC 1071)."""
+    # 2**16 is 1 modulo 0xFFFF, so the remainder of the data as one number is the ones' complement sum of its 16-bit
+    # words. Negating the number gives the complement of that sum.
     return -int.from_bytes(data + b"\0" * (len(data) % 2)) % 0xFFFF
 
 

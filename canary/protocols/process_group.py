@@ -18,7 +18,10 @@ MAX_OUTPUT_BYTES = 16 * 1024
 _PIPE_BYTES = 1024 * 1024
 """The most that a pipe holds on Linux."""
 _GUARD = "trap '' TERM HUP; read _; kill -s KILL 0"
-"""Leads the group, so that its id is not reused, and kills it if this process dies and so closes the guard's input."""
+"""A shell script that leads the process group, so that the group's id is not reused.
+
+It kills the group when its standard input closes, which also happens if the canary dies.
+"""
 
 
 def start_guard() -> subprocess.Popen[bytes]:

@@ -147,7 +147,8 @@ class Recorder:
             return NO_NETWORK
         span, timeout = (result.started, trace.ended), result.timeout_seconds
         if is_timeout:
-            # Its connection may have died unnoticed. A retry counts in no figure, and may be the last before a page.
+            # During a long stall of this host, the probe's connection may have died unnoticed. That discards only a
+            # planned probe: a retry does not count towards availability, and may be the last evidence before a page.
             may_be_lost = result.level is Level.ATTEMPT and stalls.has_stood_still(*span, timeout)
             return HOST_LAG if may_be_lost or stalls.explains_timeout(*span, timeout) else None
         return HOST_LAG if verdict.reason in DROPPED_CONNECTION and stalls.has_stood_still(*span) else None

@@ -69,6 +69,7 @@ class DiskStorage:
             make_folder(folder, 0o700)
         self._lock = _lock(folder)
         self._segments: deque[_Segment] = deque()
+        # The entries that are not on disk, each as its number, its UTC time, its content and its estimated size.
         self._memory: deque[tuple[int, float, BatchContent, int]] = deque()
         self._memory_cost = 0
         self._slot_by_boot: dict[str, tuple[int, Slot]] = {}

@@ -171,7 +171,11 @@ class RetryPolicy:
             outage.forget_retry(at)
 
     def record_clock_set_back(self) -> None:
-        """Confirm the recoveries under way later. The alarm engine misses a few seconds of a step, and would wait on."""
+        """Delay the probes that confirm a recovery, because the system clock has been set back.
+
+        The alarm engine overlooks up to ``SET_BACK_SECONDS`` of such a step. The confirming success would then seem to
+        have come too early, and the engine would wait for another.
+        """
         for outage in self._outages.values():
             if not outage.is_down:
                 outage.recovery_seconds = RECOVERY_SECONDS + SET_BACK_SECONDS

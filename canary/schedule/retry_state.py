@@ -14,7 +14,7 @@ class Outage(msgspec.Struct):
     """A run of failures at one address, and the recovery from it. Times are probes' starts, except ``retry_from``.
 
     ``up_at`` is the first success after the latest failure, and ``recovered_at`` the first that the alarm engine can
-    certainly tell from it.
+    be sure came after that failure, because it started at least ``RESOLUTION_SECONDS`` later.
     """
 
     began_at: float

@@ -78,7 +78,7 @@ class StallLog:
         return is_timeout and self._overlap(start, end) > MAX_LOST_RATIO * (end - start)
 
     def explains_timeout(self, start: float, end: float, timeout_seconds: float) -> bool:
-        """Return True if a check timed out without having had its time, because its stalls were not made up for."""
+        """Return True if stalls took too much of a check's timeout, even after its deadline was extended for them."""
         planned = min(end - start, timeout_seconds)
         return self._overlap(start, end) - (end - start - planned) > MAX_LOST_RATIO * planned
 

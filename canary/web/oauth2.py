@@ -56,6 +56,7 @@ class TokenCache:
         try:
             if self._expires_at > old_expiry:  # another probe got one meanwhile
                 return self._token
+            # While the old token is valid, the renewal gets only half of the time, which leaves the rest for the probe.
             failure = await self._fetch(send, (now + deadline) / 2 if is_valid else deadline)
         finally:
             self._lock.release()

@@ -54,6 +54,7 @@ def fill_json(template: str, values: Values) -> str:
     """Fill a JSON text. A placeholder that is a whole value keeps its type; within a string it is escaped."""
 
     def replace(part: re.Match[str]) -> str:
+        # Group 1 is the colon after an object's key. A key must stay a string, whatever the type of the kept value.
         whole = None if part[1] else PLACEHOLDER.fullmatch(part[0].strip('"'))
         if whole and whole[1] in values:
             return json.dumps(values[whole[1]])

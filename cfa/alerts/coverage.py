@@ -7,6 +7,11 @@ This is the rule of :mod:`cfa.incidents.worsening` for traffic. A page covers:
 * the same failed requests, counted again by the other source. Within a source, each belongs to one failure anyway.
 
 Each piece of news gets a number, under which triage treats it like a further check that is down.
+
+*Traffic* is the service's real requests, as counted by a *source*: its servers or its clients. A *part* is a tenant or
+a route, and a failure is *general* if it is not limited to parts. A *share* is the fraction of requests that fail. A
+failure's ``level`` holds the share of its latest requests. An *echo* is a failure of the whole service that only
+repeats the other source's failing parts. The detector reports all failures every ten seconds, in a *tick*.
 """
 
 from collections.abc import Sequence
@@ -46,7 +51,7 @@ class Coverage(msgspec.Struct):
     """The failures that the pages of one alert cover. They are kept by their ``key``."""
 
     told_at: Timestamp | None = NEVER
-    """The time of the latest page or news. It is None if whatever the next tick finds is known."""
+    """The time of the latest page or news. None makes the next tick treat its own time as that of the latest page."""
     covered: dict[str, _Covered] = {}
     recovered_at: dict[str, Timestamp] = {}
     passed_over_at: dict[str, Timestamp] = {}
@@ -106,6 +111,7 @@ class Coverage(msgspec.Struct):
         self.covered = {key: each for key, each in self.covered.items() if key in still_open}
 
     def _passes_over(self, failure: TrafficFailure, now: float) -> bool:
+        """Return whether a failure cannot be news, because it is muted, deserves only a ticket, or is an echo."""
         if failure.is_muted:
             self.passed_over_at[failure.key] = now
             if covered := self.covered.get(failure.key):

@@ -1,4 +1,8 @@
-"""Tell from the ends of an alert's failures whether its service has recovered (pure)."""
+"""Tell from the ends of an alert's failures whether its service has recovered (pure).
+
+A *source* is the service's checks, servers or clients. A *part* is a tenant or a route, and ``WHOLE`` stands for the
+service itself. A failure is *due* once it deserves a page or a ticket.
+"""
 
 from collections.abc import Sequence
 
@@ -18,7 +22,7 @@ class End(msgspec.Struct, frozen=True):
 
 
 def ends_after_tick(ends: Sequence[End], failures: Sequence[TrafficFailure]) -> list[End]:
-    """Return the ends with those among a tick's failures. The end of one that is open again no longer counts."""
+    """Return ``ends`` plus the due failures that have just ended. A failure that is open again loses its old end."""
     due = [failure for failure in failures if failure.is_due]
     reported = {(failure.source, failure.part) for failure in due}
     earlier = [end for end in ends if (end.source, end.part) not in reported]
@@ -27,7 +31,11 @@ def ends_after_tick(ends: Sequence[End], failures: Sequence[TrafficFailure]) -> 
 
 
 def end_reason(ends: Sequence[End]) -> str:
-    """Return ``RECOVERED``, unless a failure has ended without good requests, and no other source has had any."""
+    """Return the reason for which the alert ends.
+
+    It is ``RECOVERED`` if each failure was seen to recover, by its own source or by another. Otherwise it is the
+    reason of the first failure whose recovery no source has seen.
+    """
     recovered = [end for end in ends if end.reason == RECOVERED]
     unconfirmed = [end for end in ends if end.reason != RECOVERED]
     silent_sources = {end.source for end in unconfirmed if end.part == WHOLE}

@@ -106,7 +106,7 @@ class JointRule(msgspec.Struct, omit_defaults=True):
 
         failing = self._failing(alert)
         current = [failure for failure in failing if failure.has_failed_in_tick]
-        # During a recovery, the description stays that of the failure. So it does while only a slower source's echo is left.
+        # Keep the old description during a recovery, and while only a slower source's echo still fails.
         if any(not failure.echo_of for failure in current) or alert.traffic is None:
             alert.traffic = report.description
             self.retrospect.add(report.description)
@@ -128,7 +128,8 @@ class JointRule(msgspec.Struct, omit_defaults=True):
         """Bring ``last_count`` up to date. The ``current`` failures have had failed requests in this tick."""
         for failure in self.failures:
             if failure.echo_of and failure.key in self.coverage.covered:
-                # A balancer is seen to have stopped failing by itself only once a whole level is explained.
+                # A balancer's own failure has become an echo. That shows only once the other source explains all of its
+                # latest requests (its ``level``), so its own failure is taken to have ended with the first of those.
                 self.last_count = (failure.level.since, failure.level.since + failure.sample_seconds)
         for failure in current:
             if self.last_count is None:

@@ -2,6 +2,9 @@
 
 While only muted parts fail, the alert is theirs, and wakes nobody. Once something else pages, they are *left out*: they
 neither give the outage its start, nor hold back its all-clear.
+
+A *part* is a tenant or a route. An *echo* is what a load balancer, for example, sees of the parts that fail at the
+servers: a failure of the whole service that consists of the same requests.
 """
 
 from collections.abc import Iterable, Sequence

@@ -14,7 +14,11 @@ MUCH_WORSE_FACTOR = 2
 
 
 class Retrospect(msgspec.Struct, omit_defaults=True):
-    """The latest description may be only that of a failure's tail, or of the last of several tenants."""
+    """The worst moment of an alert, and the parts (tenants or routes) that have failed during it.
+
+    The latest description would not do for the all-clear: it may show only the tail of the failure, or only the last
+    of several tenants. A *share* is the fraction of requests that fail.
+    """
 
     at_its_worst: FailingTraffic | None = None
     parts: dict[str, float] = {}

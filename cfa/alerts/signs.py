@@ -1,4 +1,9 @@
-"""Say by which *signs* an outage is recognised when it returns: the sources that see it, and what fails (pure)."""
+"""Say by which *signs* an outage is recognised when it returns: the sources that see it, and what fails (pure).
+
+A sign is a string. ``checks``, ``servers`` or ``clients`` means that this source sees the failure, and ``not servers``
+that the servers do not. ``part acme`` means that the tenant or route acme fails. If the whole service fails, the name
+after ``part`` is empty.
+"""
 
 from collections.abc import Collection, Iterable
 

@@ -1,4 +1,9 @@
-"""Keep a service's one ticket for standing errors. It is an alert of its own, so it neither pages nor hides a page (pure)."""
+"""Keep a service's one ticket for standing errors (pure).
+
+*Standing errors* are failed requests that spend the error budget without paging, or that paged and were never fixed.
+Their ticket is an alert of its own, so it neither pages nor hides a page. A *part* is a tenant or a route, and it is
+*dead* if all of its requests fail.
+"""
 
 from collections.abc import Set as AbstractSet
 from dataclasses import replace
@@ -26,6 +31,7 @@ class StandingRule(msgspec.Struct, omit_defaults=True):
     dead_parts: set[str] = set()
     """The dead parts since its last daily update. One that dies again and again is news only once."""
     moved_count: int | None = None
+    """How many failures had moved from a page to this ticket at the last report. None before the first report."""
 
     def follow(self, service: str, report: StandingReport, routed_parts: AbstractSet[str], now: float) -> list[Alert]:
         """Take in a report, and return the ticket if it has ended."""
@@ -34,7 +40,7 @@ class StandingRule(msgspec.Struct, omit_defaults=True):
         if self.alert:
             self.alert.traffic_failed_at = now
         newly_dead = [part for part in report.dead_parts if part.name not in self.dead_parts]
-        # The message that ends a page sends its reader here.
+        # If a page has ended by moving here, its last message points to this ticket, so the ticket is updated at once.
         has_gained_page = self.moved_count is not None and report.moved_count > self.moved_count
         self.moved_count = report.moved_count
         if not has_gained_page and now - self.told_at < (NEWLY_DEAD_SECONDS if newly_dead else UPDATE_SECONDS):

@@ -85,5 +85,6 @@ def _sum_by_day(points: Sequence[Point], calendar: Calendar) -> CountsByDay:
         if point.source == source:
             day = calendar.midnight_before(point.start)
             good, bad = counts.get(day, (0, 0))
+            # A point's counts begin with the good and the bad attempts.
             counts[day] = (good + point.counts[0], bad + point.counts[1])
     return counts

@@ -58,7 +58,7 @@ def _range_doubt(word: str) -> str | None:
     start, length = _span_of_day(word)
     end = (start + length) % _DAY
     reading = f"{word} is read as {_clock(start)} to {_clock(end)}"
-    if "m" in word:
+    if "m" in word:  # it has "am" or "pm"
         return None
     if _may_end_in_the_afternoon(start, end):
         return f"{reading} on the next day; add am and pm, or end it at {_clock(end + _HALF_DAY)}"

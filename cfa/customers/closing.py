@@ -77,7 +77,8 @@ class Closing:
         names: dict[Period, set[str]] = {}
         if self._config.customer_mail_server is None:
             return names
-        # Turning it off holds a finished period's reports too, and turning it on sends no old drafts.
+        # ``send: automatically`` must be set both now and in the period's contract. So turning it off holds back a
+        # finished period's reports too, and turning it on sends no old drafts.
         still_automatic = {customer.name for customer in self._config.customers if customer.sla.send == "automatically"}
         for contract in self._unsent():
             is_automatic = contract.customer.sla.send == "automatically" and contract.customer.name in still_automatic
@@ -86,6 +87,7 @@ class Closing:
         return names
 
     def _unsent(self) -> list[ContractPeriod]:
+        # A period counts as finished only ``SEALED_SECONDS`` after its end, when its last counts are final.
         today = Period.containing(self._clock() - SEALED_SECONDS, "day", self._config.report_zone)
         if today != self._today:
             self._today = today

@@ -1,4 +1,7 @@
-"""Keep the files and the mail bodies of the reports that have been released to customers (shell)."""
+"""Keep the files and the mail bodies of the reports that have been released to customers (shell).
+
+A *document* is a report as compressed JSON. Its *edition* is the folder of files that are rendered from it.
+"""
 
 import asyncio
 import hashlib
@@ -22,7 +25,10 @@ class Released(NamedTuple):
 
     @property
     def edition_key(self) -> str:
-        """Ties an edition to its document. After a restore, a version's number may be used for a second one."""
+        """A hash that ties an edition to its document.
+
+        After a backup is restored, another document may get the same version number, and thus the same folder.
+        """
         return hashlib.sha256(self.folder.name.encode() + self.document).hexdigest()[:24]
 
     def read(self) -> Edition | None:

@@ -25,7 +25,10 @@ def with_customer_pages(config: CfaConfig, key: str) -> CfaConfig:
 
 
 def page_name(customer: str, key: str) -> str:
-    """Return a name that nobody can guess. As it follows from the key, even an old backup restores a new customer's."""
+    """Return a page name that nobody can guess.
+
+    It is derived from the secret ``key``, so it stays the same after restoring a backup older than the customer.
+    """
     secret = hmac.new(key.encode(), customer.encode(), "sha256").hexdigest()[:SECRET_CHARACTERS]
     words = re.findall("[a-z0-9]+", customer.lower()[:MAX_READABLE_CHARACTERS])
     return "-".join((*words, secret))

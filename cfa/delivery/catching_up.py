@@ -111,7 +111,7 @@ def _net_events(events: Sequence[PagerEvent], *, is_end: bool) -> tuple[PagerEve
         own = [event for event in events if event.suffix == suffix]
         trigger = PagerEvent("trigger", suffix)
         latest = own[-1]
-        # A page that is over must wake nobody. With the incident's end it is sent as a mere trace, but while the
+        # A page that is over must wake nobody. With the incident's end it is sent only for the record, but while the
         # incident is open it would be urgent. Its resolve is sent all the same, as an attempt may have got through.
         would_wake_in_vain = latest.action == "resolve" and not is_end
         if trigger in own and not would_wake_in_vain:

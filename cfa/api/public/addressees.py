@@ -1,4 +1,7 @@
-"""List the services, parts and pages to which an operator can address an incident's update (pure)."""
+"""List the services, parts and pages to which an operator can address an incident's update (pure).
+
+A *part* is a tenant or a route of a service, such as ``api/acme``. A *page* is a status page.
+"""
 
 from collections import defaultdict
 from collections.abc import Sequence
@@ -45,8 +48,12 @@ class UpdateAddressees:
         return tuple(choices)
 
     def unknown(self, typed: Sequence[str]) -> list[str]:
-        """Return the names that are no choice. Any part that has failed is one, for a report on demand."""
+        """Return the names, as the operator typed them, to which the update cannot be addressed.
+
+        A part that has failed is accepted even if no page shows it, because a report on demand may quote the update.
+        """
         known = {*self._names, *self._failed}
+        # ``counted_form`` gives the spelling under which a part is counted: a route loses its first slash.
         return [name for name in typed if counted_form(name) not in known]
 
     def examples(self) -> str:
@@ -57,7 +64,7 @@ class UpdateAddressees:
         return ", ".join(names)
 
     def readers(self, typed: Sequence[str]) -> Readers:
-        """Return who reads an update to these names, or one that names nobody."""
+        """Return the readers of an update to these names. If ``typed`` is empty, return the default readers."""
         addressed = [counted_form(name) for name in typed] or self._by_default()
         return readers_of(addressed, self._services, self._pages)
 

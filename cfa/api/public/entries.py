@@ -33,7 +33,10 @@ def entry_id(incident: Incident, region: str) -> str:
 
 
 def awaited(impacts: Sequence[Impact]) -> Sequence[Impact]:
-    """Return the impacts that must end for an incident to be over. Excluding one must not mail out "Resolved"."""
+    """Return the impacts that must end for an incident to be over. An impact is its effect on one service or part.
+
+    An outage that an operator has excluded from the uptime still counts, or the exclusion would mail out "Resolved".
+    """
     outages = [impact for impact in impacts if impact.is_outage and (impact.unplanned or impact.has_exclusion)]
     return outages or impacts
 

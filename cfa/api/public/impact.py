@@ -77,7 +77,7 @@ def ended_unconfirmed(incident: Incident, service: str) -> bool:
 
 
 def impact_without_outage(incident: Incident, name: str, *, is_open: bool) -> Impact:
-    """Return the entry of a service or part that can only have been told about an incident."""
+    """Return the impact on a service or part that had no outage, but may have got an update about the incident."""
     return Impact(
         service=name,
         is_outage=False,
@@ -148,7 +148,10 @@ def planned_spans(
 
 
 def followed_spans(incident: Incident, service: str, window: Window, down: Sequence[Span]) -> list[Span]:
-    """Return the times of a service's failure that a window explains, in which what it needs was ``down``."""
+    """Return the times of a service's failure that are explained by maintenance on a service that it needs.
+
+    ``down`` holds the times within the ``window`` in which the needed service was down.
+    """
     alert = next((alert for alert in incident.alerts if incident.service_of(alert) == service), None)
     outages = [(start, end or inf) for start, end in incident.outages(service)]
     own = [(start, end) for start, end in outages if start < window.end and window.start < end]

@@ -137,6 +137,6 @@ class PageWindows:
 
 
 def _includes_all_of(mute: Mute, name: str) -> bool:
-    """Return whether the work is not limited to certain parts, or else is on this one."""
+    """Return whether the work covers all of the service or part ``name``. A scope names parts under ``table``."""
     pattern = mute.scope.get("table", "*")
     return matches("table", pattern, name) or matches("table", pattern, owner_of(name))
