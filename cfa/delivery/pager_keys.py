@@ -6,6 +6,9 @@ is resolved with its last entry, and is then never triggered again.
 
 For example, shop and blog share the first page. The shop then gets worse, which opens a second key with an entry for
 the shop. When the shop recovers, the second key is resolved. The first stays open for the blog.
+
+``steps`` says what the message does for each service, and a step's ``told`` is what the pager knows afterwards. Its
+stage is "named" for a *follower*: a service that has no page of its own, because a service that it needs has paged.
 """
 
 from functools import partial
@@ -55,7 +58,9 @@ def change_in_pager(
     elif action is PagerAction.OPEN_TICKET and TICKET_SUFFIX not in held:
         held.append(TICKET_SUFFIX)
     elif action is PagerAction.LEAVE_TRACE and context.is_for_alertmanager:
-        # A trace has the labels of a first page. If the outage returns, Alertmanager notices only other labels.
+        # A trace is an alert that is opened and closed at once, for an outage that was over before the pager heard of
+        # it. It has the labels of page 1, and Alertmanager notices only new labels, so the next page must not get that
+        # number.
         latest_page = max(latest_page, 1)
 
     keys = _keys_before(context, steps)
@@ -95,7 +100,8 @@ def _keys_before(context: PlanningContext, steps: Steps) -> Keys:
         told = steps[service].told
         if told and told.stage == "ticket" and not suffixes:
             suffixes = [TICKET_SUFFIX]
-        # A service that a page has named while it was pending shares that page without a message, and so has no entry.
+        # If a page listed a service just before that service was due to page, no further message is sent for it. Only
+        # messages create entries, so that service has none yet. It belongs under the key of the latest page.
         has_joined_silently = before is not None and before.stage not in ("ticket", "named") and not of_pages(suffixes)
         if has_joined_silently:
             suffixes += latest_key
@@ -181,7 +187,8 @@ def _entry(
     known = {entry.suffix: entry for entry in before.entries} if before else {}
     if entry := known.get(suffix):
         labels = dict(entry.labels)
-        # Alertmanager takes the labels without the cause for a new alert, which it no longer inhibits.
+        # The cause label lets Alertmanager inhibit (suppress) the shop's alert while the database's is open. Once the
+        # database no longer explains the shop's failure, the label is dropped. Alertmanager then sees a new alert.
         is_inhibited = labels.get(CAUSE_LABEL) in keys
         if is_inhibited and context.tracked.alerts[service].has_outlasted_causes:
             del labels[CAUSE_LABEL]
@@ -207,7 +214,8 @@ def _cause_in_page(context: PlanningContext, service: str, suffix: str, keys: Ke
         alert = context.tracked.alerts[needed]
         # If they fail together, the shop may page a moment before the database.
         is_in_page = alert.phase == "pending" or suffix in keys.get(needed, ())
-        # A return's alert stays open for ten healthy minutes, and would inhibit a service that still fails.
+        # A needed service with ``returns`` is flapping, so its alert stays open for ten minutes after it recovers. As a
+        # cause, it would suppress this service's alert in Alertmanager for all that time.
         if is_in_page and not context.tracked.affected_services[needed].returns:
             causes.append(needed)
     return min(causes, key=lambda needed: len(needs_of(needed)), default=None)

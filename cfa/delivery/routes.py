@@ -166,6 +166,8 @@ class Routes:
             return names
         routes = [route for route in self._routes if _takes(route, incident, severity)]
         tables = _further_tables(incident, affected)
+        # ``for_all`` has the routes that match the scope around all failures. ``for_each`` has one list of matching
+        # routes for each single failure, such as one tenant's.
         for_all, *for_each = (
             [each for each in routes if _matches(each, scope, tables)] for scope in _scopes(incident, affected)
         )

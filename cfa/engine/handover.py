@@ -39,6 +39,8 @@ def ingest_traffic(state: EvaluatorState, entry: FeedEntry, at: float) -> None:
         if has_late_failures:
             state.faults.run(f"service {service}", state.recorder.record_late_count, service, since, until)
     for reading in entry.readings:
+        # A probe may fail with a status below 500, which the servers count as a success. The recorder notes those
+        # times.
         if reading.failures:
             state.faults.run(f"service {reading.series.table}", state.recorder.record_refusals, reading)
 
@@ -81,6 +83,8 @@ def _tick_service(state: EvaluatorState, traffic: "TrafficDetector", service: st
     else:
         alerts.follow_traffic(service, without_paged_failures(service, report, state.paged_before_upgrade), at)
         traffic.mark_reported(service, report)
+    # Standing errors spend the error budget without paging, and get a ticket. If a ticket that an older release opened
+    # for this service is still open, it has reported them already, so the new one is postponed.
     if state.counters and state.counters.inherited.has_ticket_for(service):
         alerts.monitor(service).standing.postpone(at)
     elif standing := traffic.standing_errors(service, at):

@@ -48,6 +48,7 @@ def follow_failures(
     worse = []
     for failure in failures:
         earlier = known.get(failure.check)
+        # None means that the check is known to be down still, and ``NEVER`` that it has no known earlier failure.
         recovered_at = earlier.ended_at if earlier else NEVER
         if recovered_at is None or _is_covered(failure, recovered_at, alert, returns):
             known[failure.check] = KnownFailure(failure.check)

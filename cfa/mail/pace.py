@@ -11,7 +11,7 @@ SERVER_PAUSE_SECONDS = 15.0
 
 FIRST_RETRY_SECONDS = 60.0
 MAX_RETRY_SECONDS = 1800.0
-"""The waits of one deferred address. They outgrow the pauses, so the next attempt goes to somebody else."""
+"""The longest wait before a deferred address is retried. Meanwhile, other addresses get their turn."""
 GIVE_UP_SECONDS = 4 * 86_400.0
 """How long a mail is retried (RFC 5321 §4.5.4.1), unless it waits for a quota."""
 

@@ -18,7 +18,7 @@ class RateFile:
         self._stored: list[float] = []
 
     def read(self, now: float) -> list[float]:
-        """Return the stored times. None is later than ``now``, even if the clock has been set back."""
+        """Return the stored times, capped at ``now`` in case the clock has been set back."""
         try:
             self._stored = msgspec.json.decode(self._path.read_bytes(), type=list[float])
         except (OSError, msgspec.DecodeError):

@@ -94,9 +94,11 @@ def decide(query: GateQuery, inputs: GateInputs) -> GateResponse:
         sources = {source: {UNNAMED: sum(by_version.values(), no_counts())} for source, by_version in sources.items()}
     since = None
     if query.since is not None:
+        # Convert the time to a slot index. -1 means that the deployment began before the oldest slot.
         since = min(max(int(query.since // SLOT_SECONDS) - oldest_slot(inputs.at), -1), SLOTS - 1)
     rollout = infer_rollout(sources, query.version, since, query.bake / SLOT_SECONDS)
     evidence, failure_bound = _collect_findings(sources, rollout, inputs)
+    # Add up the gaps between the version's responses. A long silence counts only as ``stale_seconds``.
     baked = float(np.minimum(np.diff(rollout.answered) * SLOT_SECONDS, inputs.stale_seconds).sum())
     decision: Decision = "hold"
     if worse := next((finding for finding in evidence if finding.result == "worse"), None):

@@ -53,6 +53,8 @@ def evidence_worse(candidate: Events, baseline: Events) -> float:
     """
     both = candidate + baseline
     traffic_fraction = candidate[:, 1] / np.maximum(both[:, 1], 1)
+    # If the candidate gets the fraction t of the traffic and is k times worse, a bad request is the candidate's with
+    # probability kt / (1 + t(k - 1)), instead of t. The result has a row for each k and a column for each slot.
     by_slot = candidate[:, 0] * np.log(_TIMES_WORSE) - both[:, 0] * np.log1p(traffic_fraction * (_TIMES_WORSE - 1))
     return _log_mean_exp(by_slot.sum(axis=1).tolist())
 

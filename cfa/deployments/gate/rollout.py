@@ -51,6 +51,7 @@ def infer_rollout(sources: Sources, version: str, since: int | None, start_up_sl
 
     A version that never responds counts as running alone once no other has responded for ``start_up_slots``.
     """
+    # ``totals`` has this version's requests in each slot. ``others`` lists the slots in which another one responded.
     totals = sum((versions[version] for versions in sources.values() if version in versions), no_counts()).sum(axis=1)
     others = np.flatnonzero(
         sum((other_version_counts(versions, version) for versions in sources.values()), no_counts()).any(axis=1)
@@ -61,6 +62,7 @@ def infer_rollout(sources: Sources, version: str, since: int | None, start_up_sl
     before = int(max(others[others <= start], default=start)) if since is None else max(since, 0)
     alone = np.zeros(SLOTS, np.bool_)
     later = others[others >= start]
+    # Go through the runs of slots, from ``start`` on, in which no other version responded.
     for first, end in zip((start, *(later + 1)), (*later, SLOTS), strict=True):
         if len(answered):
             alone[first:end] = first <= start + SWITCH_SLOTS or totals[first:end].sum() >= MIN_RESPONSES_ALONE

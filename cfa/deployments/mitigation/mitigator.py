@@ -206,6 +206,7 @@ class Mitigator:
 
     async def _undo_if_healthy(self, action: MitigationRecord, inputs: MitigationInputs) -> None:
         """Run the hook's health check if nothing else prevents an undo, and undo the action if the check passes."""
+        # Without a result of the check, ``UNHEALTHY`` means that every other condition for an undo is met.
         if decide_undo(self._config, action, inputs, healthy=None) is not UndoReason.UNHEALTHY:
             return
         if inputs.at - self._checked_at.get(action.key, 0.0) < CHECK_SECONDS:

@@ -131,6 +131,7 @@ class CounterAlert:
         return list(counter_set.tables.rings.recent_slots(rows, HOUR + 1 if len(rows) <= MANY_ROWS else 1))
 
     def _add_slots(self, slots: list[tuple[int, int, int]]) -> None:
+        # Each slot is (start time, good, bad).
         self.good, self.bad = self.good + sum(s[1] for s in slots), self.bad + sum(s[2] for s in slots)
         self.worst += max((a[2] + b[2] for a, b in pairwise([*slots, (0, 0, 0)])), default=0)
         failing = [at for at, _, bad in slots if bad]

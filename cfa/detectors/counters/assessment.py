@@ -71,6 +71,7 @@ class WindowAssessment:
                 valid += bad[w]
             verdict, burn = self.verdict[w, chunk], self.burn[w, chunk]
             observed = valid > 0
+            # Adding the two masks gives the verdict's code: 0 is unobserved, 1 is not enough evidence, and 2 is OK.
             verdict[:] = observed
             verdict += valid >= enough_at
             if any_bad:

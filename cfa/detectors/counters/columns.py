@@ -16,7 +16,7 @@ from numpy.typing import NDArray
 from cfa.statistics.count_evidence import Counts, Rows
 
 _WIDTHS: tuple[tuple[type[np.unsignedinteger[Any]], int], ...] = ((np.uint8, 1), (np.uint16, 2), (np.uint32, 4))
-EXCEPTION_BYTES = 12
+EXCEPTION_BYTES = 12  # one entry in the list of remainders: four bytes for its row, and eight for its value
 
 
 @dataclass(frozen=True, slots=True)
@@ -82,6 +82,7 @@ def pack(values: Counts) -> PackedColumn | None:
         return pack_sparse(np.flatnonzero(values), values)
     largest = int(values.max())
     fits = [(kind, width) for kind, width in _WIDTHS if largest <= _limit(kind)]
+    # ``best`` is the integer type, its width in bytes, and the number of values that are too large for it.
     best: tuple[Any, int, int] = (*fits[0], 0) if fits else (np.int64, 8, 0)
     cost = size * best[1]
     for kind, width in _WIDTHS:

@@ -113,6 +113,7 @@ class TableIndex:
         """Register the tables of the ``evaluated`` series, and return each series' subject number (-1 for others)."""
         if column is None:
             raise FrameError("series without a table")
+        # The code n stands for ``column.texts[n - 1]``. If ``column.codes`` is None, every series has the first text.
         codes = np.ones(len(vantage), np.int64) if column.codes is None else column.codes.astype(np.int64)
         subjects = np.full(len(vantage), -1, np.int64)
         for v in range(len(VANTAGES)):

@@ -206,6 +206,7 @@ class AlertTracker(ABC):
         if not into:
             counter_set.reset_evidence(alert.rows)
         alert.over_at = float(at)
+        # Try to open a ticket for a copy of the alert. If that gives no events, another incident reports this failure.
         alert.is_known = alert.incident is not None or not self._apply(
             replace(alert), AlarmSignal.TICKET, reason, at, counter_set
         )

@@ -134,6 +134,7 @@ class FleetAssessment:
         unwatched: list[str] = []
         for names, checks in self._checks_by_locations.items():
             if location is None or location in names:
+                # Keep the checks that every reporting location is unable to run. If no location reports, all are kept.
                 unwatched += set(checks).intersection(*(refused[name] for name in names if name in refused))
         return {check: self._services[check] for check in sorted(unwatched)}
 

@@ -2,6 +2,8 @@
 
 Pings are not part of the feed, and the times here are those of the engine's own clock. :mod:`cfa.engine.pings` says
 how this state is made durable.
+
+A *return* is a failure soon after an announced recovery. It reopens the job's last incident.
 """
 
 from collections.abc import Mapping

@@ -3,6 +3,8 @@
 A ping is expected within a *window* around the time at which it is due. If fivenines was off during a part of that
 window, the ping may have been lost, so the beat is *excused* and the job gets until its next one. A run that
 has started is never excused.
+
+A *beat* is one ping that the schedule expects. *Downtime* here is time in which fivenines was off, not the job.
 """
 
 from typing import Any, Literal

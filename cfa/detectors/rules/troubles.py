@@ -1,4 +1,8 @@
-"""Keep one incident for each kind of trouble that fivenines has itself, whichever components report it (pure)."""
+"""Keep one incident for each kind of trouble that fivenines has itself, whichever components report it (pure).
+
+Most troubles last, such as a full disk. An *event* happens once, such as the repair of a database. An incident has one
+*example* for each component that reports the trouble, with the component's name in the example's ``endpoint``.
+"""
 
 from collections.abc import Iterable, Sequence
 

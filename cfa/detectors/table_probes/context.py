@@ -140,6 +140,7 @@ class EvaluationContext:
             for node, side in np.argwhere(self.burn_levels > 0).tolist()
             if kinds[node] in SLOW_BURN_KINDS
         ]
+        # The index is negated so that the lowest wins a tie. A positive value can only be the default, for no match.
         _, _, node, side = max(matches, default=(0, 0.0, 1, 0))
         return None if node > 0 else (-node, SIDES[side])
 

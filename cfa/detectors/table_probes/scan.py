@@ -167,6 +167,8 @@ class ScopeScan:
             is_observer = np.isin(self._kind_ranks[scopes_of_path], (RANK["observer"], RANK["observer_zone"]))
             scopes_of_path[is_observer & np.isin(scopes_of_path, lone).any(axis=1, keepdims=True)] = NO_NODE
         self._scope_count = len(cube.nodes)
+        # Each scope has four bins, for (fresh, pooled) by (read, write), so that one ``bincount`` sums all scopes.
+        # Entries with ``NO_NODE`` go to an extra scope at the end, which ``_count`` drops.
         self._count_bins = (
             np.where(scopes_of_path == NO_NODE, self._scope_count, scopes_of_path) * 4 + self._connection_side_offsets
         )

@@ -1,6 +1,9 @@
 """Sum a source's counts over any time, for many parts at once or for one subject (pure).
 
 Each count is taken to be spread evenly over the time that it covers.
+
+A *count* holds the requests between two samples of a counter, and a *part* is a tenant or a route. A *subject* is one
+part, or several parts added together.
 """
 
 from typing import Any, NamedTuple

@@ -2,6 +2,9 @@
 
 Replicas are sampled in turn, so if one of them fails, its counts alternate with healthy ones. Shares are therefore those
 of *rounds*, which have one count of each replica.
+
+A *subject* is a tenant, a route or the whole service. A *count* holds its requests between two samples of one replica's
+counter, and a *share* is the fraction of requests that failed. *Evidence* is a log likelihood ratio.
 """
 
 from collections.abc import Sequence
@@ -91,6 +94,7 @@ def _with_likely_start(counted: Tally, first: Tally, sample_seconds: float) -> T
 def _failing_length(counts: Sequence[Tally], healthy_share: float) -> int:
     """Return how many of the counts belong to the failure. The usual errors after a blip must not prolong it."""
     boundary = max(healthy_share, STRAY_FRACTION * total(counts).share)
+    # The running sum grows while the counts fail more than ``boundary`` allows, so the failure ends at its peak.
     surpluses = list(accumulate(count.bad - boundary * count.requests for count in counts))
     return surpluses.index(max(surpluses)) + 1
 

@@ -5,6 +5,10 @@ route, and ``WHOLE`` is the service without the parts that fail by themselves. A
 whole that only repeats the failed requests of the other source's failing parts. Any other failure of the whole is
 *general*. A failure's ``share`` is the fraction of its part's requests that fail, and ``share_of_all`` that of the
 service's. It is *due* once it deserves a page or a ticket.
+
+For example, the tenant acme makes a fifth of all requests, and half of them fail. The servers report a failure of the
+part acme, with a ``share`` of 0.5 and a ``share_of_all`` of 0.1. A load balancer that knows no tenants sees 10 % of the
+whole fail. That is an echo, so the description says that only acme fails.
 """
 
 from collections import Counter
@@ -62,7 +66,7 @@ def describe(
     do_servers_agree = shares.get("servers", 0.0) * SAME_FAULT_FACTOR >= shares[worst_source]
     servers = sources["servers"] if do_servers_agree and "servers" in shares else None
 
-    # Name the parts that fail by themselves, or else those that a general failure has hit most often.
+    # Name the parts that fail by themselves. If only an echo is shown, name the parts whose failures it repeats.
     echoed = {part for failure in shown for part in failure.echo_of}
     part_failures = [each for each in shown if each.part != WHOLE]
     if not part_failures:
@@ -70,6 +74,9 @@ def describe(
     label, parts = _failing_parts(part_failures, sources)
     general = [failure for failure in shown if failure.is_general]
     is_limited = bool(parts) and not general
+    # If no part is named yet, name those that a general failure has hit most often. That needs a source with parts.
+    # ``part_label`` is "" if a source is configured without parts. It is None if the source pushes its counts without
+    # any configuration, and such counts may have parts.
     counted_by_part = next((failure for failure in general if sources[failure.source].part_label != ""), None)
     if counted_by_part and not parts:
         label = sources[counted_by_part.source].part_label or ""
@@ -105,7 +112,7 @@ def _most_relevant(failures: Sequence[TrafficFailure]) -> Sequence[TrafficFailur
         lambda failure: not failure.is_muted,
         lambda failure: not failure.is_stale,
         lambda failure: failure.is_failing and not failure.end_reason,
-        # The whole still includes the parts that are only suspected.
+        # If nothing is due yet, prefer the whole: it still includes the requests of parts that are only suspected.
         lambda failure: failure.is_due or failure.part == WHOLE,
     )
     for is_preferred in preferences:

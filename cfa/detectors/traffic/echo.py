@@ -2,6 +2,9 @@
 
 To a balancer that knows no tenants, one tenant's failure looks like a general one. It stops being an echo once the
 balancer has counted more failures than the servers for half a minute. It is then as new as that surplus.
+
+A *source* counts a service's requests: its servers, or clients such as a load balancer. A *part* is a tenant or a
+route, and the *whole* is the service without the parts that a source sees failing by themselves.
 """
 
 from math import sqrt

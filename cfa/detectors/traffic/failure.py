@@ -1,6 +1,9 @@
 """Follow one subject's failure: how long it lasts, and when it is over (pure).
 
 Times come from what the counts cover, and not from the clock. So a source that cannot be read proves nothing.
+
+A *subject* is a *part* of a service (a tenant or a route), or the service as a *whole*. A *count* holds its requests
+between two samples of a counter, and a *share* is the fraction that failed. *Evidence* is a log likelihood ratio.
 """
 
 from collections.abc import Sequence
@@ -50,7 +53,7 @@ class Failure(msgspec.Struct, kw_only=True):
     recent_share: float = 0.0
     """The share of about the latest ``RECENT_FAILURES``."""
     quiet: Tally = Tally()
-    """The requests since then."""
+    """The requests since its latest failing count."""
     failed_at: Timestamp = NEVER
     """The latest tick that began or continued it."""
     traced_to: Timestamp = NEVER

@@ -1,4 +1,8 @@
-"""Measure how bad a failure is of late, and which of its shares people are shown (pure)."""
+"""Measure how bad a failure is of late, and which of its shares people are shown (pure).
+
+A *share* is the fraction of requests that failed. A failure's *level* is its share over the last ``LEVEL_SECONDS``, or
+over a longer time if there are few requests. A *count* holds the requests between two samples of a counter.
+"""
 
 from cfa.detectors.traffic.count_table import CountTable
 from cfa.detectors.traffic.failure import RECENT_FAILURES, Failure
@@ -36,7 +40,7 @@ def shown_time(failure: Failure, counts: CountTable, complete_until: float) -> S
     latest_at = min(complete_until, failed_by)
     # Like the first count, the last may be partly healthy. It can show that the share has risen, but not that it fell.
     sure_until = min(latest_at, failed_after) if failed_after - began_by >= failure.sample_seconds else latest_at
-    # A failure that was an echo at first is traced to the end of that.
+    # If the failure at first only repeated another source's failing tenants, ``traced_to`` is when that ended.
     seconds = max(SHOWN_SECONDS, sure_until - max(counted.since, failure.traced_to))
     throughout = _with_enough_requests(failure, counts, seconds, sure_until)
     overall = counts.between(*throughout)

@@ -37,7 +37,8 @@ class LoneClient(msgspec.Struct):
         if self.name is None:
             return
 
-        # The client has failed for long enough to page. A blip elsewhere must not make use of that.
+        # Something else fails too. The client's failure is old enough to page as soon as ``name`` is cleared, so the
+        # name stays until the other failure has lasted as well.
         lengths = [failure.seconds for failure in at_servers.values()]
         if seconds := clients.places.seconds_failing_beyond(self.name, clients.healthy_share):
             lengths.append(seconds)

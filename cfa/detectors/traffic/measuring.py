@@ -152,6 +152,7 @@ class Steps:
         self, requests: Array, failed: Array, previous_share: float, of_service: Sequence[Stretch] = ()
     ) -> list[Stretch]:
         """Return a stretch for each step. One without requests keeps the previous share, up to that ``of_service``."""
+        # "sc,c" multiplies the (step, count) matrix of fractions by the counts, which gives a sum for each step.
         requests_by_step = np.einsum("sc,c", self._of_requests, requests).tolist()
         failed_by_step = np.einsum("sc,c", self._of_failures, failed).tolist()
         stretches = []

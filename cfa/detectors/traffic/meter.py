@@ -1,4 +1,8 @@
-"""Keep what a failure has cost the service, or one part, in bounded memory (pure)."""
+"""Keep what a failure has cost the service, or one part, in bounded memory (pure).
+
+Downtime is a list of *stretches*, each with a start, an end and the *share* of requests that failed. A *step* is a
+newly measured stretch. Failed requests are kept by the five-minute *intervals* of the ledger, the collector's database.
+"""
 
 from collections import defaultdict
 from collections.abc import Iterable, Sequence

@@ -1,6 +1,9 @@
 """The paging rule: in which windows of time a subject has enough failed requests, and a large enough share (pure).
 
 Every array here has one row for each of the ``WINDOWS``, and one column for each subject.
+
+A *subject* is a *part* of a service (a tenant or a route), or the service as a *whole*. Its *share* is the fraction of
+its requests that failed. Each third of a window must show the failure, so that a single burst does not page.
 """
 
 from typing import NamedTuple
@@ -27,6 +30,7 @@ SUSPECT_FRACTION = 0.25
 """A subject is suspected with this fraction of the shortest window's failed requests, even if they have not lasted."""
 LEAST_FAILURES = SUSPECT_FRACTION * WINDOWS[SHORTEST].failures
 
+# Each field of ``Window`` becomes a column with a row for each window, which broadcasts over the subjects.
 _SECONDS, _FAILURES, _LEAST_PART_SHARE = np.array(WINDOWS).T[:, :, None]
 _IS_HOUR = WINDOWS[HOUR].seconds == _SECONDS
 _OUT_OF_REACH = 2.0
@@ -119,6 +123,7 @@ class PagingRule:
 
     def _thirds(self, table: CountTable) -> Sums:
         """Return the sums by window, by third of the window, and by subject."""
+        # The axes are window, third, row of the table, and subject. Each row is weighted by its fraction in that third.
         requests = np.einsum("wtr,rs->wts", self._fractions, table.requests)
         failed = np.einsum("wtr,rs->wts", self._fractions, table.failed)
         return Sums(requests, failed)

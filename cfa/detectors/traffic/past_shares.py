@@ -1,6 +1,9 @@
 """Work out usual shares from the ledger's half hours, for subjects that the detector has yet to learn (pure).
 
 The arrays here have a row for each half hour, the oldest first, and a column for each part.
+
+A *subject* is a *part* of a service (a tenant or a route), or the whole service. Its *usual share* is the fraction of
+its requests that fail in ordinary times. The *ledger* is the collector's database of past counts.
 """
 
 from collections import defaultdict

@@ -22,7 +22,8 @@ MAX_WORST_PARTS = 3
 class Level(NamedTuple):
     """A failure's latest ``requests``, and the ``share`` of them that failed.
 
-    It has held ``at_least`` and ``at_most`` at both ends of that time, so a short burst or pause changes only one of them.
+    The share is also measured at the start and at the end of that time. ``at_least`` is the lowest of the three shares
+    and ``at_most`` the highest, so a short burst does not raise ``at_least``, nor a short pause lower ``at_most``.
     """
 
     since: Timestamp

@@ -1,4 +1,9 @@
-"""Apply the paging rule to one source's counts, and give each new failure to the right subject (pure)."""
+"""Apply the paging rule to one source's counts, and give each new failure to the right subject (pure).
+
+A *subject* is a *part* of the service (a tenant or a route), or the *whole*, which is the service without the parts
+that fail by themselves. A *suspect* is a subject that fails, but not yet often or long enough to meet the rule. A
+*share* is the fraction of requests that failed, and tables and masks have one column for each part.
+"""
 
 from math import inf, log
 from typing import NamedTuple
@@ -246,7 +251,8 @@ class Search:
             heirs = departed
             del failures[WHOLE]
         for part in heirs:
-            # They do not wait for ``page_after`` again, and are as old as it is unless they have worked since.
+            # These parts inherit the whole's failure. They do not wait for ``page_after`` again, and they take over its
+            # start unless they have worked since then.
             failures[part].is_due |= whole.is_due
             if failures[part].worked_at < whole.traced_to:
                 failures[part].traced_to = min(failures[part].traced_to, whole.traced_to)

@@ -1,4 +1,8 @@
-"""Follow one service's requests as its servers, or its clients, count them (pure)."""
+"""Follow one service's requests as its servers, or its clients, count them (pure).
+
+A *subject* is a *part* of the service (a tenant or a route), or the service as a *whole*. A *suspect* is a subject that
+fails, but has not met the paging rule yet. A *standing* failure has gone unfixed for so long that it is only a ticket.
+"""
 
 from collections.abc import Mapping
 from math import inf
@@ -112,6 +116,7 @@ class SourceTraffic(msgspec.Struct, kw_only=True):
             worst.limit = float(serious_share(policy.allowed, WINDOWS[SHORTEST].seconds))
             worst.is_out_of_sight = worst.counted.share < worst.limit
             subjects.failures[WHOLE] = worst
+        # The empty mask forgets all parts, because their names may come from the old setting.
         subjects.keep_parts(subjects.history.mask([]))
 
     # --- Counts ---

@@ -170,6 +170,7 @@ def _parts_to_name(whole: TrafficOutage, subjects: Subjects, counts: CountTable)
     named = [part for part in whole.settled.parts if part in history.columns]
     failed = counts.failed.sum(axis=0)
     requests = counts.requests.sum(axis=0)
+    # A part's failures are stray if its failed share is far below that of all parts. Both sides are multiplied out.
     is_stray = failed * requests.sum() < STRAY_FRACTION * failed.sum() * requests
     is_new = (failed >= MIN_FAILURES_TO_NAME) & ~is_stray & ~history.mask([*named, UNSPLIT])
     if whole.is_limited_to_parts:
@@ -184,4 +185,5 @@ def _is_retried(failure: Failure) -> bool:
     counted = failure.counted
     if not failure.usual_per_second or counted.per_second < RETRY_FACTOR * failure.usual_per_second:
         return False
+    # Compare the downtime that the failed requests amount to at the usual rate, and at the rate with the retries.
     return counted.bad / failure.usual_per_second - counted.bad / counted.per_second >= MIN_RETRIED_SECONDS

@@ -1,4 +1,9 @@
-"""Find a service's standing errors: those that spend its budget without paging, or that nobody fixes (pure)."""
+"""Find a service's standing errors: those that spend its budget without paging, or that nobody fixes (pure).
+
+Standing errors get a ticket. A *subject* is a *part* of the service (a tenant or a route), or the service as a *whole*.
+It is *dead* if all or nearly all of its latest requests have failed. A failure has *moved* here if its page was
+acknowledged, and it then went on for an hour or a day (:func:`moves_to_ticket`).
+"""
 
 from collections.abc import Iterator, Mapping
 from math import inf, isnan
@@ -185,6 +190,8 @@ def moves_to_ticket(subject: str, failure: Failure, subjects: Subjects, everythi
     if failure.acknowledged_at is None or failure.failed_at != now:
         return False
     usual = subjects.usual.of(subject)
+    # A subject that has always failed like this moves after an hour. If its usual share is unknown (NaN), it counts as
+    # such unless it was once seen to do better.
     is_as_ever = failure.worked_at == NEVER if isnan(usual) else not is_clearly_worse(failure.counted.share, usual)
     if now - failure.acknowledged_at < (HOUR_SECONDS if is_as_ever else DAY_SECONDS):
         return False

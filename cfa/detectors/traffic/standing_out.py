@@ -1,4 +1,8 @@
-"""Tell the parts that fail by themselves from those that only fail like the rest of their service (pure)."""
+"""Tell the parts that fail by themselves from those that only fail like the rest of their service (pure).
+
+A *part* is a tenant or a route. The *candidates* are the failing parts that are being judged, and the *bystanders* are
+the other parts of the whole. *Evidence* is a log likelihood ratio.
+"""
 
 from math import log
 from typing import NamedTuple

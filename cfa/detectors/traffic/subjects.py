@@ -1,4 +1,8 @@
-"""Hold the counts, the usual shares and the failures of one source's subjects (pure)."""
+"""Hold the counts, the usual shares and the failures of one source's subjects (pure).
+
+A *source* is a service's servers or its clients. A *subject* is a *part* of the service (a tenant or a route), or the
+service as a *whole*. Its *usual share* is the median fraction of its requests that fail in a half hour.
+"""
 
 from collections.abc import Collection, Mapping
 from math import inf
@@ -108,6 +112,7 @@ class Subjects(msgspec.Struct, kw_only=True):
 
     def forget_failed_requests(self, failures: Mapping[str, Failure]) -> None:
         """Forget the failed requests of failures that are about to end, so that they do not count again."""
+        # ``since`` has the time from which each part's failed requests are forgotten. Infinity keeps them all.
         since = np.full(len(self.history.columns), inf)
         if whole := failures.get(WHOLE):
             # A small tenant that has died during a mild failure of the whole keeps its evidence.

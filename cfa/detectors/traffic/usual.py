@@ -11,7 +11,7 @@ HALF_HOUR_SECONDS = 1_800
 KEPT_HALF_HOURS = 48
 LEAST_HALF_HOURS = 2
 _SHARE_TYPE = np.dtype("<f2")
-"""Three digits are enough, and there may be 20,000 subjects."""
+"""Shares are stored as two-byte floats: three digits are enough, and there may be 20,000 subjects."""
 
 
 class UsualShares(msgspec.Struct):
