@@ -2,6 +2,9 @@
 
 Decompressing the five-minute counts is most of the work, in steps too short for threads to share. As a program, this
 module sums the part that it gets on standard input, and prints the sums.
+
+The *book* computes each service's uptime from the record of outages and from its ``shares``, which hold the five-minute
+counts that have been read from the ledger.
 """
 
 import asyncio
@@ -25,7 +28,7 @@ Progress = Callable[[float], None]
 """A callback that gets the fraction of the work that is done."""
 
 MIN_SHARED_SECONDS = 120 * DAY_SECONDS
-"""Less than this is read before a second process has started."""
+"""A shorter period is read by one process, which finishes in the time that a second one would need to start."""
 SLICE_SECONDS = 50 * DAY_SECONDS
 """The ledger is opened for this much at a time, because a year's manifests would take 140 MB."""
 CHILD_SHARE = 0.55

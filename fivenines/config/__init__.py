@@ -367,6 +367,8 @@ def _validate(source: MergedFiles) -> Config:
         except ValidationError as error:
             checks = check_locations(source.tree)
             errors = [problem | {"loc": _as_written(problem["loc"], checks)} for problem in error.errors()]
+            # An unset variable that this process does not need was replaced by a dummy value. If that value may have
+            # caused the error, the loop tries again with one of another form.
             if not source.try_other_stand_ins(problem["loc"] for problem in errors):
                 lines = explain_errors(errors, source.tree, shape).splitlines()
                 raise ConfigError("\n".join(source.problems or lines)) from None  # pydantic's message shows every value

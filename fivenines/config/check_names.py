@@ -71,6 +71,8 @@ def _changed_names(config: Config, previous: Sequence[Settings]) -> dict[str, st
     reserved -= stems.keys()
     checks = [check.model_dump(mode="json") for check in config.canary.checks if check.name in stems]
     names = _match(checks, stems, [check for check in previous if check["name"] not in reserved])
+    # A check without a predecessor keeps its generated name, unless that has just gone to another check. It is then
+    # displaced, and gets the next free number. ``used`` maps each name to the last number that was appended to it.
     used = dict.fromkeys((*reserved, *names.values()), 1)
     displaced = [name for name in stems if name not in names and name in used]
     used |= dict.fromkeys((name for name in stems if name not in names), 1)

@@ -49,7 +49,7 @@ class Origin:
     unset: tuple[str, ...] = field(default=(), compare=False)
     zone: str | None = field(default=None, compare=False)
     unset_names: Mapping[KeyPath, str] = field(default_factory=dict, compare=False)
-    """For each setting that holds a stand-in, the name of a variable that it lacks."""
+    """Maps each setting in which a dummy value replaces an unset variable to the name of that variable."""
     location_warnings: tuple[str, ...] = field(default=(), compare=False)
 
     @property

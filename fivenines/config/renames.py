@@ -17,6 +17,7 @@ def current_names(remembered: Mapping[str, str], services: Mapping[str, Service]
     renamed: dict[str, str] = {}
     for names in _connected_names(remembered, services):
         in_use = [name for name in names if name in services]
+        # The keys of ``remembered`` are former names, so ``latest`` has the names that are not recorded as former.
         latest = [name for name in names if name not in remembered]
         current = next(iter([name for name in latest if name in services] or in_use or latest or names))
         renamed |= {name: current for name in names if name != current and name not in services}
@@ -40,6 +41,8 @@ def reused_names(remembered: Mapping[str, str], services: Mapping[str, Service])
     """Yield each service that would share another's history: its name, the former name that it uses, and the other."""
     for names in _connected_names(remembered, services):
         in_use = [name for name in names if name in services]
+        # False sorts first. The history belongs to the name that is recorded as current, or else to a new name, and
+        # only as a last resort to a former one.
         owner = min(in_use, key=lambda name: (name in remembered, name not in remembered.values()), default="")
         for name in (name for name in in_use if name != owner):
             known: Collection[str] = {*remembered, *remembered.values()}

@@ -1,4 +1,10 @@
-"""Build each location's share of the checks and endpoints, and its digest (shell)."""
+"""Build each location's share of the checks and endpoints, and its digest (shell).
+
+A *share* is what one location must probe, with the settings for it. A *joined* location has no copy of the file, and
+gets its share from the gateway. Settings with variables are sent *unfilled*, as they are written. A check whose
+credential is written in the file is *withheld*: only the name of that setting is sent. Canaries report the digest back,
+which shows whether they run the current configuration.
+"""
 
 import hashlib
 from collections.abc import Collection, Iterable

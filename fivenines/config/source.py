@@ -1,4 +1,8 @@
-"""Prepare a configuration's text for validation: read its included files and fill in its variables (shell)."""
+"""Prepare a configuration's text for validation: read its included files and fill in its variables (shell).
+
+A variable that is unset, and that this process does not need, is replaced by a dummy value, its *stand-in*. If
+validation rejects that, the next one is tried: a word, a number, a URL and so on.
+"""
 
 import os
 from collections import Counter
@@ -36,6 +40,7 @@ class MergedFiles:
         _keep_lines_of_lists(self.written, shape)
         if purpose.saved_variables is not None:
             self._environ = {**purpose.saved_variables(self._state_dir()), **self._environ}
+        # The number of stand-ins that each setting has rejected, which is also the index of the next one to try.
         self._rejected_stand_ins: Counter[KeyPath] = Counter()
         self.tree, self._variables = fill_variables(self.written, shape, self._environ)
         texts = {path: leaf.text() for path, leaf in self.tree.leaves()} if self._variables.filled else {}

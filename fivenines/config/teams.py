@@ -65,6 +65,8 @@ Teams = dict[Annotated[str, AfterValidator(_validate_name)], Team]
 
 
 def routes_to(destinations: Sequence[Destination]) -> list[dict[str, Any]]:
-    """Return a route to these destinations, if any. A page that they would show to nobody stays unrouted."""
+    """Return a list with one route to these destinations, or an empty list if there are none."""
+    # An empty list means all severities. If no destination pages a person, the route takes only tickets, so that a page
+    # is treated as having no route and goes to other destinations.
     severities = [] if any(each.pages_someone for each in destinations) else ["ticket"]
     return [{"to": [each.name for each in destinations], "severities": severities}] if destinations else []

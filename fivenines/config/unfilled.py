@@ -1,7 +1,8 @@
 """Keep the written form of the settings that depend on a machine's variables or home folder (shell).
 
-Joined canaries get that form and fill it in themselves. It is part of the configuration, so that ``resolved.json``,
-which has all variables filled in, still gives the same assignments.
+A joined canary runs on another machine and has no copy of the file. It is sent ``${TOKEN}`` or ``~/ca.pem`` as written,
+and fills them in itself. The written form is stored in the configuration, because the saved copy (``resolved.json``)
+has all variables filled in, and must still give the canaries the same settings.
 """
 
 import re

@@ -27,6 +27,7 @@ def is_needed(use: Use, sections: Collection[str] | None, elsewhere: Collection[
     if not needs or NeededBy.ALL in needs:
         return True
     readers = {section for need in needs for section in need.value}
+    # A canary needs the ``from`` of every check, since that says whether the check runs here.
     if "from" not in path[-2:] and any(path[:length] in elsewhere for length in range(1, len(path) + 1)):
         readers -= {"canary"}
     return bool(readers) if sections is None else not readers.isdisjoint(sections)
@@ -41,6 +42,7 @@ def probed_elsewhere(tree: Node, zone: str | None) -> set[KeyPath]:
     for location in (*check_locations(tree), *endpoint_locations(tree)):
         chosen = next((keys["from"] for keys in written_in(tree, location) if "from" in keys), None)
         runs_here = chosen is None or chosen.is_null or not here.isdisjoint(_names(chosen))
+        # A single check may be written without a list. Its path in the file then lacks the index 0.
         is_single = (
             location[-1:] == (0,) and (node := node_at(tree, location[:-1])) and not isinstance(node.value, list)
         )

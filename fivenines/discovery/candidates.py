@@ -20,7 +20,7 @@ _JOB_LABELS = ("job", "exported_job", "namespace", "app", "app_kubernetes_io_nam
 _OWN_PAGE_COUNTER = "promhttp_metric_handler_requests_total"
 """Go's client library counts the scrapes themselves, by status."""
 _STACKED_SHARE = 0.99
-"""Handlers that count the same requests differ only by those that are under way."""
+"""Caddy counts a request in each handler that it passes. Counts this close are taken to be of the same requests."""
 
 
 @dataclass(frozen=True, slots=True)

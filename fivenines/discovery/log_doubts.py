@@ -68,7 +68,8 @@ def settings_for(sample: LogSample) -> dict[str, object]:
     settings: dict[str, object] = {}
     if health_checks := list(_health_checks(sample)):
         settings["excluded"] = [format_matchers((matcher,)) for matcher in health_checks]
-    # A sample lacks the quiet tenants. Whole paths have no limit, so they are left to the doubt.
+    # A sample lacks the quiet tenants, so the limit leaves room for twice as many. No limit would be enough for whole
+    # paths, so they only get the warning of _doubts_about_parts.
     are_whole_paths = sample.log.part == PATH and not sample.log.part_pattern
     if 2 * sample.parts > sample.log.parts_max and not are_whole_paths:
         settings["parts_max"] = min(HIGHEST_PARTS_MAX, 1000 * ceil(2 * sample.parts / 1000))

@@ -33,9 +33,10 @@ class Program:
     also_right: tuple[str, ...] = ()
     """Counters that ``watch`` does not choose, but that have all of a service's failures too."""
     failures: Failures
+    # The name of a second counter, for the failed requests that the first one lacks. Most programs have none.
     errors: str = ""
     side: TrafficSource | None = "servers"
-    """Whose view it has. A proxy has none of its own: it may be the service's server, or stand in front of them."""
+    """Whether it counts as a server or as a caller. This is None for a proxy, which can serve as either."""
     only: str = ""
     """The matchers that its series must satisfy."""
     service_labels: tuple[str, ...] = ()
@@ -52,7 +53,7 @@ class Program:
     tenant: str = "in a label that your code adds"
     cannot_see: str = ""
     is_tried: bool = False
-    """True if the proofs run the real program. The other rows follow its source and documentation."""
+    """True if ``make prove`` tests the real program. The other rows follow its source and documentation."""
 
 
 def http_codes(label: str, *further_bad: str) -> Failures:

@@ -1,4 +1,4 @@
-"""Watch the configuration files for ``up --auto-reload``, and report a rejected change as a trouble (shell).
+"""Watch the configuration files for ``up --auto-reload``, and have a ticket opened for a rejected change (shell).
 
 At rest it only looks at the files' metadata, through symbolic links. Once that has changed and then stayed the same for
 a while, the files' content decides whether there is anything to reload. Times are monotonic seconds.
@@ -45,6 +45,8 @@ class AutoReload:
     def __init__(self, path: Path) -> None:
         self._path = path
         self._includes = Includes(os.environ)
+        # ``_tried`` is the digest of the content that was last loaded. ``_stamps`` is the files' metadata at the last
+        # poll, and ``_settled`` their metadata when they last stopped changing. A time of infinity means "not due".
         self._tried = self.read_content()
         self._settled, self._stamps = self._read_stamps(), _Stamps()
         self._changed_at, self._due_at, self._retry_at = -math.inf, math.inf, math.inf

@@ -96,6 +96,7 @@ async def apply_sections(runner: ComponentRunner, old: Config, new: Config, sect
         await runner.stop(component)
     for component in updating:  # while no engine runs, because it would page for a check that it does not know
         await runner.update(component, new)
+    # Components start in waves. Wave 0 has the collector and the alarm engine, and the canaries come later.
     for component in (component for component in starting if component.wave == 0):
         await runner.start(component, new)
     await runner.distribute(new)  # before canaries start here, which may wait for a target that is down

@@ -107,6 +107,8 @@ class _MonitoringComponents(ComponentTasks):
         self._current = self._previous = self._candidate = (given, resolved)
         """The last two configurations that were applied, and the last one resolved.
 
+        Each is a pair: the user's configuration, and its resolved form with addresses and secret files filled in.
+
         A rollback must restore the checks' names too.
         """
 

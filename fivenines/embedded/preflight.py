@@ -117,10 +117,12 @@ def _listening_inode(host: str, port: int) -> str | None:
     """Return the inode of the socket that listens at this address, according to ``/proc/net/tcp``."""
     with contextlib.suppress(OSError):
         for family, *_, address in socket.getaddrinfo(host or None, port, type=socket.SOCK_STREAM):
+            # The kernel prints an address as 32-bit words in hex, in this machine's byte order. Zeros mean any address.
             packed = "".join(f"{word:08X}" for word in memoryview(socket.inet_pton(family, str(address[0]))).cast("I"))
             local_addresses = {f"{each}:{port:04X}" for each in (packed, "0" * len(packed))}
             table = Path("/proc/net/tcp6" if family == socket.AF_INET6 else "/proc/net/tcp")
             for fields in map(str.split, table.read_text(encoding="ascii").splitlines()[1:]):
+                # Column 1 is the local address, column 3 the state (0A is LISTEN), and column 9 the inode.
                 if fields[1] in local_addresses and fields[3] == "0A":
                     return fields[9]
     return None

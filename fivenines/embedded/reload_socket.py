@@ -19,7 +19,7 @@ logger = logging.getLogger("fivenines")
 RESPONSE_TIMEOUT_SECONDS = 180.0
 COMPARISON_TIMEOUT_SECONDS = 20.0
 _NO_FILE = ""
-"""No process uses this file. One of an older release, which cannot compare, therefore ignores the request."""
+"""The ``file`` in a request to compare. An older release sees only a file that is not its own, and does nothing."""
 MAX_KEYS_SHOWN = 20
 
 

@@ -293,6 +293,8 @@ class Reloader:
         known = set(map(without_place, self.known_problems))
         found = (*find_problems(new_config, sections, permissions=False), *_storage_problems(sections))
         if problems := [problem for problem in found if without_place(problem) not in known]:
+            # If the settings themselves are well-formed, the cause lies outside them, as with a missing secret file.
+            # ``may_pass`` then makes the automatic reload try again later.
             raise ReloadRejected("\n".join(problems), may_pass=not any(find_problems(new_config, files_of=())))
         preflight.check_new_ports(runner.components(old), runner.components(new))
         return new_config, keys, sections

@@ -14,11 +14,12 @@ from fivenines.embedded.logs import RepeatLimit
 from fivenines_core.io.open_files import raise_file_limit
 from fivenines_core.model.masking import without_secrets
 
+# The numbers of two parameters of mallopt(3), from glibc's malloc.h.
 _M_MMAP_THRESHOLD, _M_ARENA_MAX = -3, -8
 
 
 async def run_until_stopped(make_coroutine: Callable[[], Awaitable[None]], parent_pipe: int | None = None) -> None:
-    """Run ``make()`` until SIGINT, SIGTERM or the closing of the supervisor's pipe, then cancel and await it."""
+    """Run a coroutine until SIGINT, SIGTERM or the closing of the supervisor's pipe, then cancel and await it."""
     loop = asyncio.get_running_loop()
     task = asyncio.ensure_future(make_coroutine())
     for signal_number in (signal.SIGINT, signal.SIGTERM):

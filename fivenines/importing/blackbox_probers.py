@@ -30,6 +30,8 @@ def tcp_check(_entry: Entry, tcp: Section, target: str, files: Files) -> Setting
 
 def _dialogue(tcp: Section) -> list[Settings]:
     """Return ``talk``. A step of blackbox_exporter expects and then sends; one of fivenines does the reverse."""
+    # Each action begins with its position within a step of fivenines: 0 to send, 1 to expect, 2 to start TLS. An action
+    # whose position is not after that of the previous one begins a new step.
     actions: list[tuple[int, str, object]] = []
     for step in tcp.sections("query_response"):
         step.ignore("labels")
@@ -40,6 +42,7 @@ def _dialogue(tcp: Section) -> list[Settings]:
         if data := step.binary("send"):
             actions.append((0, "send_hex", (data + b"\n").hex()))
         elif send := step.text("send"):
+            # A reference to a group of the expected pattern is respelled: ${1} becomes {{1}}.
             text = _GROUP.sub(lambda group: f"{{{{{group[1] or group[2]}}}}}", send) if expect else send
             actions.append((0, "send", f"{text}\n"))
         if step.flag("starttls"):

@@ -16,6 +16,7 @@ from fivenines_core.io.yaml_node import Node
 ENDPOINT_INTERVAL_SECONDS = 60.0
 SUITE_INTERVAL_SECONDS = 600.0
 SUITE_TIMEOUT_SECONDS = 300.0
+# The groups are: 1 the brace after $$, if any; 2 and 3 the name and default in ${NAME:-default}; 4 the name in $NAME.
 _DOLLAR = re.compile(r"\$\$(\{?)|\$\{(\w+)(?::?[-=]([^}]*))?\}|\$([A-Za-z_]\w*)")
 _CONTEXT = re.compile(r"\[CONTEXT\]\.([\w.-]+)")
 _JOURNEY_KEYS = ("verify", "proxy", "proxy_password_file", "certificate_file", "key_file", "min_days")

@@ -11,6 +11,7 @@ _OPERATORS = ("==", "!=", "<=", ">=", ">", "<")
 """In the order in which Gatus looks for them."""
 _MIRRORED = {"<": ">", ">": "<", "<=": ">=", ">=": "<="}
 _ORDER = {"<": lt, ">": gt, "<=": le, ">=": ge}
+# For len([BODY].items), the groups are len, BODY and .items. The closing parenthesis is required only after a function.
 _PLACEHOLDER = re.compile(r"(?s)(?:(len|has)\()?\[([A-Za-z_]+)\]((?:[.\[].*?)?)(?(1)\))")
 _WITHOUT_RESPONSE = {"STATUS": "0", "CONNECTED": "false", "RESPONSE_TIME": "0", "CERTIFICATE_EXPIRATION": "0"}
 

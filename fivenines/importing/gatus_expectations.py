@@ -67,6 +67,7 @@ class Expectations:
 
     def _parse(self, text: str) -> list[Condition]:
         """Parse one condition. Gatus has no ``&&`` and ``||``; they are read as their author meant them."""
+        # The split keeps the joiners, so conditions are at the even indexes and && or || at the odd ones.
         pieces = _JOINED.split(text)
         parsed = [parse_condition(piece) or self._parse_unspaced(piece) for piece in pieces[::2]]
         conditions, joiners = [condition for condition in parsed if condition], set(pieces[1::2])

@@ -14,6 +14,7 @@ from fivenines_core.model.plain_text import one_line, shorten
 MAX_TITLE_CHARS = 60
 SHARED_KEYS = ("every", "within", "page_after", "follow")
 """The settings that may move to ``defaults``."""
+# The empty key stands for a service that is written as a bare URL, or as a list of URLs.
 _TARGET_KEYS = (*METHOD_KEYS, "url", "checks", "")
 _HARMLESS_DEFAULTS = ("objective", "excerpt", "quorum", "remind", "runbook", "owner", "team")
 _CONNECTION_KEYS = ("verify", "ca_file", "proxy", "ip")
@@ -40,6 +41,7 @@ def plan_additions(findings: Findings, existing: Settings, validate: Validate, n
         destination.notify = with_paths(destination.notify)
         destination.omission = destination.omission or validate({"notify": [destination.notify]})
     definitions = {entry: with_paths(_definition(entry)) for entry in findings.entries if not entry.omission}
+    # All services are validated together first. Only if that finds a problem is each one validated alone.
     if validate({"services": {f"s{index}": service for index, service in enumerate(definitions.values())}}):
         for entry, service in definitions.items():
             entry.omission = validate({"services": {entry.service: service}})
@@ -109,6 +111,7 @@ def _new_services(definitions: Mapping[Entry, Settings], existing: Settings) -> 
 
 def _inherits(entry: Entry, key: str, defaults: Settings) -> bool:
     """Return True if a connection setting in ``defaults`` applies to one of the entry's checks."""
+    # The setting is absent, or it is ``verify: true``, which changes nothing.
     if defaults.get(key, "true") == "true":
         return False
     checks = [check for check in entry.checks if key not in check]

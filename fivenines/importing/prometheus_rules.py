@@ -34,6 +34,7 @@ class Rule:
     """An alerting rule. ``seconds`` is its ``for`` if it concerns success, or else its limit."""
 
     meaning: Meaning
+    # Each matcher is a label's name, a pattern, and whether the label must match it (True) or must not (False).
     matchers: tuple[tuple[str, re.Pattern[str], bool], ...]
     seconds: float
 
@@ -66,6 +67,7 @@ def _parse(rule: Section) -> Rule | None:
     matchers = tuple(_matcher(*parts) for parts in _MATCHER.findall(selectors))
     for meaning, shape in _SHAPES:
         if match := re.fullmatch(shape, bare):
+            # A divisor on the left becomes a factor of the limit: "/ 86400 < 14" gives 86400 * 14 seconds.
             factors = re.findall(r"[\d.]+", "*".join(match.groups()))
             return Rule(meaning, matchers, math.prod(map(float, factors)) if factors else rule.seconds("for"))
     return None

@@ -58,6 +58,7 @@ def status_setting(codes: Collection[int]) -> Any:
     if set(codes) >= set(ALL_STATUSES):
         return "any"
     parts: list[int | str] = []
+    # Consecutive codes have the same difference from their index, so each group is an unbroken range.
     for _, run in groupby(enumerate(sorted(set(codes))), lambda pair: pair[1] - pair[0]):
         first, *rest = (code for _, code in run)
         if len(rest) < 2:

@@ -17,6 +17,7 @@ CONFIRMATION_SECONDS = 12
 """Upptime tries again after 2 s and after another 10 s before it opens an issue."""
 CERTIFICATE_DAYS = 7
 TCP_TIMEOUT_SECONDS = 5
+# The groups hold the name in ${{ secrets.NAME }}, ${NAME} and $NAME. Upptime fills in only the third form.
 _DOLLAR = re.compile(r"\$\{\{\s*secrets\.(\w+)\s*\}\}|\$\{([A-Z_][A-Z0-9_]*)\}|\$([A-Z_][A-Z0-9_]*)|\$\{")
 _UNRELATED_KEYS = ("icon", "assignees", "tags", "link", "description", "verbose", "maxRetries", "ipv6", "location")
 

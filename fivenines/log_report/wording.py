@@ -12,7 +12,9 @@ WORST_PARTS = 10
 UNDERSTATED_FACTOR = 2
 UNDERSTATED_SHARE = 0.01
 UNDERSTATED_FAILURES = 10
-"""A part is pointed out from this number and share of failed requests, if that is so many times its share of downtime."""
+"""The report warns that a tenant's downtime may be too low if it has at least ``UNDERSTATED_FAILURES`` failed requests,
+and their share exceeds both ``UNDERSTATED_SHARE`` and ``UNDERSTATED_FACTOR`` times its share of downtime.
+"""
 ACCOUNTING = (
     (
         "All figures are estimated from access logs. A request has failed if it got a 5xx status or no response. 4xx "

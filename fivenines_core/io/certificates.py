@@ -50,6 +50,7 @@ def load_certificate(context: ssl.SSLContext, certificate: Path, key: Path, pref
         context.load_cert_chain(certificate, key, password="")  # without one, OpenSSL prompts at the terminal
     except OSError as error:
         setting, reason = f"{prefix}certificate_file", getattr(error, "reason", None) or ""
+        # This is called only for its error, which it raises if the certificate's own file is unusable.
         verifying_context(certificate, setting)
         if reason.endswith(("MISMATCH", "NO_CERTIFICATE_ASSIGNED")):
             problem = f"does not begin with the certificate of the key {key}; put that first, its authorities after it"
@@ -71,6 +72,7 @@ def _diagnose_pem(file: Path, label: str, tool: str) -> str:
         return f"cannot be read: {error.strerror}; check the path and its permissions"
     if data.startswith((b"\xff\xfe", b"\xfe\xff")):
         return "is UTF-16 text; save it as UTF-8"
+    # DER begins with the tag of an ASN.1 sequence, 0x30, which is "0" in ASCII.
     if data.startswith(b"0") and not data.isascii():
         return f"is binary; convert it to PEM: openssl {tool} -inform der -in {file} (a .p12 or .pfx: openssl pkcs12)"
     if f"{label}-----".encode() not in data:

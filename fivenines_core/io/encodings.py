@@ -29,6 +29,7 @@ def decode_text(data: bytes, file: str) -> str:
     Raises :class:`FileError`.
     """
     encoding = next((name for mark, name in _BYTE_ORDER_MARKS.items() if data.startswith(mark)), None)
+    # In UTF-16, an ASCII character has one zero byte. Without a byte order mark, its position gives the byte order.
     encoding = encoding or {0: "utf-16-be", 1: "utf-16-le"}.get(data[:2].find(0))
     try:
         return data.decode(encoding or "utf-8").lstrip("\ufeff")

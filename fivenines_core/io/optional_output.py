@@ -74,6 +74,7 @@ class BackgroundWriter(io.RawIOBase):
                 self._changed.wait_for(lambda: self._backlog)
                 data, lost = bytes(self._backlog), self._lost_lines
                 self._backlog, self._lost_lines, self._is_sending = bytearray(), 0, True
+            # _send_all returns the refused bytes. If the notice of lost lines is refused, these lines are lost too.
             if lost and self._send_all(self._notice(lost)):
                 lost += data.count(b"\n")
             else:
@@ -133,6 +134,7 @@ def make_output_optional() -> None:
     for name in ("stdout", "stderr"):
         stream = getattr(sys, name)
         if stream is None:  # it was closed before the start
+            # As the ``send`` function, ``len`` reports all bytes as written and discards them.
             setattr(sys, name, text_stream(BackgroundWriter(len)))
         elif stream is getattr(sys, f"__{name}__"):
             status = os.fstat(stream.fileno())

@@ -1,4 +1,8 @@
-"""Look up what a model allows at each position of a file that has been parsed, but not yet validated (pure)."""
+"""Look up what a model allows at each position of a file that has been parsed, but not yet validated (pure).
+
+A *mark* is an annotation on a setting's type, such as ``Holds.SECRET`` (:mod:`fivenines_core.model.settings`). It
+applies to everything below that setting, unless a nearer mark of the same class replaces it.
+"""
 
 from collections.abc import Iterable, Iterator
 from functools import cache, cached_property, reduce
@@ -75,6 +79,7 @@ class SchemaShape:
 
     def child(self, key: str | int) -> "SchemaShape":
         """Return the shape of a key's value, or of a list's entries."""
+        # All keys that the schema does not name share one shape, under "". So do all entries of a list, under None.
         name = str(key) if key in self.keys else "" if isinstance(key, str) else None
         if name not in self._children:
             self._children[name] = SchemaShape(self._choices_below(name), self._definitions, name or self.setting)

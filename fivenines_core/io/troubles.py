@@ -1,6 +1,9 @@
 """Collect the troubles of this process in memory, from any thread, for the alarm engine to announce (shell).
 
 The engine reads :data:`TROUBLES` of its own process, and that of each collector through ``GET /v1/troubles``.
+
+A *trouble* is a problem of fivenines itself. Most last until they are cleared, like a nearly full disk. An *event* is a
+trouble that happens once, like the loss of a file.
 """
 
 import logging

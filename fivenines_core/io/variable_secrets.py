@@ -39,6 +39,7 @@ def _url_secrets(url: re.Match[str], use: Use, *, is_secret: bool) -> Iterator[S
             continue
         if part == "login":
             password = value.partition(":")[2] or value
+            # A value that is followed by a colon is the user's name. It stays visible unless it looks like a secret.
             is_user = url.string[begin + len(value)] == ":" and not is_secret
             yield from () if is_user else (Secret(password), Secret(unquote(password)))
         elif part == "host":

@@ -23,7 +23,7 @@ class MonitoredCheck:
     without configured addresses counts as one, however many its host name resolves to. ``request`` describes it
     without secrets, as its failures do: ``POST https://shop.example/orders``. ``locations`` are those that its
     ``from`` names, whether they exist or not; empty means all. With ``has_limited_retries``, as for a check that
-    writes, no retry may follow a good result.
+    writes, the alarm engine cannot rely on a quick retry after a good result.
     """
 
     id: str
@@ -70,7 +70,7 @@ class MonitoredService:
     probed_parts: Mapping[str, str] = field(default_factory=dict)
     """By check, the part in which the servers count its probes. If they have no such part, those are in ``other``."""
     uptime_from: tuple[EvidenceSource, ...] = ALL_SOURCES
-    recipients: frozenset[str] = field(default=frozenset(), compare=False)  # a change is no news for canaries
+    recipients: frozenset[str] = field(default=frozenset(), compare=False)  # canaries do not use it
     """The addresses of the destinations whose routes name this service: its own, and those of its team."""
 
     @property

@@ -52,6 +52,8 @@ class JobSchedule:
         due_at = self.next_due(at)
         if self.cron is None or due_at - at > EARLY_SECONDS:
             return False
+        # Look as far back from ``at`` as ``due_at`` lies ahead. If the next cron time from there is still ``due_at``,
+        # the previous one is further away. The skew is subtracted because next_due adds it.
         return self.next_due(at - (due_at - at) - CLOCK_SKEW_SECONDS) == due_at
 
 

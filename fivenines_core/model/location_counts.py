@@ -10,6 +10,7 @@ from fivenines_core.wire.totals import Ints, TotalKey, Totals
 
 WIDTH = 2 + BUCKETS
 """A location's counts are its good probes, its bad probes, and the latency buckets of the good ones."""
+# Two rows of zeros and ones. Multiplying counts by outcome with this matrix gives the good and the bad totals.
 GOOD_AND_BAD = np.array(
     [[outcome is Outcome.SUCCESS for outcome in OUTCOMES], [outcome.is_bad for outcome in OUTCOMES]], np.int64
 )

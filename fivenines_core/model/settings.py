@@ -16,7 +16,7 @@ from pydantic.json_schema import GenerateJsonSchema
 
 MARKS_KEY = "x-marks"
 COMMANDS = "commands"
-"""Stands beside the components for ``status`` and the other commands that neither probe nor notify."""
+"""The name in :class:`NeededBy` for ``status`` and the other commands that neither probe nor notify."""
 
 
 class MarkedSchema(GenerateJsonSchema):
@@ -55,7 +55,7 @@ class Unset(Mark):
     """The meaning of a variable that is not set. Without this mark, it is an error."""
 
     STAYS = auto()
-    """The text may contain ``${…}`` for the target's sake."""
+    """The ``${NAME}`` stays in the text as it is written, because it may be meant for the probed service."""
 
 
 class File(Mark):

@@ -39,6 +39,7 @@ def whole_second(at: float) -> float:
 
 def insert(spans: list[Span], start: float, end: float, max_gap: float = 0.0) -> None:
     """Add a span, and join it with those that are at most ``max_gap`` away."""
+    # spans[first:stop] are the spans to join. If there are none, assigning to the empty slice inserts the new span.
     first, stop = bisect_left(spans, start - max_gap, key=_END), bisect_right(spans, end + max_gap, key=_START)
     spans[first:stop] = [(min(start, spans[first][0]), max(end, spans[stop - 1][1])) if first < stop else (start, end)]
 
@@ -116,6 +117,9 @@ def worst_of(stretches: Sequence[Stretch]) -> Iterator[tuple[int, Stretch]]:
 
     The highest share counts, and among equals the stretch that began first.
     """
+    # The loop sweeps over all starts and ends. ``waiting`` has the indexes of the stretches that have not begun, the
+    # earliest last. ``begun`` is a heap of (-share, start, index), so the highest share is on top. A stretch that has
+    # ended is removed only when it reaches the top.
     waiting = sorted(range(len(stretches)), key=lambda index: -stretches[index].start)
     begun: list[tuple[float, float, int]] = []
     for start, end in pairwise(sorted({at for stretch in stretches for at in stretch[:2]})):

@@ -44,7 +44,10 @@ def are_only_checks(operations: Sequence[str]) -> bool:
 
 
 def is_recused(series: Series, *, host_is_recused: bool) -> bool:
-    """Return whether a series' counts are set aside. A canary has judged each result of a check by itself."""
+    """Return whether a series' counts are ignored because their host is *recused*: it has failed its own health checks.
+
+    This never applies to checks, for which the canary has already decided whether to trust each single result.
+    """
     return host_is_recused and not is_check(series.operation)
 
 

@@ -29,6 +29,7 @@ _RUN = re.compile(r"(?:[\w+-]|%(?:2[BFbf]|3[Dd])){10,}={0,2}", re.ASCII)
 _BASE64 = re.compile(r"(?<![\w+/.:-])[A-Za-z0-9+][A-Za-z0-9+/]{31,}={0,2}", re.ASCII)
 _CHUNK = re.compile(r"[A-Za-z0-9]+")
 _PIECE = re.compile(r"[A-Z]?[a-z]+|[A-Z]+(?![a-z])|\d+")
+# A pronounceable word has three or more letters, a vowel, and no unlikely sequence such as five consonants in a row.
 _WORD = re.compile(r"(?!.*(?:[^aeiouy]{5}|q[^ul]|[jvz][^aeiouy]|[^aeiouybdn]j|[^aeiouy]x))(?=.*[aeiouy])[a-z]{3,}")
 
 
@@ -50,6 +51,8 @@ def _are_random(chunks: list[str]) -> bool:
     text = "".join(chunks)
     if len(text) < MIN_MIXED_CHARS:
         return False
+    # A chunk is split where the kind of character changes: getUser42 has the pieces get, User and 42, and so two
+    # switches. ``noise`` is the fraction of the text in pieces that are not words. Short chunks of one piece add none.
     mixed = [pieces for chunk in chunks if len(pieces := _PIECE.findall(chunk)) > 1 or len(chunk) >= 20]
     switches = sum(len(pieces) - 1 for pieces in mixed)
     noise = sum(len(piece) for pieces in mixed for piece in pieces if not _WORD.fullmatch(piece.lower())) / len(text)

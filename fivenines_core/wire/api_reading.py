@@ -26,6 +26,7 @@ def _read(value: object, kind: Any) -> object:
     try:
         return msgspec.convert(value, kind, strict=False)
     except msgspec.ValidationError:
+        # The value does not fit as a whole, so its members are converted one by one. ``...`` marks a tuple[X, ...].
         origin, arguments = get_origin(kind), get_args(kind)
         if origin is Literal and isinstance(value, str):
             return value

@@ -132,13 +132,14 @@ def encode(value: object) -> bytes:
 
 def encode_batch(batch: Batch) -> bytes:
     """Encode a batch without the defaults of newer fields, which an older collector refuses whatever their value."""
-    # Within a JSON string, the quotes would be escaped.
+    # Replacing bytes cannot damage a text value, because quotes within a JSON string are escaped and would not match.
     return encode_readings(batch).replace(b',"attributes":null', b"").replace(b',"report":null', b"")
 
 
 def encode_readings(message: Batch | FeedEntry) -> bytes:
     """Encode a message without the defaults of the fields for services' traffic, which no canary uses."""
     encoded = encode(message).replace(b',"statuses":{}', b"").replace(b',"traffic_times":null', b"")
+    # These two fields are the last of their objects. The brace also keeps the 1 from matching the start of 15.
     return encoded.replace(b',"covered_seconds":1}', b"}").replace(b',"by_part":[]}', b"}")
 
 

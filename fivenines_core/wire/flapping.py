@@ -20,6 +20,7 @@ class Returns:
 
     since: Timestamp
     count: int = 1
+    # The number of the latest return that lasted RETURN_PAGE_SECONDS, counted from 1. It is 0 if none has.
     lasting: int = 0
 
     def after(self, since: float, seconds: float) -> "Returns":

@@ -12,6 +12,7 @@ def interval_of(at: float) -> int:
 
 def intervals_between(start: float, end: float) -> range:
     """Return the starts of all intervals in ``[start, end)``, with ``start`` rounded down to its interval."""
+    # -(-end // 1) rounds ``end`` up to a whole second.
     return range(interval_of(start), int(-(-end // 1)), INTERVAL_SECONDS)
 
 

@@ -171,6 +171,7 @@ def merge_totals(inputs: Sequence[Totals]) -> Totals:
         return Totals.empty(inputs[0].kind if inputs else "tables")
     key, start, version, counts = joined
     order = sort_order(key, start)
+    # A group begins at each sorted row whose key or start differs from the row before. The -1 makes row 0 begin one.
     group_starts = np.flatnonzero(np.diff(key[order], prepend=-1) | np.diff(start[order], prepend=-1))
     if len(group_starts) == len(order):  # nothing to add up
         return Totals(inputs[0].kind, keys, key[order], start[order], version[order], counts.take(order, axis=1))
@@ -185,6 +186,7 @@ def sort_order(key: Ints, start: Ints) -> Ints:
     if not len(key):
         return np.zeros(0, dtype=np.int64)
     first = start.min()
+    # Both are packed into one integer. The key's factor exceeds the range of the starts, so the key decides first.
     return np.argsort(key * (start.max() - first + 1) + (start - first), kind="stable")
 
 

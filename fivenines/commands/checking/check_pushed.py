@@ -95,6 +95,7 @@ def _describe(source: PushedRequests | LoggedRequests, rows: list[IntervalRow]) 
 
 
 def _doubts(source: PushedRequests | LoggedRequests, rows: list[IntervalRow]) -> tuple[str, ...]:
+    # A part is a tenant or a route. If OTHER is the only one, the ``part`` setting has matched no request.
     if {part_of(row.series.table) for row in rows} != {OTHER}:
         return ()
     noun = "field" if isinstance(source, LoggedRequests) else "attribute"

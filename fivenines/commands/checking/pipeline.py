@@ -73,6 +73,8 @@ def _targets(canary: CanarySection) -> list[Kind | EndpointConfig]:
 
 def _load(path: Path | None, named: Collection[str]) -> tuple[Config, CanarySection, list[Case]]:
     """Return the configuration, the part to test and what is skipped. Only that part's variables must be set."""
+    # The file is loaded twice. The first load shows where each service is written, so that the second can do without
+    # the variables of the services that are not tested.
     outline = load_config_or_exit(path, purpose=NO_COMPONENT)
     owners, tree = list(map(_service_of, _targets(outline.canary))), outline.origin.tree
     known = dict.fromkeys((*outline.cfa.inventory.services, *owners))

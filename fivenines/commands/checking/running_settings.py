@@ -46,6 +46,7 @@ class RunningSettings:
         """Return why a running alarm engine may not notify a destination as the file says, or None."""
         digest = delivery_digest(destination)
         for each in self.comparisons:
+            # Only an alarm engine sends ``paging``. It maps each destination's digest to whether an outage pages it.
             if each.paging is None:
                 continue
             is_known = digest in each.paging

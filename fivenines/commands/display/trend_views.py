@@ -162,6 +162,7 @@ def _title(trend: ServiceTrend) -> str:
 
 def _facts(facts: Iterable[tuple[str, str]], width: int) -> Iterator[Text]:
     for label, text in facts:
+        # The temporary no-break space keeps a number and its % on one line.
         for number, line in enumerate(textwrap.wrap(text.replace(" %", "\xa0%"), max(20, width - LABEL_WIDTH))):
             yield Text.assemble((f"{'' if number else label:<{LABEL_WIDTH}}", "cyan"), line.replace("\xa0", " "))
 

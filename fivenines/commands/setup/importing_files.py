@@ -23,7 +23,7 @@ _BINARY_FORMATS = {
     rb"\x37\x7f\x06|\x18\xe2\x2d\0": "a companion of an SQLite database; leave it there, and name only the database",
     rb".*\0{7}|[^\0]*[\1-\6][^\0]*\Z|(?!\xff\xfe|\xfe\xff)[^\0]{2}.*\0": "a binary file; export its URLs as CSV",
 }
-"""By a pattern for their first bytes."""
+"""Maps a pattern for the first bytes of a file that cannot be imported to its description and the remedy."""
 
 
 class SourceFiles:

@@ -1,6 +1,6 @@
 """Declare a flag as a list of names, a duration, a time or a recipient (shell).
 
-All flags of one kind accept the same forms and have the same doubts. A list of names arrives in the command split. The
+All flags of one kind accept the same forms and give the same warnings. A list of names is split beforehand. The
 other kinds arrive as typed, and the command asks for their value when it is ready: a time needs ``time_zone`` first.
 """
 
@@ -131,6 +131,7 @@ class Time(_Typed):
             warn(self.flag, f"here a date without a zone is read as UTC, {result}; {remedy}")
         elif offset and at.utcoffset() != shown.utcoffset():
             warn(self.flag, f"{offset[1]} is read as an offset from UTC, not as the end of a range, {result}")
+        # The two offsets differ only for a local time that the clocks repeat or skip (PEP 495).
         elif at.replace(fold=0).utcoffset() != at.replace(fold=1).utcoffset():
             warn(self.flag, f"the clocks change in that hour, {result}")
 

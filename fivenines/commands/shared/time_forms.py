@@ -67,6 +67,7 @@ def _split_zone(words: str, now: dt.datetime) -> tuple[str, dt.tzinfo | None]:
         from fivenines_core.model.time_zones import canonical_time_zone  # noqa: PLC0415 - imports pydantic
 
         return rest, ZoneInfo(canonical_time_zone(name))
+    # The pattern matches what looks like a zone's abbreviation, such as cet or pt. "sat" is Saturday.
     if not rest or not re.fullmatch(r"(?!sat)[a-z]{2,3}t|[ecmp]t|msk", name):
         return words, None
     # CST means different zones in different countries, so only the configured zone's own abbreviations are known.
@@ -136,6 +137,7 @@ def _nearest(weekday: str, clock: str, origin: dt.datetime, *, is_forwards: bool
     for days in range(_DAYS_TO_SEARCH):
         candidate = first + days * step
         is_later = candidate.timestamp() > origin.timestamp()
+        # A time that the clocks skip comes back from its timestamp as a different time.
         exists = dt.datetime.fromtimestamp(candidate.timestamp(), origin.tzinfo) == candidate
         if exists and is_later == is_forwards and candidate.weekday() in weekdays:
             return candidate
