@@ -1,4 +1,9 @@
-"""Say whose real requests fail, who sees that, and where to look first (pure)."""
+"""Say whose real requests fail, who sees that, and where to look first (pure).
+
+A *part* is a tenant or a route, and ``OTHER`` collects the requests that have no part of their own. A *share* is the
+fraction of requests that fail. ``traffic.sources`` and ``traffic.worst_parts`` are sorted with the worst first.
+*Standing errors* go on outside outages and page nobody. A *lone client* is a small one that fails while others work.
+"""
 
 from collections.abc import Iterator, Sequence
 

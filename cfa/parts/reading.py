@@ -1,4 +1,9 @@
-"""Read the counts of services' parts from a ledger (shell)."""
+"""Read the counts of services' parts from a ledger (shell).
+
+A *part* is a tenant or a route, and the *ledger* is the collector's database of five-minute counts. Totals of the kind
+``tables`` are by service or part. Reading every interval of every part would be too much, so they are read twice:
+``summed`` gives one sum for each part, and ``failing`` gives only the intervals in which a part had failures.
+"""
 
 from collections import defaultdict
 from collections.abc import Collection
@@ -71,6 +76,7 @@ async def _read_activity(counts: PartCounts, ledger: LedgerSource, book: UptimeB
     _, end = period
     if end >= book.at:  # the counts are kept for some minutes, in which another outage may begin
         times.append(whole_intervals(book.at - ACTIVE_SECONDS, book.at))
+    # Of several times with the same start, the dictionary keeps the last, which is the one with the latest end.
     latest_ends = dict(sorted(times))
     for since, until in latest_ends.items():
         counts.add_activity(since, await _sums(ledger, book, (since, until)))

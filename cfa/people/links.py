@@ -55,14 +55,17 @@ class LinkSigner:
 def covered_alerts(
     sent: Notification, tracked: TrackedIncident, destination: str, renames: Renames
 ) -> list[AlertStatus]:
-    """Return a destination's alerts that still fire: those of the message, and its own that its page has stood for since.
+    """Return the firing alerts that are acknowledged if the reader of the message ``sent`` acknowledges it.
 
-    A failure that has come back since the message is another outage.
+    These are the alerts in the message, and any that are routed to the same destination and have since joined the same
+    page. A failure that has come back since the message is another outage, and is not covered.
     """
     record, incident = tracked.records.get(destination), tracked.incident
+    # ``record`` is what the destination has been told. ``earlier`` grows each time that the incident reopens.
     if record is None or len(incident.earlier) != len(sent.incident.earlier):
         return []
     reported = [told for told in sent.told if told.stage != "resolved"]
+    # Alerts that share a page have the same ``page_sent_at``. It is 0.0 for an alert without a page.
     named, pages = {renames.name(told.service) for told in reported}, {told.page_sent_at for told in reported} - {0.0}
     earlier = {renames.name(affected.service): len(affected.earlier) for affected in sent.incident.affected}
     own, covered = tracked.routed.get(destination, {}), []

@@ -144,6 +144,7 @@ class PeopleApi:
             raise RequestRejected(409, "link_used", "This page has been acknowledged already.")
         if body.confirm:
             by = user.name if user else config.inventory.destination_title(sent.destination)[:MAX_AUTHOR_CHARACTERS]
+            # An alert that stands for the whole incident has "" as its service.
             services = tuple(filter(None, waiting))
             await self._submit(OperatorAction(kind="acknowledge", by=by, subject=sent.incident.id, services=services))
         facts = [row[:2] for row in message.services] + [fact[:2] for fact in message.facts]

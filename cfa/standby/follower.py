@@ -1,4 +1,9 @@
-"""Replicate the active alarm engine's database to the standby by polling its ``/v1/changes`` endpoint (shell)."""
+"""Replicate the active alarm engine's database to the standby by polling its ``/v1/changes`` endpoint (shell).
+
+``position`` says how far this copy has got: ``source`` is the id of the database that it follows, or "" if it follows
+none, and ``seq`` is the last change applied. In a response, ``store`` is the id of the peer's database, and each row
+begins with its change's number. The *epoch* grows whenever another engine becomes the active one.
+"""
 
 import asyncio
 import logging
@@ -69,6 +74,7 @@ class Follower:
         if not newer:
             await asyncio.sleep(0.2)  # the peer has nothing newer
         elif changes.store == position.source and position.seq >= changes.pruned:
+            # It is the same database, and its log still has every deletion that this copy lacks.
             await self._fetch_and_apply(changes, full_copy=False)
         else:
             logger.info("copying the other alarm engine's state")

@@ -304,6 +304,7 @@ class EngineDatabase(OutboxRows, ActionRows, FeatureRows, PeopleRows, Subscripti
     def _select_incidents(
         self, where: str, *values: float | str, limit: int, order: str = "opened_at DESC, id DESC"
     ) -> list[Incident]:
+        # The ids of fire drills begin with "t-".
         query = f"SELECT body FROM incidents WHERE {where} AND id NOT LIKE 't-%' ORDER BY {order} LIMIT ?"  # noqa: S608 -- constants
         return [msgspec.json.decode(body, type=Incident) for (body,) in self._db.execute(query, (*values, limit))]
 

@@ -1,6 +1,9 @@
 """SQL for the outbox: the table of notifications, with one row per destination and its delivery status (shell).
 
 A ``trigger`` notification starts a page; ``update`` and ``resolve`` follow it. :mod:`cfa.delivery` sends the rows.
+
+``notify`` is a notification's kind, and ``n`` numbers those of one kind for one incident and destination. Incidents
+whose id begins with ``t-`` are fire drills. In queries, 9e18 stands for the closing time of an incident that is open.
 """
 
 import sqlite3
@@ -63,7 +66,7 @@ class OutboxRows:
         return [each if delivered_at else replace(each, address="") for each, delivered_at in latest]
 
     def delivered_pager_events(self, incident: str) -> list[tuple[float, Notification]]:
-        """Return an incident's delivered notifications that have ``events``, in order, each after its delivery time."""
+        """Return the delivery time and the content of an incident's notifications with ``events``, in order."""
         rows = self._db.execute(
             "SELECT delivered_at, body FROM outbox WHERE incident = ? AND delivered_at IS NOT NULL "
             "AND destination != 'log' AND json_array_length(CAST(body AS TEXT), '$.events') > 0 ORDER BY number",

@@ -38,6 +38,7 @@ def copy_readable_rows(source: sqlite3.Connection, target: sqlite3.Connection) -
     tables = target.execute("SELECT name FROM sqlite_master WHERE type = 'table' AND name NOT LIKE 'sqlite%'")
     for (table,) in tables.fetchall():
         info = target.execute(f"PRAGMA table_info({table})").fetchall()
+        # In a row of ``table_info``, field 1 is the column's name, and field 5 is non-zero for the primary key.
         columns, key = [column[1] for column in info], next(column[1] for column in info if column[5])
         insert = f"INSERT OR IGNORE INTO {table} VALUES ({', '.join('?' * len(columns))})"  # noqa: S608 -- our own tables
         for row in _readable_rows(source, table, columns, key):

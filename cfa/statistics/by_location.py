@@ -1,4 +1,7 @@
-"""Turn each location's counts into its availability and latency, for the API, the metrics and the report (pure)."""
+"""Turn each location's counts into its availability and latency, for the API, the metrics and the report (pure).
+
+A location's counts are one array: its good probes, its bad probes, and then the latency buckets of the good ones.
+"""
 
 from collections.abc import Mapping
 

@@ -10,6 +10,7 @@ def change_point(slots: list[tuple[int, int]], allowed: float) -> int:
     """
     if not slots:
         return 0
+    # Summing backwards gives, for each slot, the counts from that slot to the end.
     good, bad = (np.cumsum(np.array([slot[k] for slot in slots], np.float64)[::-1])[::-1] for k in (0, 1))
     n = np.maximum(good + bad, 1.0)
     ratio = np.clip(bad / n, 1e-12, 1 - 1e-12)

@@ -1,4 +1,9 @@
-"""Put the ledger's counts into the rolling windows, in place of results that the engine has not seen (pure)."""
+"""Put the ledger's counts into the rolling windows, in place of results that the engine has not seen (pure).
+
+The *ledger* is the collector's database, which returns five-minute sums as *totals*. The windows count by *scope*, such
+as a service or an endpoint. A probe's *path* (its zone, endpoint, table and so on) decides its scopes, and the ``cube``
+lists both. The windows keep their counts in three *rings* of buckets, which are 10 s, 5 min and 1 h long.
+"""
 
 from collections.abc import Iterable
 
@@ -46,10 +51,12 @@ class LedgerCounts:
         for outcome, column in zip(OUTCOMES, totals.counts, strict=True):
             by_kind[:, KIND_OF[outcome]] += column
         is_excluded = np.array([key.excluded for key in totals.keys], np.bool_)[totals.key]
+        # In a row that an operator has excluded, all counts move to the column EXCLUDED.
         by_kind[is_excluded] = by_kind[is_excluded].sum(axis=1, keepdims=True) * (np.arange(KINDS) == EXCLUDED)
         paths = [self._path_of(key) if _counts(key) else None for key in totals.keys]
         path_of_row = np.array([-1 if path is None else path for path in paths], np.intp)[totals.key]
         is_restorable = np.array([kind in SCOPES for kind, _ in cube.nodes] + [False])  # the last is for the padding
+        # The first ring is skipped, because its buckets are shorter than the ledger's intervals.
         for ring, resolution in enumerate(RESOLUTIONS[1:], start=1):
             buckets = totals.start // resolution.seconds
             for bucket in np.unique(buckets).tolist():

@@ -2,6 +2,10 @@
 
 An outage of traffic has *counted* its failed requests, retries included, so the interval's others are known. For any
 other outage, only the intervals before and after it show what would have failed anyway.
+
+A *source* is a service's servers or its clients. A *stretch* is a time with the *share* of requests that failed in it.
+``Failures`` is an array with a column for each failed interval, which holds the interval's start and its share. Steps 9
+and 12 to 14 of :mod:`cfa.uptime.corrections` call these functions, and have examples in numbers.
 """
 
 from collections import defaultdict

@@ -252,6 +252,7 @@ class UptimeBook:
         return subtract(watched, subtract(announced, union([*loaded, *intervals_with_counts])))
 
     def _lone_client_times(self, service: str) -> list[Span]:
+        # A lone client is a small one that fails while all others work. Its failure is recorded with a share of 0.
         of_clients = (outage for outage in self._outages(service) if outage.source == "clients")
         return union(stretch.span for outage in of_clients for stretch in outage.stretches if stretch.share == 0)
 

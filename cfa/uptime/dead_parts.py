@@ -2,6 +2,9 @@
 
 A tenant that tries once in ten minutes, and fails for two hours, was down for two hours. As scattered failures, its
 twelve requests would cost two minutes.
+
+A *part* is a tenant or a route, and it is *dead* while all its requests fail. ``own`` has arrays with an entry for each
+five-minute interval in which the part had failures. A *run* is the range of those entries that makes one outage.
 """
 
 from collections.abc import Iterator, Mapping, Sequence

@@ -2,6 +2,9 @@
 
 Most of it is in the records that name the incident. But a second source may have seen the same outage as a blip, a quiet
 tenant's estimate may reach beyond it, and a few of its failed requests may have been taken for scattered ones.
+
+An *excuse* is a reason why downtime does not count. One with a ``note`` is an exclusion, which an operator has made
+afterwards, and one without is planned work. A scope with the key ``table`` is limited to one tenant or route.
 """
 
 from collections.abc import Iterator, Sequence

@@ -2,6 +2,10 @@
 
 Work on a tenant excuses the outages within its scope. But the tenant's failed requests may also be in an outage of
 everybody, or in that of a balancer which knows no tenants. There they become a record of their own, with that scope.
+
+A *part* is a tenant or a route. A scope names it under the key ``table``, as in ``{"table": "api/acme"}``. An outage's
+``failed`` lists its failed requests, so it is empty for an outage of checks. A part's *witnesses* are the records from
+which its downtime is taken: the outage itself if that names the part, and otherwise those of the other source.
 """
 
 from collections.abc import Iterator, Sequence

@@ -1,4 +1,8 @@
-"""Allow for late counts, whose failed requests the ledger has spread over all the time that they cover (pure)."""
+"""Allow for late counts, whose failed requests the ledger has spread over all the time that they cover (pure).
+
+If a server's counters cannot be read for ten minutes, the next reading is a *late count*: it has all the requests of
+those minutes, but not when they failed. ``late_time`` lists the times that such counts cover.
+"""
 
 from collections.abc import Iterable, Sequence
 

@@ -4,6 +4,8 @@ An outage *names* the parts with the most failed requests, and has *measured* th
 other part is *inferred*, if the ledger has failures of its own. It gets the outage's times, and a share in proportion:
 if a tenth of the service's requests failed in five minutes, and a twentieth of the part's, it gets half the downtime.
 So retries and excluded windows are treated as they are for the service.
+
+A *part* is a tenant or a route. An outage whose scope has the key ``table`` is limited to that one part.
 """
 
 from collections import defaultdict

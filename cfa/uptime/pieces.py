@@ -1,4 +1,9 @@
-"""Cut recorded outages into pieces that are excused or unexcused, and count no failure twice (pure)."""
+"""Cut recorded outages into pieces that are excused or unexcused, and count no failure twice (pure).
+
+A *stretch* is a time with the *share* of the service that failed in it. It is *excused* if planned work or an exclusion
+covers it. Checks, servers and clients each have their own record of an outage. Records that name the same source in
+``adds_to`` are about different requests, such as those of two tenants, so their shares add up.
+"""
 
 from collections import deque
 from collections.abc import Iterable, Iterator, Sequence

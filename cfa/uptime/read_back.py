@@ -69,6 +69,7 @@ def outage_intervals(counts: SourceCounts, read_back: Sequence[Span], limits: Se
     is_read_back = are_inside(all_starts, intervals)
     starts, charged_shares = counts.failures[:, is_read_back]
     _, requests = counts.requests[:, is_read_back]
+    # The stored shares were computed with at least MIN_REQUESTS requests. Undo that to get the true shares.
     failed = np.round(charged_shares * np.maximum(requests, MIN_REQUESTS))
     shares = failed / requests
     unusual = UNUSUAL_FACTOR * _usual_share(shares, int(length(intervals)) // INTERVAL_SECONDS)

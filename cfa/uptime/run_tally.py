@@ -1,4 +1,7 @@
-"""Count a job's runs by day, each once: those on time against the failed, unfinished and missed ones (pure)."""
+"""Count a job's runs by day, each once: those on time against the failed, unfinished and missed ones (pure).
+
+A *beat* is the ping that a job's schedule expects. ``NO_ID`` stands for a run whose pings carry no id.
+"""
 
 import datetime as dt
 from typing import NamedTuple
@@ -92,6 +95,7 @@ class RunTally(msgspec.Struct, kw_only=True):
     def _add(self, at: float, *, on_time: bool) -> None:
         days, day, self.counted_at = self.days, self._day(at), at
         if not days or days[-1].first != day:
+            # Before a new day begins, join the last two entries if they are adjacent and their counts are equal.
             if len(days) > 1 and days[-2].stop == days[-1].first and days[-2][2:] == days[-1][2:]:
                 days[-2:] = [days[-2]._replace(stop=days[-1].stop)]
             days.append(EqualDays(day, day + 1, 0, 0))

@@ -1,4 +1,9 @@
-"""Find the records that checks, servers and clients have made of one and the same outage (pure)."""
+"""Find the records that checks, servers and clients have made of one and the same outage (pure).
+
+A record's ``failed`` lists its failed requests, and is empty for checks and in records of older releases.
+``knows_parts`` is false if the source counts all tenants together, as a balancer does. A record's *subject* is the
+tenant or route under the key ``table`` in its scope, or else the whole service.
+"""
 
 from collections.abc import Iterable
 from dataclasses import dataclass

@@ -2,6 +2,8 @@
 
 Requests that fail at a balancer never reach the servers, so no tenant's counts have them. They count for every tenant.
 If the balancer sees 60 % fail and the servers 20 %, then half of what the servers would have answered is *unexplained*.
+
+The code calls the source without parts the ``balancer`` and the other one the ``servers``, whichever they really are.
 """
 
 from collections.abc import Iterator, Sequence
@@ -110,6 +112,8 @@ def _compare(
         worse = [_worse_at_the_time(stretches, of_servers) for stretches in recorded]
     else:
         worse = [_clearly_worse(stretches, of_servers) for stretches in recorded]
+    # ``apparent_seconds`` is the balancer's excess in its worse stretches alone, and ``extra_seconds`` its excess over
+    # the whole time. A failure that the two sources merely date differently adds only to the first.
     apparent_seconds = sum(each.seconds - seconds_between(of_servers, *each.span) for some in worse for each in some)
     if apparent_seconds < MIN_SECONDS or extra_seconds < MIN_CONFIRMED * apparent_seconds:
         return

@@ -274,6 +274,7 @@ class CollectorApi:
             except TimeoutError:
                 pass
         page = await self._reader.feed(params.after, params.limit)
+        # ``page[0]`` is the oldest cursor that the feed still has, or None if the feed is empty.
         if page[0] is not None and params.after < page[0] - 1:
             return self._gone_response(page, "older entries are not kept any more")
         _, entries = page

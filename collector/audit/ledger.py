@@ -77,6 +77,7 @@ def _check_sealed_rows(database: sqlite3.Connection, path: Path, audit: Audit) -
             audit.add_finding("damaged_row", location, str(error))
             continue
         audit.checked["rows"] += table.shape[1]
+        # ``table[0]`` holds the series' ids, ``table[1]`` their flags, and ``table[2:]`` their counts.
         if not np.array_equal(table[2:].sum(axis=1), summary_table[2:].sum(axis=1)):
             audit.add_finding("sums_differ", location, "the summary does not add up to the body")
         if table.size and (table.min() < 0 or not 1 <= table[0].min() <= table[0].max() <= series_count):

@@ -6,6 +6,10 @@ To keep messages small, a sender refers to each series by a number. It first sen
 "number 7 is table ``orders``, zone ``az1``, operation ``write``". The whole frame is checked before anything is stored.
 
 A series is split into its table name and its *shape*, the tuple of all its other dimensions.
+
+The frame has a row for each series and a column for each dimension. A column lists its distinct ``texts``, and has a
+*code* for each row: 0 means no value, and k means ``texts[k - 1]``. If ``codes`` is None, all rows are alike: they have
+the column's only text, or no value if it has no text.
 """
 
 from dataclasses import dataclass
@@ -56,6 +60,7 @@ def check(frame: Frame, header: Names) -> SeriesDefinitions:
     for column in frame.columns:
         _check_column(column)
     table = columns.pop("table", None)
+    # A lowest code of 0 means that some row has no table.
     if table is None or not table.texts or (table.codes is not None and len(numbers) and not int(table.codes.min())):
         raise BulkRejectedError(BulkRejectionReason.UNKNOWN_DIMENSION, "column 'table': every series needs a table")
     codes = np.zeros(len(numbers), np.uint32) if table.codes is None else table.codes - np.uint32(1)
@@ -98,6 +103,8 @@ def _check_shape(shape: Shape, header: Names) -> None:
 def _extract_shapes(columns: dict[str, Texts], header: Names, count: int) -> tuple[tuple[Shape, ...], NDArray[np.intp]]:
     """Return the distinct shapes, and the index of each row's shape."""
     defaults: dict[str, str | None] = {"host": header.host, "zone": header.zone, "level": Level.ATTEMPT.value}
+    # ``combined`` gives two rows the same number if they agree in all columns so far. ``rows`` holds the first row with
+    # each number. At the start all rows agree, so it holds only row 0, or nothing if the frame is empty.
     combined = np.zeros(count, np.int64)
     rows = np.zeros(min(count, 1), np.int64)
     for column in columns.values():

@@ -175,6 +175,7 @@ class MetricReceivers:
         series = client_series(customer, dimensions.operation, dimensions.level, dimensions.endpoint)
         series = replace(series, vantage=dimensions.vantage)
         at = point.at_ns // 10**9
+        # ``increase[0]`` is the number of new requests. Any further values are the buckets of a histogram.
         if increase[0] and dimensions.outcome is None:
             self._buffer.add_unobserved(series, at, increase[0])
         elif increase[0] and dimensions.outcome is not None:

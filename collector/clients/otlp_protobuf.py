@@ -37,6 +37,8 @@ def encode_response(rejected: int, detail: str) -> bytes:
     if not rejected:
         return b""
     error_message = detail.encode()[:100]
+    # The literal bytes are protobuf tags: 0x08 for ``rejected_data_points``, 0x12 for ``error_message``, and 0x0a for
+    # the enclosing ``partial_success``. The message was cut so that each length fits in one byte.
     partial = b"\x08" + _encode_varint(rejected) + b"\x12" + bytes([len(error_message)]) + error_message
     return b"\x0a" + bytes([len(partial)]) + partial
 

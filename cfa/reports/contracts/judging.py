@@ -1,4 +1,8 @@
-"""Judge a customer's lines by their contract, and put the result into a report (pure)."""
+"""Judge a customer's lines by their contract, and put the result into a report (pure).
+
+A *line* is one service, or one part of a service such as ``api/acme``, with its own uptime, verdict and credit.
+*Scattered failures* are failed requests that belong to no outage.
+"""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import asdict, replace
@@ -93,6 +97,7 @@ def judge_line(name: str, timeline: Timeline, contract: ContractPeriod, lines: L
     start = contract.start
     end = contract.period.end
     figures = timeline.uptime(start, end, sla.target)
+    # A customer must not learn of the planned work or the exclusions of another tenant.
     if common := lines.common_timeline(name):
         of_everybody = common.uptime(start, end, sla.target)
         figures = replace(

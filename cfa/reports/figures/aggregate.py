@@ -254,10 +254,13 @@ class NamedSums:
         chosen = np.flatnonzero(number >= 0)
         if not len(chosen):
             return
+        # Sort the rows by name and interval, and add up those that agree in both. ``firsts`` is where each group
+        # begins.
         order = chosen[np.lexsort((totals.start[chosen], number[chosen]))]
         number, start = number[order], totals.start[order]
         firsts = np.flatnonzero(np.diff(number, prepend=-1) | np.diff(start, prepend=-1))
         sums = np.add.reduceat(totals.counts[:, order], firsts, axis=1)
+        # This is the smallest integer type that holds the sums. The negative argument makes it a signed type.
         narrow = np.min_scalar_type(-sums.max() - 1)
         self._chunks.append((number[firsts].astype(np.int32), start[firsts], sums.astype(narrow)))
 

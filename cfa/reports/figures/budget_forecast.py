@@ -23,6 +23,8 @@ def forecast_budget(days: Ints | Floats, objective: float, probes_per_second: fl
     requests, allowed = good + bad, 1.0 - objective
     if not allowed or not requests.any():
         return BudgetForecast(state="unknown")
+    # ``ahead`` counts the days from now. ``kept_bad[d]`` is the number of past failures that are still in the window
+    # after d days, and ``kept_requests[d]`` is the same for requests.
     ahead, recent = np.arange(len(bad) + 1), requests[-RATE_DAYS:]
     kept_requests, kept_bad = (np.append(counts[::-1].cumsum()[::-1], 0) for counts in (requests, bad))
     daily_requests = probes_per_second * DAY_SECONDS or recent.sum() / max(1, np.count_nonzero(recent))
@@ -40,6 +42,7 @@ def forecast_budget(days: Ints | Floats, objective: float, probes_per_second: fl
     margin = budget - kept_bad - bad[-RATE_DAYS:].sum() / recent.sum() * daily_requests * ahead
     if not (margin < 0).any():
         return BudgetForecast(state="lasts", left=left)
+    # Interpolate between the last day with budget left and the first day without.
     last = int(np.argmax(margin < 0)) - 1
     days_left = last + float(margin[last] / (margin[last] - margin[last + 1]))
     return BudgetForecast(state="runs_out", left=left, runs_out_at=now + days_left * DAY_SECONDS)

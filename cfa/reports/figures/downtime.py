@@ -1,4 +1,9 @@
-"""Take a period's uptime and downtime from the book, and join them with their incidents and causes (pure)."""
+"""Take a period's uptime and downtime from the book, and join them with their incidents and causes (pure).
+
+The *book* has each service's timeline, which lists its downtime as *rows*. A row is *recorded* if the alarm engine saw
+it as an outage or a blip. Other rows are derived from five-minute counts, and are matched to a page by their time. A
+*needed* service is one that the failing service depends on.
+"""
 
 from collections import defaultdict
 from collections.abc import Callable, Iterator, Sequence

@@ -44,6 +44,7 @@ class ScopeCounts:
         for index in np.flatnonzero(counts.any(axis=1)).tolist():
             sums = self._sum_of([OUTCOMES[index]])
             np.add.at(sums, intervals, counts[index].astype(np.int64, copy=False))
+            # The negative argument makes NumPy choose a signed type.
             self._by_outcome[OUTCOMES[index]] = sums.astype(np.min_scalar_type(-sums.max() - 1))
 
     def by_interval(self) -> IntervalCounts:

@@ -29,6 +29,8 @@ class LocationSums:
         """Add a chunk of totals of the kind ``locations``."""
         counts = location_counts(totals)
         is_inside = (totals.start >= self._starts.start) & (totals.start < self._starts.stop)
+        # ``counts[:2]`` are the good and the bad probes. The rows of the period that have any are grouped by key, and
+        # ``firsts`` is where each key's group begins.
         order = sort_order(totals.key, totals.start)
         order = order[(is_inside & counts[:2].any(axis=0))[order]]
         firsts = np.flatnonzero(np.diff(totals.key[order], prepend=-1))

@@ -178,11 +178,13 @@ def build_summaries(
     ``budgets`` holds the failed probes that the store and each service are allowed in 30 days.
     """
     keys = [key for key in aggregator.scopes if key[1] in SUMMARISED_KINDS]
+    # The preferred source is sorted last, so that it replaces the others in the dictionary below.
     keys.sort(key=lambda key: -source_rank(source_name(key[0], key[3])))
     for (kind, scope), key in sorted({key[1:3]: key for key in keys}.items()):
         weeks = {week.name: bins.recent.good_and_bad(key, week.start, min(week.end, bins.until)) for week in bins.weeks}
         month, allowed = bins.recent.good_and_bad(key, bins.since, bins.until), 1 - objective_of(kind, scope)
         hours = bins.hours.sums.get(key, np.zeros((1, len(_BOUNDS_MS)), dtype=np.int64))
+        # The slowest hour has the highest mean latency. Each response counts with the upper bound of its bucket.
         slowest = int(np.argmax(hours @ _BOUNDS_MS / np.maximum(hours.sum(axis=1), 1)))
         counts = aggregator.scopes[key].by_interval()
         budget = budgets.get(scope) if (key[0], key[3]) == ("canary", "attempt") else None

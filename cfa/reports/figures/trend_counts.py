@@ -64,6 +64,7 @@ class TrendCounts:
         is_wanted = (rows != NO_ROW) & (starts >= self.since) & (starts < self.until)
         if not is_wanted.any():
             return
+        # Unwanted rows stay in the arrays. Clipping gives them some valid position, to which they then add zero.
         bins = self._bin_of_interval.take((starts - self.since) // INTERVAL_SECONDS, mode="clip")
         positions = np.ravel_multi_index((rows, GOOD, bins), self._sums.shape, mode="clip")
         np.add.at(self._sums.reshape(-1), positions, good * is_wanted)  # add.at is fast only in one dimension

@@ -57,6 +57,7 @@ def delete_old_editions(root: Path) -> None:
     """Delete the folders of all but the newest weeks, months and quarters, complete or not. Years are kept."""
     for form, kept in (("0000-W00", KEPT_WEEKS), ("0000-00", KEPT_MONTHS), ("0000-Q0", KEPT_QUARTERS)):
         pattern = form.replace("0", "[0-9]")
+        # A folder's name is its period, which may be followed by the report's key. A key ends in 12 hex digits.
         folders = [*root.glob(pattern), *root.glob(f"{pattern}-*{'[0-9a-f]' * 12}")]
         old = tuple(sorted({folder.name[: len(form)] for folder in folders})[:-kept])
         for folder in folders:

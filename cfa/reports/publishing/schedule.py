@@ -1,4 +1,8 @@
-"""Calculate when reports are due, and which ones each receiver is still owed after the settings change (pure)."""
+"""Calculate when reports are due, and which ones each receiver is still owed after the settings change (pure).
+
+An *edition* is the report of one period. For each report, a receiver has a stored *mark*: the number of the last period
+that it is no longer owed. With the mark 202647, the receiver is owed the editions from 2026-W48 on.
+"""
 
 import datetime as dt
 import json
@@ -56,6 +60,7 @@ class _Subscription(NamedTuple):
 
 def mark_key(report: ReportConfig, receiver: str) -> str:
     """Return the key of a receiver's mark: the number of the last period of this report that it needs no more."""
+    # This is the id of the full weekly report without a title. Only its marks are under the receiver's plain name.
     if report.id == "week":
         return receiver
     return json.dumps(_Subscription(receiver, report.unit, report.title, report.content))
@@ -89,6 +94,7 @@ def updated_marks(
 
 def _inherited_mark(new: _Subscription, lost: Mapping[_Subscription, int], latest: int) -> int:
     """Return the receiver's mark in the lost report that is most like the new one, or else ``latest``."""
+    # Prefer the same title, then the same content, then a mark that is not beyond ``latest``, then the highest mark.
     candidates = [
         (bool(new.title) and old.title == new.title, old.content == new.content, number <= latest, number)
         for old, number in lost.items()

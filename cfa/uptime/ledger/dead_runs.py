@@ -25,6 +25,7 @@ def dead_runs(own: PartRequests, since: float) -> list[range]:
     joins_next = is_dead[:-1] & is_dead[1:] & (np.diff(own.starts) <= MAX_PAUSE_SECONDS) & ~has_worked_before
     # A single interval is no run, since its failures may all be from one second.
     firsts_and_lasts = np.flatnonzero(np.diff(joins_next, prepend=False, append=False)).reshape(-1, 2)
+    # ``joins_next`` changes its value at a run's first interval and at its last, so the changes come in pairs.
     runs = [range(first, last + 1) for first, last in firsts_and_lasts.tolist()]
     return [run for run in runs if own.failed[run].sum() >= MIN_FAILURES and _is_quiet(own, run)]
 

@@ -1,6 +1,8 @@
 """Hold the ledger's counts of services' parts: each one's requests in a period, and its failing intervals (pure).
 
 A *source* is a number, as in :mod:`cfa.uptime.ledger.estimate`. Healthy intervals are not kept, as there are millions.
+
+A *part* is a tenant or a route. A *line* is the number under which one part's counts by one source are kept.
 """
 
 from collections import defaultdict
