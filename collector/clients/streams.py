@@ -217,6 +217,7 @@ def _difference(last: LastPoint, point: StreamPoint) -> Values | None:
     if increase[0] < 0:
         return None
     buckets_consistent = len(last.values) == len(point.values) and min(increase) >= 0
+    # The first value is the number of requests. It still counts if the histogram's buckets after it cannot be compared.
     return increase if buckets_consistent else increase[:1]
 
 

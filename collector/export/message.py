@@ -44,6 +44,7 @@ def labels(name: str, pairs: Labels) -> bytes:
 
 def series(encoded_labels: bytes, points: Points) -> bytes:
     """Encode one ``TimeSeries`` as field 1 of the request. ``points`` must be in time order."""
+    # 0x09 and 0x10 are the tags of a sample's value (field 1, 64 bits) and of its timestamp (field 2, a varint).
     samples = b"".join(
         field(2, b"\x09" + _VALUE.pack(value) + b"\x10" + varint(milliseconds)) for milliseconds, value in points
     )

@@ -230,6 +230,7 @@ class RemoteWriteSender:
             now_ms=int(self._clock() * 1000),
             step_ms=round(self._config.step_seconds * 1000),
             more=more,
+            # A cell (one set of labels) has up to 20 samples in a frame: 7 counters and 13 buckets.
             max_frames=max(1, SAMPLES_MAX // (20 * len(self._packer.totals.cells) + 1)),
         )
 

@@ -1,4 +1,8 @@
-"""Hold what the gateway hands out, assignments and confirmation requests, and wake the polls that wait (shell)."""
+"""Hold what the gateway hands out, assignments and confirmation requests, and wake the polls that wait (shell).
+
+An *assignment* holds the checks that one location is to run. A *confirmation request* asks canaries to probe an
+endpoint that has just failed elsewhere. Canaries wait for both in long polls.
+"""
 
 import asyncio
 import contextlib

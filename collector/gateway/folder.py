@@ -1,6 +1,9 @@
 """The gateway's folder: the registry, the grants, the generated certificate, and both gateways' addresses (shell).
 
 Commands and the running gateway change these files under a lock, and readers see each file whole.
+
+The *registry* lists the joined locations with the hashes of their secrets. The *grants* say which checks and endpoints
+each location may report on.
 """
 
 import contextlib

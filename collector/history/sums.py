@@ -43,6 +43,7 @@ def table_to_totals(kind: str, table: pa.Table) -> Totals:
     """Convert an Arrow table to totals row by row, without summing rows that have equal keys."""
     table = table.combine_chunks()
     names = (*SUMMED[kind], "recused", "excluded")
+    # Each row's dimensions become the digits of one mixed-radix integer, so that np.unique can find the distinct keys.
     combined = np.zeros(table.num_rows, dtype=np.int64)
     values: list[list[object]] = []
     for name in names:

@@ -8,6 +8,8 @@ those failures are stored and page as usual. They are retracted when the other h
 * A silent host saw a check succeed after it had begun to fail for the centre, and before the centre's last failure.
 
 This is the rule of :mod:`collector.ingest.uplink`, for the case in which the evidence arrives after the failures.
+
+The *centre* is the machine that runs the collector. A *spool* holds a canary's results until it can send them.
 """
 
 import math
@@ -121,7 +123,10 @@ class CutOffDetector:
         self._has_news = False
 
     def record_return(self, since: float, until: float, reporting: Collection[str]) -> None:
-        """Record the end of a host's silence. The ``reporting`` hosts still did so ``MIN_CUT_SECONDS`` into it."""
+        """Record the end of a host's silence, and suspect a cut-off if all reporting hosts had a blackout.
+
+        ``reporting`` names the hosts whose batches were still arriving ``MIN_CUT_SECONDS`` after the silence began.
+        """
         at = since + MIN_CUT_SECONDS
         known = self._suspicion.cut_off if self._suspicion else self.latest
         if until < at or (known and at <= known.until):

@@ -67,7 +67,11 @@ class _Silence:
         )
 
     def away_from_edges(self, at: float) -> float:
-        """Return the nearest time at which all hosts were silent, if it was the collector that was away."""
+        """Return the time nearest to ``at`` that lies well inside this silence.
+
+        If the collector itself was away, all hosts were silent then. Near the edges some may have been reporting,
+        because hosts do not fall silent and reconnect at the same moment.
+        """
         return max(self.since + SILENCE_SECONDS, min(at, self.until - RECONNECT_SECONDS))
 
 
@@ -129,7 +133,7 @@ class _CheckHistory:
         self.outages.append((since, until))
 
     def was_failing(self, at: float) -> bool:
-        """Return True if ``at`` lies in an outage. That of a check that the host no longer runs expires."""
+        """Return True if ``at`` lies in an outage. Outages expire, because the host may no longer run the check."""
         return at <= self.last_failure + RESULT_VALID_SECONDS and any(
             since <= at < until for since, until in self.outages
         )

@@ -80,6 +80,7 @@ def compute_partial_counts(totals: Totals, subjects: Sequence[int] | None = None
     """
     observers = sorted({(key.vantage, key.level) for key in totals.keys})
     key_subjects = subjects or [0] * len(totals.keys)
+    # Each pair of subject and observer becomes one group number, which divmod takes apart below. -1 leaves a key out.
     codes = [
         -1
         if key.at_node or key_subject < 0
@@ -150,6 +151,7 @@ def _sum_by_interval(group: Ints, rows: Totals) -> Totals:
     """Return one row for each group and interval, with the group as its key."""
     order = sort_order(group, rows.start)
     keys, starts = group[order], rows.start[order]
+    # In the sorted rows, a new sum begins wherever the group or the interval differs from the row before.
     firsts = np.flatnonzero(np.diff(keys, prepend=-1) | np.diff(starts, prepend=-1))
     counts = sum_groups(rows.counts, order, firsts)
     return Totals(rows.kind, (), keys[firsts], starts[firsts], rows.version[order][firsts], counts)

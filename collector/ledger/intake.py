@@ -162,5 +162,8 @@ class Intake:
         self._note_span(entry.host, record.span)
 
     def skip_lost_cursors(self, at: float) -> None:
-        """Go on beyond any cursor that may have been served. The clock decides, since nothing could be written down."""
+        """Skip all cursors that the previous process run may have served and then lost, so that none is used twice.
+
+        That run could not store how far it got, so the time in milliseconds serves as a number that is high enough.
+        """
         self.issued = max(self.issued + 1_000_000, int(at * 1000))

@@ -76,7 +76,10 @@ class Ledger:
             on_error.pop_all()
 
     def _open(self) -> None:
-        """Open the file, repairing it if it is damaged, or a stand-in if the disk has no room for either."""
+        """Open the file, and repair it if it is damaged.
+
+        If the disk has no room for that, use a *stand-in*: a read-only copy in memory of the rows that a start needs.
+        """
         rebuild.finish_replacement(self.path)
         try:
             self._load(open_for_writing(self.path))
@@ -258,6 +261,8 @@ class Ledger:
         can_wait = relaxed and not any(has_failure(entry) for _, entry in admitted)
         # A busy service has a failure in most scrapes. The journal makes it durable, without a row for each part.
         sync = not can_wait or any(has_failing_part(entry) for _, entry in admitted)
+        # The journal is enough for results that can wait, and all others are committed. If the commit fails, they go to
+        # the journal after all. If that fails too, a relaxed group stays in memory only, and any other is refused.
         if self.problem or not can_wait or self.is_commit_due(at) or not self._journal.append(records, sync=sync):
             with self._noting_failure():
                 self._commit(admitted)

@@ -34,6 +34,8 @@ class Pages:
                     raise ValueError("two trees share a page")
                 page, kind, cells = self._parse(number)
                 if kind in (_INDEX_INNER, _TABLE_INNER):
+                    # The rightmost child is at byte 8 of the page's header. On page 1, the file's 100-byte header comes
+                    # first.
                     waiting += [_integer(page, (108 if number == 1 else 8), 4)]
                     waiting += [_integer(page, cell, 4) for cell in reversed(cells)]
             except _UNREADABLE:
@@ -46,6 +48,7 @@ class Pages:
     def orphans(self) -> list[int]:
         """Return the pages that are neither free nor in a tree that has been walked."""
         free: set[int] = set()
+        # The free list is a chain of trunk pages. Each holds the next trunk, a count, and that many free pages.
         trunk = _integer(self._read(1), 32, 4)
         while 0 < trunk <= self._count and trunk not in free:
             page = self._read(trunk)
@@ -76,6 +79,7 @@ class Pages:
         return page, page[start], struct.unpack_from(f">{_integer(page, start + 3, 2)}H", page, pointers)
 
     def _read_payload(self, page: bytes, offset: int, length: int, kind: int) -> bytes:
+        # These are SQLite's formulas for how much of a row stays on its page. The rest is in a chain of overflow pages.
         local_max = self._size - 35 if kind == _TABLE_LEAF else (self._size - 12) * 64 // 255 - 23
         if length <= local_max:
             return page[offset : offset + length]
@@ -114,6 +118,8 @@ def _decode_record(payload: bytes) -> Row:
     position = header_end
     while offset < header_end:
         kind, offset = _varint(payload, offset)
+        # SQLite's serial types: 0 is NULL, 1 to 6 are integers, 7 is a float, and 8 and 9 are the constants 0 and 1.
+        # From 12 on, the type encodes the length of a blob (even) or of a text (odd).
         size = (kind - 12) // 2 if kind >= 12 else 8 if kind == 7 else _INTEGER_BYTES.get(kind, 0)
         data = payload[position : position + size]
         position += size

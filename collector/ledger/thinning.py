@@ -56,6 +56,8 @@ class Thinning:
 
     def step(self, database: sqlite3.Connection) -> bool:
         """Do a limited amount of work within a transaction, and return whether there is more."""
+        # A pass has three phases. It measures the rows until _measured_id is None, deletes repeats until _position is
+        # None, and then deletes the oldest rows.
         if self._measured_id is not None:
             return self._measure(database, self._measured_id)
         if self._position is not None:

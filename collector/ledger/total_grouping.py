@@ -58,6 +58,8 @@ class TotalGrouping:
         tables = [table for _, _, table in intervals]
         sizes = [table.shape[1] for table in tables]
         sums = np.empty((3 + len(KINDS[self._kind]), sum(sizes)), dtype=np.int64)
+        # sums[0] and sums[1] hold the series ids and flags at first. Once sums[2] is computed from them, they are
+        # overwritten with the start and the version.
         np.concatenate([table[:2] for table in tables], axis=1, out=sums[:2])
         np.concatenate([table[first : first + len(sums) - 3] for table in tables], axis=1, out=sums[3:])
         np.add((self.codes() * FLAGS).take(sums[0]), sums[1], out=sums[2])
@@ -79,6 +81,7 @@ class TotalGrouping:
             replace(unflagged_keys[number // FLAGS], recused=bool(number & RECUSED), excluded=bool(number & EXCLUDED))
             for number in np.flatnonzero(is_used).tolist()
         )
+        # The cumulative sum numbers the used codes 0, 1, 2 and so on, which makes them indexes into ``keys``.
         totals = Totals(self._kind, keys, (np.cumsum(is_used) - 1)[combined[2]], combined[0], combined[1], combined[3:])
         if not where:
             return totals

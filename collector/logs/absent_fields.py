@@ -17,7 +17,7 @@ class AbsentFields:
         """For each field, the lines since the last one that had it."""
         self._seen: set[str] = set()
         self._essential = {HOST, DURATION, *(matcher.label for matcher in matchers_in(log.total))}
-        """Any other field may be a header that no request has all night."""
+        """The fields without which the log is not trusted. Any other may be a header that is rarely sent."""
         self._host_remedy = ""
 
     def add(self, conventions: Conventions, columns: Columns) -> None:

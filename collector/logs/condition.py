@@ -22,7 +22,10 @@ LATE_SECONDS = 30
 """Lines may all be too old to page for this long, as while a shipper catches up."""
 LOST_SECONDS = 4
 LOST_FAILURES = 10
-"""A writer is missed this soon after so many failures, because 20 seconds of good requests may end an alert."""
+"""A writer (a file or a shipper) is *lost* if it is silent for ``LOST_SECONDS`` after this many failed requests.
+
+The time is short, because 20 seconds of good requests from the other writers may end an alert.
+"""
 RECOVERED_SECONDS = 10
 """A writer still fails for this long after a failure, since a small batch may hold only other tenants' requests."""
 WRITER_SECONDS = 600
@@ -84,7 +87,7 @@ class Condition(msgspec.Struct):
         self.unreadable = weight * self.unreadable + unreadable
 
     def note_own_lines(self, lines: int, now: float) -> None:
-        """Take in how many of them are the service's. In a shared log, the others say nothing about it."""
+        """Record how many new lines belong to this service. In a shared log, the other lines say nothing about it."""
         if now - self.arrived_at > BUSY_PAUSE_SECONDS:
             self.busy_since = now
             self.busy_lines = 0
@@ -106,7 +109,7 @@ class Condition(msgspec.Struct):
             self.late_writers[writer] = _Late(late.since, now, lag_seconds)
 
     def lost_writers(self) -> list[str]:
-        """Return those that fell silent while they failed. The others' good lines prove no recovery."""
+        """Return the writers that fell silent while failing. Good lines from other writers prove no recovery."""
         silent = {
             writer: each for writer, each in self.failing_writers.items() if self.arrived_at - each.at >= LOST_SECONDS
         }

@@ -1,4 +1,8 @@
-"""Turn the lines that arrive in a log into submissions for the ledger (pure)."""
+"""Turn the lines that arrive in a log into submissions for the ledger (pure).
+
+A *slot* is a short time whose requests are summed together. A *part*, such as a tenant, is counted by name if it holds
+one of a limited number of *places*. A *bookmark* is state that the ledger stores together with the counts.
+"""
 
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping
@@ -71,6 +75,7 @@ class LineCounter:
         self.condition = (
             msgpack.decode(bookmarks[_CONDITION], type=Condition) if _CONDITION in bookmarks else Condition()
         )
+        # The saved places apply only while the settings that select and name the parts are unchanged.
         self._naming = repr((log.part, log.part_pattern, log.total))
         naming, places = msgpack.decode(bookmarks[_PLACES], type=_SavedPlaces) if _PLACES in bookmarks else ("", {})
         self._places = PartPlaces(log.parts_max, published, places if naming == self._naming else None)

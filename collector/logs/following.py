@@ -1,4 +1,8 @@
-"""Follow the files of one log through rotation and restarts, so that each line is read once (shell)."""
+"""Follow the files of one log through rotation and restarts, so that each line is read once (shell).
+
+A *position* says how far one file's content has been read (:mod:`collector.logs.positions`). Each is saved as a
+*bookmark*, which the ledger stores in the same transaction as the counts of those lines.
+"""
 
 from collections import deque
 from collections.abc import Iterator, Mapping

@@ -30,7 +30,11 @@ class Sums(NamedTuple):
 
 
 class IntervalSums:
-    """The sums of the requests that count. A *cell* is one number for an interval and a part."""
+    """The sums of the good and the failed requests.
+
+    A *cell* packs an interval and a part into one integer: the interval's number times ``_PART_NUMBERS``, plus the
+    part's number.
+    """
 
     def __init__(self) -> None:
         self.lines_by_verdict = np.zeros(len(Verdict), np.int64)

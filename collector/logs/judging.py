@@ -187,6 +187,7 @@ class Judge:
 
 def _distinct(column: Iterable[Value]) -> tuple[list[Value], NDArray[np.int64]]:
     """Return a column's distinct values, and for each line the index of its own."""
+    # Looking up a new value gives it the next free index.
     index_of: defaultdict[Value, int] = defaultdict(count().__next__)
     indexes = np.fromiter(map(index_of.__getitem__, column), np.int64)
     return list(index_of), indexes

@@ -38,7 +38,7 @@ class OpenFile:
         self._seen = SeenFile(str(path), status.st_ino, size=0, modified_at=0.0, head=())
         self._content: BufferedIOBase | None = None
         self._unfinished = b""
-        """While a compressed file is being read: its stream, and the bytes before the stream's position."""
+        """For a compressed file, ``_content`` is the open stream and ``_unfinished`` the incomplete line read last."""
 
     def close(self) -> None:
         """Close the file."""

@@ -1,6 +1,7 @@
-"""Decide which of a log's parts are counted by name (pure).
+"""Decide which of a log's parts, such as its tenants, are counted by name (pure).
 
-Anybody can invent a host or a path. So a part never loses its place to a newcomer, but only by being idle.
+There is a limited number of *places*, and the parts without one are counted together as ``other``. Anybody can invent a
+host or a path in a request, so a part loses its place to a newcomer only after it has been idle.
 """
 
 from collections.abc import Iterable, Mapping
@@ -12,7 +13,7 @@ VISIT_SECONDS = 60
 VISITOR_IDLE_SECONDS = 3_600
 """A part whose requests all came within one visit gives up its place after this long."""
 IDLE_SECONDS = 4 * 86_400
-"""Any other keeps it over a long weekend."""
+"""Any other part keeps its place for this long without a request, which covers a long weekend."""
 
 
 class Place(NamedTuple):
@@ -22,7 +23,7 @@ class Place(NamedTuple):
     last_at: int
 
     def is_idle(self, now: float) -> bool:
-        """Return whether its part may have to give it up."""
+        """Return whether the part has been idle for so long that a new part may take its place."""
         is_visitor = self.last_at - self.first_at < VISIT_SECONDS
         return now - self.last_at > (VISITOR_IDLE_SECONDS if is_visitor else IDLE_SECONDS)
 

@@ -83,6 +83,7 @@ def _by_part(parts: NDArray[np.int64], names: NDArray[np.object_]) -> dict[str, 
 def _latencies(good: Requests, names: NDArray[np.object_]) -> dict[str, tuple[int, ...]]:
     is_timed = ~np.isnan(good.seconds) & (good.status != HTTPStatus.SWITCHING_PROTOCOLS)
     buckets = np.searchsorted(LATENCY_BOUNDS_MS, np.round(1000 * good.seconds[is_timed], 6))
+    # Count each pair of part and bucket under one number, then reshape the counts into a histogram for each part.
     table = np.bincount(good.part[is_timed] * BUCKETS + buckets, minlength=len(names) * BUCKETS).reshape(-1, BUCKETS)
     has_any = table.any(axis=1)
     return dict(zip(names[has_any].tolist(), map(tuple, table[has_any].tolist()), strict=True))

@@ -1,4 +1,8 @@
-"""Work out from the ledger's counts which times the past of a service must leave alone (pure)."""
+"""Work out from the ledger's counts which times the past of a service must leave alone (pure).
+
+The setting ``past`` imports earlier counts from logs or Prometheus. The import skips the intervals that the same source
+has counted, and the finished weeks and months that have a *verdict*: their objective was met or missed.
+"""
 
 import datetime as dt
 from collections import defaultdict
@@ -30,7 +34,7 @@ class StoredCounts:
         self._service = service
         self._starts: defaultdict[Vantage, set[int]] = defaultdict(set)
         self._downtime: defaultdict[TotalKey, list[Stretch]] = defaultdict(list)
-        """That of the checks and of each part, since a part has a verdict of its own."""
+        """The downtime of the checks and of each part, kept apart because each part has a verdict of its own."""
 
     def add(self, totals: Totals) -> None:
         """Take in totals by table."""

@@ -1,6 +1,8 @@
-"""Read back the times that a source owes, the newest first, and store them piece by piece (shell).
+"""Import earlier counts from an access log or a Prometheus, the newest first, and store them piece by piece (shell).
 
-Each piece is stored together with a bookmark of what is still owed. So a restart goes on, and nothing counts twice.
+A source *owes* the times that are still to be read: those that the setting ``past`` asks for, and gaps in which the
+collector was off. Each piece is stored in one transaction with a *bookmark* that lists what is still owed. So reading
+continues after a restart, and nothing counts twice.
 """
 
 import asyncio
@@ -122,7 +124,7 @@ class PastReading:
         return Bookmark(self._source.name, _PLANNED, msgpack.encode(_Planned(until, until)))
 
     def owing(self, spans: Sequence[Span]) -> Bookmark:
-        """Return a bookmark that has these times read."""
+        """Return a bookmark that marks these times as owed, so that :meth:`run` reads them."""
         return Bookmark(self._source.name, f"{_OWED}{spans[0]}", msgpack.encode(_Owed(list(spans), length(spans))))
 
     async def run(self) -> None:
@@ -190,7 +192,11 @@ class PastReading:
         await self._ledger.bookmarks.store(ScrapeSubmission(zone="", bookmarks=tuple(bookmarks)))
 
     def _judged(self, stored: StoredCounts, since: float) -> _Judged:
-        """Return the periods with a verdict. For a day, one source's past does not keep out that of the other."""
+        """Return the weeks and months whose objective is already met or missed, and which the import therefore skips.
+
+        The answer is reused for a day. Otherwise importing the servers' past would give those periods a verdict, and
+        the clients' past of the same service would be skipped.
+        """
         now = self._ledger.clock()
         rule = self._ledger.config.verdicts.get(self._source.service, VerdictRule())
         body = self._ledger.bookmarks.of(self._source.service).get(_JUDGED)

@@ -76,7 +76,11 @@ class PartRollups:
     def totals(
         self, database: sqlite3.Connection, kind: str, detail: PartDetail, starts: range, local: Mapping[int, int]
     ) -> tuple[frozenset[int], Totals]:
-        """Return those of ``starts`` that are rolled up or ``local``, and their totals. ``local`` has their versions."""
+        """Return the intervals among ``starts`` that need not be read from the Parquet history, and their totals.
+
+        These are the rolled-up ones and those in ``local``, which maps the start of each interval in SQLite to its
+        version.
+        """
         rolled_up: set[int] = set()
 
         def read_tables() -> Iterator[Table]:

@@ -1,7 +1,10 @@
-"""Reduce the counts of services' parts to the detail that a query needs (pure).
+"""Reduce the counts of services' parts, such as their tenants, to the detail that a query needs (pure).
 
-See :mod:`fivenines_core.model.part_detail`. The work is done on tables by series id (:mod:`collector.ledger.columns`).
-A sum of several series has the id of the first of them. That of a service's small parts has this id negated.
+:mod:`fivenines_core.model.part_detail` defines the levels of detail. A ``Table`` is an array of counts by series id
+(:mod:`collector.ledger.columns`). ``series.table`` is something else: a name, which for a part is like ``shop/acme``.
+
+A sum of several series has no id of its own, so it borrows the id of its first series. The sum of a service's small
+parts uses the negative of that id, because its first series may belong to a large part, which keeps the positive id.
 """
 
 from collections.abc import Iterable, Mapping
@@ -29,7 +32,11 @@ START = -2
 VERSION = -1
 """A *dated* table holds several intervals, and has these two columns after its counts."""
 _PLACES = np.dtype([("part", np.int32), ("source", np.int32), ("if_small", np.int32)])
-"""The sums to which a series belongs: its part, all parts that its source counts, and the small parts in its zone."""
+"""For each series, the ids of three sums to which it can be added.
+
+``part`` sums its part over all hosts and zones. ``source`` sums all parts of its service, as the same side (servers or
+clients) counts them. ``if_small`` sums the service's small parts in its zone.
+"""
 
 
 class PartSeries:
@@ -55,15 +62,19 @@ class PartSeries:
             return NO_PART, NO_PART, number
 
         def first_id(kind: str, table: str) -> int:
+            # ``kind`` selects the dimensions of the sum: "checks" keeps zones and endpoints apart, and "tables" does
+            # not.
             return self._first_ids.setdefault(replace(key_of(kind, series), table=table), number)
 
         together = small_parts_of(series.table)
+        # A service's own requests are stored with the operation "check". Any other operation is one of DynamoDB.
         is_database_table = not is_check(series.operation)
         stays_apart = is_database_table or part_of(series.table) == OTHER
         if_small = number if stays_apart else -first_id("checks", together)
         return first_id("tables", series.table), first_id("tables", together), if_small
 
     def _sources_with_many_parts(self, places: np.ndarray) -> np.ndarray:
+        # The first line finds the distinct parts, like np.unique. The second counts how many of them each source has.
         parts = np.flatnonzero(np.bincount(places["part"]))
         return np.flatnonzero(np.bincount(self._places["source"][parts]) > MAX_SEPARATE_PARTS)
 
@@ -80,6 +91,7 @@ class PartSeries:
     def _with_small_parts_together(self, table: Table) -> Table:
         places = self._places[table[_ID]]
         requests = table[_OUTCOMES].sum(axis=0)
+        # With weights, bincount sums the requests by id. Indexing the result gives each row the total of its own group.
         of_part = np.bincount(places["part"], requests)[places["part"]]
         of_source = np.bincount(places["source"], requests)[places["source"]]
         is_one_of_many = np.isin(places["source"], self._sources_with_many_parts(places))

@@ -60,7 +60,10 @@ def starting_instances(last_values: QueryResponse, resets: QueryResponse, since:
 
 
 def after_first_hole(last_values: QueryResponse, since: float) -> float:
-    """Return ``since``, or the end of the hole in the samples in which it lies. The next range then has the whole hole."""
+    """Return ``since``, or the end of the hole (a time without samples) in which it lies.
+
+    Ranges are read from the newest to the oldest, so the whole hole is then left to the next range.
+    """
     ends = {end for series in last_values.data.result for end, _ in series.values if end >= interval_of(since)}
     return max(since, min(ends, default=since))
 

@@ -21,7 +21,7 @@ class InstanceWatch:
 
     def __init__(self) -> None:
         self.has_begun = False
-        """Until then, a response must have the ``up`` of the processes that were lost before the collector started."""
+        """False until the first response, which must have the ``up`` of processes lost before the collector started."""
         self._overdue: set[Process] = set()
         self._removed: set[Process] = set()
 
@@ -41,6 +41,7 @@ class InstanceWatch:
             self._overdue = set(up)
             self.has_begun = True
         asked = set(self.to_ask_about)
+        # An overdue process whose ``up`` was asked for and is missing is no longer a target, so it was shut down.
         self._removed |= {process for process in self._overdue - up.keys() if _instance(process) in asked}
         self._removed &= late
         # After two minutes a process is in no response any more.

@@ -36,7 +36,7 @@ _COUNTED = "counted"
 
 
 class PrometheusPast:
-    """Keeps the bookmarks of one Prometheus, and has what they owe read."""
+    """Records in the ledger's bookmarks how far one Prometheus is counted, and reads the missing (*owed*) times."""
 
     def __init__(self, counters: ServiceCounters, target: ScrapeTarget, network: Network, ledger: LedgerAccess) -> None:
         self._name = target.name
@@ -122,6 +122,7 @@ class PrometheusHistory:
         first = interval_of(since)
         raw.append(await self._raw(session, first - INTERVAL_SECONDS, min(first + INTERVAL_SECONDS, ceil(until))))
         for end, instances in starting_instances(last_values, resets, ends[0]).items():
+            # An empty list asks for all instances.
             asked = sorted(instances) if len(instances) <= ASKED_MAX else []
             raw.append(await self._raw(session, end - INTERVAL_SECONDS, end, asked))
         return since, with_raw_samples(last_values, raw, until)

@@ -124,8 +124,11 @@ def summed_buckets_query(
 
     now, before = now_and_before()
     total_now, total_before = now_and_before(Matcher("le", "=", "+Inf"))
+    # ">= bool" is 0 after a reset and 1 otherwise, so nothing is subtracted from a histogram that was reset.
     increase = f"clamp_min({now} - {before} * ignoring (le) group_left () ({total_now} >= bool {total_before}), 0)"
     if config.build_info:
+        # Multiplying by ``versions``, whose values are all 1, adds the label of each process's newest version.
+        # ``others`` keeps the processes that have no build info.
         process, version = ",".join(PROCESS_LABELS), format_label(config.version_label or "version")
         builds = f"max by ({process},{version}) (timestamp({_selector(config.build_info, matchers)}))"
         others = f"group by ({process}) ({_latest(counter_names(name), matchers)})"

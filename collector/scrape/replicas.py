@@ -38,7 +38,7 @@ class _Replica(NamedTuple):
     page: ProcessSnapshot
     seen_at: float
     pages_to_skip: int = 0
-    """Above 0 if several processes have shown this start time."""
+    """The pages left until counting resumes, after several processes have shown this start time. Otherwise 0."""
     highest: float = 0.0
     """The highest sum of all counters that a page with this start time has had."""
     peak_rate: float | None = None

@@ -162,7 +162,10 @@ def _first_baseline(track: Track, began_at: float) -> _Baseline:
 
 
 def _resumes(track: Track, baseline: _Baseline) -> bool:
-    """Return True if all of a known series' samples are new. After only one scrape, its siblings may have been late."""
+    """Return True if all of a known series' samples are newer than its baseline, as after an outage.
+
+    A series with only one earlier sample does not qualify, because other series of that scrape may have been late.
+    """
     return baseline.last[0] < track.samples[0][0] and baseline.last[0] != baseline.first_at
 
 

@@ -36,7 +36,7 @@ from fivenines_core.wire.traffic import VANTAGE_OF
 from fivenines_core.wire.versions import VersionLimiter
 
 PARTS_PER_SECOND = 1000
-"""For this many parts, a page may take a second and have a further MiB."""
+"""For every so many parts, a page may be one MiB larger, and is expected to take one second to write."""
 TIMEOUT_SECONDS = 10.0
 """An overloaded server is slow to write its page too, and that is when its counts matter most."""
 

@@ -1,4 +1,7 @@
-"""Combine the latest scrapes of a target's servers into the state that the collector publishes (pure)."""
+"""Combine the latest scrapes of a target's servers into the state that the collector publishes (pure).
+
+A *survey* checks the settings against a server's present counters, and yields warnings, which are called *doubts*.
+"""
 
 from dataclasses import dataclass
 from math import inf

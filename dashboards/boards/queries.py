@@ -89,6 +89,7 @@ def service_rate(metric: str, *matchers: str, by: str, services: str = select("c
     counted = " or ".join(
         rate(metric, TRUSTED, *matchers, *extra, by=f"table, operation, {by}") for extra in matcher_sets
     )
+    # The service is "store" unless "operation:table" names another, as "check:shop" and "write:shop/orders" do.
     keyed = f'label_replace(label_join({counted}, "key", ":", "operation", "table"), "service", "store", "", "")'
     named = f'label_replace({keyed}, "service", "$1$2", "key", "check:([^/]+).*|[^:]*:([^/]+)/.*")'
     return f"sum by ({by}) ({named} and on (service) {services})"

@@ -26,6 +26,7 @@ _DAY_UPTIME, _DAY_REQUESTS = (
     f"min(last_over_time({q.select(metric, q.SERVICE, _DAY)}[1d] offset -1d))"
     for metric in ("cfa_service_uptime_ratio", "cfa_service_availability_ratio")
 )
+# This has a value only for a service that is measured in time, and none for a store, which is measured in requests.
 _IN_TIME = f"min(last_over_time({q.select('cfa_service_uptime_verdict', q.SERVICE)}[2d] @ end()))"
 _SOURCE_METRIC = "cfa_service_source_uptime_ratio"
 

@@ -13,6 +13,8 @@ def service_stats(*matchers: str) -> dict[str, tuple[p.Scale, str]]:
     def worst(metric: str, *more: str, end: str = "min") -> str:
         return f"{end} by (service) ({q.engine(metric, *matchers, *more)})"
 
+    # This has a value only for services that are measured in time, and none for a store, which is measured in requests.
+    # Below, "0 * X + N" is PromQL for the constant N wherever X has a value.
     in_time = worst("cfa_service_uptime_verdict")
 
     def or_store(figure: str, of_store: str) -> str:
@@ -25,6 +27,7 @@ def service_stats(*matchers: str) -> dict[str, tuple[p.Scale, str]]:
         )
 
     budget, none = worst("cfa_service_full_budget_remaining_ratio"), f"0 * {worst('cfa_service_state')} + {q.NONE}"
+    # Without a forecast, this is -1 ("not at this rate") while some budget is left, and 0 ("already") otherwise.
     gone_at = f"1000 * {worst('cfa_service_full_budget_gone_timestamp_seconds')} or 0 - ({q.if_observed(budget, on='service')} > bool 0)"
     return {
         "State": (p.STATE, q.service_state(*matchers)),

@@ -96,6 +96,7 @@ class HistoryCache:
                 is_complete = series.first_data_at is not None and series.first_data_at < start + coarse[name].step
                 if series.step < coarse[name].step and is_complete:
                     finer[name] = replace(series, locations=coarse[name].locations)
+        # Shorter steps show more exactly where the data begins, so zoom in again until no series gets finer.
         return finer and finer | await self._zoom_in(finer, end)
 
     async def _load(self, names: Sequence[str], query: HistoryQuery) -> dict[str, Series]:

@@ -67,7 +67,11 @@ def card(incident: Incident, now: float, zone: str) -> IncidentCard:
 
 
 def is_acute(incident: Incident) -> bool:
-    """Return whether an incident belongs in a headline. Standing errors and waiting drafts last for days."""
+    """Return whether an incident belongs in a headline.
+
+    Two kinds do not, because they last for days: standing errors (a steady share of failed requests that is no outage),
+    and drafts of customers' reports that wait to be sent.
+    """
     return not incident.is_about_standing_errors and "drafts" not in incident.scope
 
 

@@ -9,7 +9,7 @@ from collections.abc import AsyncIterator, Iterator
 
 SHARE = 0.2
 SAVED_SECONDS = 2.0
-"""The share of this much idle time may be used at once, so that the visitors of a quiet console never wait."""
+"""Up to this much idle time is saved as credit for later work, so that the visitors of a quiet console never wait."""
 LONGEST_PAUSE_SECONDS = 2.0
 """Without this limit, one request that timed out would hold up all pages long after the alarm engine is back."""
 

@@ -66,6 +66,7 @@ class CountFrames:
         self._chunks.append(_sum(rows[(groups >= 0) & totals.counts.any(axis=0)]))
 
     def _group_of(self, key: TotalKey) -> int:
+        # The group -1 makes ``add`` drop the key's rows.
         if not is_counted(key):
             return -1
         service = service_of_key(key) or self._store

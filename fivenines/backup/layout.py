@@ -151,6 +151,7 @@ def _mentioned_files(setting: Setting) -> Iterator[Path]:
 def _with_imports(files: set[Path]) -> set[Path]:
     """Add the modules and packages that Python files import from their own folder, directly or through each other."""
     found, pending = set(files), [(file.parent, file) for file in files if file.suffix == ".py"]
+    # The list grows during the loop, so the imports of each module that is found are followed too.
     for folder, file in pending:
         with suppress(OSError):  # the copy reports it
             lines = re.findall(r"(?m)^\s*(?:from|import)\s(.*)", file.read_text(encoding="utf-8", errors="replace"))

@@ -90,6 +90,7 @@ def _copy_plain_files(layout: Layout, section: str, target: Path) -> None:
                     _copy_file(layout.folders[section] / name, target / name)
                     copied[name] = version
         files = _plain_files(layout, section)
+        # Only the inodes are compared: a file that has merely grown needs no further pass, but a replaced one does.
         if files.keys() == copied.keys() and all(files[name][0] == copied[name][0] for name in files):
             return
     raise BackupError(f"the files in {layout.folders[section]} change faster than they can be copied; try again")
