@@ -109,7 +109,7 @@ inline unbind(i) {   /* lease.py: Grant.remaining is 0 for a released ballot */
     fi
 }
 
-/* campaigning.py: campaign, drive, _raise_ballot. The Prepare leaves when the own promise is durable. */
+/* campaigning.py: _start_campaign, tick_candidate, _raise_ballot. The Prepare leaves when the own promise is durable. */
 #define MAY_CAMPAIGN(b) (OWNER(b) == me && leads[me] == 0 && b > promised[me] && FREE_TO_CAMPAIGN(me))
 inline campaign(b) {
     printf("%d campaigns with ballot %d\n", me, b);
@@ -136,7 +136,7 @@ inline promise(b) {
 #endif
 }
 
-/* campaigning.py: _count, choose; leading.py: begin */
+/* campaigning.py: _count_votes, choose; leading.py: begin */
 #define MAY_WIN(b) (candidate[me] == b && COUNT(votes[me]) >= MAJORITY)
 inline win(b) {
     printf("%d leads ballot %d\n", me, b);
@@ -154,7 +154,7 @@ inline win(b) {
 #endif
 }
 
-/* following.py: obeys, on_heartbeat. The promise is durable before the reply leaves. */
+/* following.py: _accept_leader, on_heartbeat. The promise is durable before the reply leaves. */
 #define OBEYS(b) (OWNER(b) != me && b >= promised[me] && b > released[me])
 #define MAY_GRANT(b, age) (OBEYS(b) && (heartbeat[b] & BIT(age)))
 inline grant_lease(b, age) {

@@ -106,7 +106,7 @@ inline enter(i, b) {
 }
 
 /* --- steps ----------------------------------------------------------------------------------------------------------------- */
-/* campaigning.py: campaign, _raise_ballot */
+/* campaigning.py: _start_campaign, _raise_ballot */
 #define MAY_CAMPAIGN(b) (OWNER(b) == me && leads[me] == 0 && b > promised[me])
 inline campaign(b) {
     printf("%d campaigns with ballot %d, committed %d\n", me, b, committed[me]);
@@ -169,7 +169,7 @@ inline choose(n, theirs) {
     fi
 }
 
-/* campaigning.py: _count, with the promise of one other replica; leading.py: begin, send_entries (also of what is committed) */
+/* campaigning.py: _count_votes, with the promise of one other replica; leading.py: begin, send_entries (also of what is committed) */
 #define MAY_WIN(b, j) (j != me && candidate[me] == b && disk_promised[me] == b && promise[OF(b, j)])
 inline win(b, j) {
     printf("%d leads ballot %d by the vote of %d\n", me, b, j);
@@ -199,7 +199,7 @@ inline propose(b) {
     PROPOSED(b, last) = b
 }
 
-/* following.py: obeys, on_accept, _not_held, _surviving_tail, after_stored: what is reported is on disk */
+/* following.py: _accept_leader, on_accept, _not_held, _surviving_tail, after_stored: what is reported is on disk */
 #ifdef MUTATION_VOTER_IGNORES_ITS_PROMISE
 #define OBEYS(b) (OWNER(b) != me && b >= ballot[me])
 #else

@@ -159,7 +159,7 @@ inline enter(i, b) {
 }
 
 /* --- phase 1 ----------------------------------------------------------------------------------------------------------------- */
-/* campaigning.py: campaign, _raise_ballot. A candidate waits for the grant of its own. It leaves the office that it may hold (leading.py:
+/* campaigning.py: _start_campaign, _raise_ballot. A candidate waits for the grant of its own. It steps down if it leads (leading.py:
    resign; or a crash: what is on disk stays, and a restarted replica is bound as if it had just granted). */
 #define MAY_CAMPAIGN(b) (OWNER(b) == me && !lost[me] && b > promised[me] && grant[me] == 0 && HAS(members[me], me))
 inline campaign(b) {
@@ -204,8 +204,8 @@ inline promise(b) {
     chosen[OWNER(b)] = MAX(chosen[OWNER(b)], committed[me])
 }
 
-/* campaigning.py: _count, _up_to_a_change; following.py: learn_chosen; leading.py: begin. What voters know to be committed is learned
-   first; if that changes the members, the votes are of the wrong group. A change that is open is settled first, in an office for that. */
+/* campaigning.py: _count_votes, _up_to_a_change; following.py: learn_chosen; leading.py: begin. What voters know to be committed is learned
+   first; if that changes the members, the votes are of the wrong group. A change that is open is settled first, by a provisional leader. */
 #define MAY_COUNT(b) (candidate[me] == b && ELECTED(me))
 inline learn_chosen(n) {
     if
@@ -262,7 +262,7 @@ inline propose(b, value) {
     send(b, last)
 }
 
-/* following.py: obeys, on_accept, _surviving_tail, after_stored, learn */
+/* following.py: _accept_leader, on_accept, _surviving_tail, after_stored, learn */
 #define OBEYS(b) (OWNER(b) != me && !lost[me] && b >= promised[me])
 #define NEXT(b) ((b > ballot[me] -> committed[me] : received[me]) + 1)
 #define MAY_ACCEPT(b, n) (OBEYS(b) && PROPOSED(b, n) != 0 && NEXT(b) == n)
