@@ -35,6 +35,7 @@ from fivenines_core.wire.troubles import TroubleKind
 logger = logging.getLogger("canary")
 
 SEGMENTS = 32
+"""The size limit is divided into about this many files, so that a full spool drops only a small share at a time."""
 SEGMENT_BYTES_MAX = 1024 * 1024
 SEGMENT_BYTES_MIN = 4096
 
@@ -54,8 +55,8 @@ class _Segment:
 class DiskStorage:
     """The on-disk implementation of :class:`canary.reporting.backlog.SpoolStorage`.
 
-    ``earlier`` holds unsettled batches from earlier process runs, and ``last_at`` the time up to which those runs
-    reported everything. Raises ``OSError`` if the folder is in use by another canary or not writable.
+    ``earlier`` holds the batches that earlier process runs were still sending, and ``last_at`` the time up to which
+    those runs saved all results. Raises ``OSError`` if the folder is in use by another canary or not writable.
     """
 
     def __init__(self, folder: Path, *, max_bytes: int, fsync: bool = False) -> None:
@@ -72,10 +73,14 @@ class DiskStorage:
         # The entries that are not on disk, each as its number, its UTC time, its content and its estimated size.
         self._memory: deque[tuple[int, float, BatchContent, int]] = deque()
         self._memory_cost = 0
+        # The slots of this run, each as its file descriptor and its latest record.
         self._slot_by_boot: dict[str, tuple[int, Slot]] = {}
         self._tail_fd: int | None = None
+        # The highest numbers so far: of any entry, of an entry in a batch, of a slot's record, and of a segment.
         self._last_entry = self._batched_upto = self._slot_serial = self._last_segment = 0
+        # The number of the last entry that take() returned. It is ahead of _batched_upto until bind() is called.
         self._taken_upto = 0
+        # The UTC time of the last put(), and the time up to which the newest slot says that all results are saved.
         self._put_at = self._reported_at = 0.0
         self.last_at: float | None = None
         self.earlier: list[BoundBatch] = []
@@ -105,7 +110,11 @@ class DiskStorage:
     # --- the queue --------------------------------------------------------------------------------------------------------
 
     def put(self, content: BatchContent, *, now: float, keep: bool) -> None:
-        """Append an entry, and write it to disk unless it is about to be sent and no older entry waits in memory."""
+        """Append an entry. ``keep`` means that it will not be sent at once, so it is written to disk now.
+
+        Otherwise that write is skipped, since :meth:`bind` is about to save the entry in a slot. But if an older entry
+        still waits in memory, sending has fallen behind, and all are written.
+        """
         self._last_entry += 1
         self._put_at = now
         size = cost(content)
@@ -138,7 +147,10 @@ class DiskStorage:
         return contents
 
     def _peek(self) -> tuple[_Segment, SpoolRecord] | None:
-        """Return the oldest unread record on disk. Files are deleted only once :meth:`bind` records them as read."""
+        """Return the oldest unread record on disk with its segment, or None if none can be read now.
+
+        A segment that has been read stays on disk until :meth:`bind` deletes it, or a full spool drops it.
+        """
         for segment in self._segments:
             if segment.read_offset >= segment.size:
                 continue
@@ -242,11 +254,14 @@ class DiskStorage:
         """Write the batch to its slot, and delete the segments whose entries are now all in batches.
 
         The same record holds the queue's read position and the time up to which all results have been saved.
+        If the batch was moved here from another collector, ``instead_of`` is the boot id of its old slot, which is
+        emptied. The new record names the old one, so that a crash between the two writes does not send it twice.
         """
         del now  # a batch may be built long after its results
         self._batched_upto = max(self._batched_upto, self._taken_upto)
         replaced = self._slot_by_boot.get(instead_of) if instead_of else None
         self._slot_serial += 1
+        # A crash would lose the entries in memory, so the time up to which all is saved advances only without them.
         at = self._reported_at = self._reported_at if self._memory else self._put_at
         slot = Slot(
             bound.stream, self._slot_serial, self._batched_upto, at, bound.body, replaced[1].serial if replaced else 0
@@ -312,7 +327,7 @@ class DiskStorage:
         self._last_entry = max(self._last_entry, self._batched_upto)
         self.last_at = max(times, default=None)
         self._put_at = self._reported_at = self.last_at or 0.0
-        with unless_disk_full("the spool's position"):  # the old slots then keep it
+        with unless_disk_full("the spool's position"):  # on a full disk, the old slots stay and hold the position
             self._start_slots([path for path, slot in slots.items() if slot is None or not slot.body])
 
     def _start_slots(self, done: list[Path]) -> None:

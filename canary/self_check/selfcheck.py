@@ -54,8 +54,9 @@ class LagTicker:
     def __init__(self) -> None:
         self._log = StallLog()
         self._expected = 0.0
+        """The monotonic time at which the next tick is due, or 0 until the ticker runs."""
         self._suspended = max(suspended_seconds() for _ in range(3))
-        """The highest measurement so far."""
+        """The highest result of :func:`suspended_seconds` so far, since a single result may be too low."""
         self._worst_ms: dict[str, float] = {}
         self._recent_ms = deque([0.0], maxlen=round(1 / LAG_TICK_SECONDS) + 1)
         """The lag of each tick of the last second, and of the tick that is due next."""
@@ -167,9 +168,12 @@ class SelfCheckRunner:
         self._responding: set[str] = set()
         self._on_change = on_change
         self.has_tables = True
-        """False if the host runs only checks. Each of their results is trusted or not by itself."""
+        """False if the host probes no DynamoDB tables.
+
+        Such a host is never marked untrusted as a whole. The recorder decides for each probe whether it counts.
+        """
         self.network_failed_at = -math.inf
-        """The latest time at which the host was known not to reach even itself."""
+        """The latest monotonic time at which the host was known not to reach its own loopback interface."""
         self._host_health = HostHealth()
         self._reasons: tuple[str, ...] = ()
         self._last_result: SelfCheckResult | None = None
@@ -227,15 +231,18 @@ class SelfCheckRunner:
             await asyncio.sleep(seconds)
 
     async def _run_check(self) -> SelfCheckResult:
+        # The own zone's echo only helps to decide if probes of tables are trusted, so a host without tables skips it.
         zones, started = [zone for zone in self._echoes if self.has_tables or zone != self._zone], monotonic()
         async with asyncio.TaskGroup() as group:
             echoes = {zone: group.create_task(self._echo(*self._echoes[zone])) for zone in zones}
             loopback = await self._loopback()
         by_zone, ended = {zone: echo.result() for zone, echo in echoes.items()}, monotonic()
-        # Only tables need the own zone's echo. It comes from this process, so its time is known without a request.
+        # A skipped echo counts as answered. This process would have answered it with time.time(), so the clock offset
+        # is known without a request.
         own_offset_ms = (self._clock.wall() - time.time()) * 1000 if self._zone in self._echoes else None
         own = by_zone.pop(self._zone, (EchoResult.ANSWERED, own_offset_ms))
         offsets = [offset for _, offset in by_zone.values() if offset is not None]
+        # The own zone shares our system clock and would hide a wrong one, so its offset is only a fallback.
         if not offsets and own[1] is not None:
             offsets = [own[1]]
         return SelfCheckResult(
@@ -254,7 +261,7 @@ class SelfCheckRunner:
             return EchoResult.ANSWERED
         try:
             async with asyncio.timeout(ECHO_TIMEOUT_SECONDS):
-                self._network.refuse_if_sick()
+                self._network.refuse_if_sick()  # raises OSError while an injected fault cuts this host off
                 reader, writer = await asyncio.open_connection("127.0.0.1", self._loopback_port)
                 try:
                     return EchoResult.ANSWERED if await reader.read(len(_GREETING)) == _GREETING else EchoResult.SILENT

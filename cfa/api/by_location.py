@@ -30,9 +30,13 @@ DEFAULT_RANGE = "1d"
 WAIT_SECONDS = 0.5
 FRESH_SECONDS = 2.0
 IDLE_FACTOR = 20
-"""After a read, the next one waits this many times as long as it took, so that viewers use little of a collector."""
+"""A query's figures are reused for this many times as long as their read took, to limit the load on the collectors.
+
+That time is at least ``FRESH_SECONDS`` and at most ``FRESH_SECONDS_MAX``.
+"""
 FRESH_SECONDS_MAX = 60.0
 EXPIRY_SECONDS = 300.0
+"""Figures that have been due for a new read for this long are forgotten."""
 READS_MAX = 4
 
 
@@ -96,6 +100,7 @@ class ByLocationApi:
     async def _read(self, service: str | None, range_name: str) -> ByLocation:
         config, at = self._engine.config, self._engine.now()
         starts = step_starts(range_name, at)
+        # The ledgers keep the tables that belong to no service under STORE. An empty list asks for all services.
         names = [STORE if service == self._services.catalogue.store else service] if service else []
         missing: dict[str, str] = {}
         counts: dict[str, Counts] = defaultdict(lambda: np.zeros(WIDTH, np.int64))

@@ -29,11 +29,17 @@ PERIODS = ("30d", "4w2d", "720h", "43200m", "1M", "30 Day", "1 Month")
 _BUCKET = re.compile(r"""\ble\s*=~?\s*["']([^"']+)""")
 """Matches the ``le`` label of a Prometheus histogram bucket, which holds a latency limit."""
 _UNITS = {"_seconds": 1000, "_ms": 1, "milliseconds": 1}
+"""The milliseconds in each unit that a metric's name may contain."""
 _UNIT = re.compile(rf"({'|'.join(_UNITS)})(?![a-z0-9])")
 _SPEED = re.compile(
     r"(?i)(latency|duration|response.?time)(?![\w.]*(count|total|bucket))|(?<![a-z])(slow|fast|fresh)(er|ness)?(?![a-z])"
 )
+"""Matches words that suggest an SLO about speed, which must not be mistaken for one about availability.
+
+Names such as ``request_duration_seconds_count`` do not match, because availability SLOs count requests with them too.
+"""
 _STATISTIC = re.compile(r"quantile|percentile|average|(?<![a-z])(avg|p\d\d)(?![a-z])|_sum(?![a-z])")
+"""Matches a query for a percentile, average or sum. A latency limit must apply to single responses instead."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -49,7 +55,7 @@ class OpenSloObjectives:
 
 def parse_objectives(files: Iterable[tuple[str, str]], services: Collection[str] = ()) -> OpenSloObjectives:
     """Parse the objectives in ``(name, text)`` pairs of files. Raises ``FileError``."""
-    ratios: dict[str | None, float] = {}
+    ratios: dict[str | None, float] = {}  # availability targets by table; the key None holds the default
     slow: dict[str, SlowObjective] = {}
     objects = [
         (_document_kind(document), document) for name, text in files for document in _parse_documents(text, name)
@@ -57,16 +63,20 @@ def parse_objectives(files: Iterable[tuple[str, str]], services: Collection[str]
     indicators = {name.text(): sli for kind, sli in objects if kind == "SLI" and (name := sli.get("metadata", "name"))}
     slos = [document for kind, document in objects if kind == "SLO"]
     warnings: list[str] = []
-    # Annotated SLOs come first. Beside one for the same service, an SLO without annotation is meant as the default.
+    # Read the SLOs that name a table first. If one of them covers a service, another SLO of the same type with that
+    # spec.service then finds the service taken, and is read as the default instead of as a duplicate.
     for slo in sorted(slos, key=lambda slo: _table_name(slo) is None):
         ratio, limit = _parse_objective(slo, indicators)
+        # A table may have one objective of each type: availability (which has no limit) and latency.
         taken = ratios if limit is None else slow
         table = _table_name(slo) or _service_name(slo, [name for name in services if name not in taken])
         if table is None and (service := slo.get("spec", "service")):
             problem = f"this SLO is the default for all services, not only for '{_leaf_text(service)}'"
             remedy = f"name an entry of services that has no other SLO, or annotate it with {TABLE_KEY}"
             warnings.append(str(service.error(problem, remedy)))
-        if table is None and (limit is not None or None in ratios):  # rejected below, but this is the likely cause
+        # A default for latency and a second default for availability are both rejected below. If the SLO has a
+        # misspelt annotation, report that instead, since it is the likely reason why no table was found.
+        if table is None and (limit is not None or None in ratios):
             for node, problem, remedy in _unknown_keys(slo):
                 raise node.error(problem, remedy)
         if table in taken:
@@ -180,8 +190,10 @@ def _check_budget(spec: Node) -> None:
 
 
 def _resolve_indicator(owner: Node, indicators: Mapping[str, Node]) -> Node | None:
+    """Return the node that holds the metric of an objective or an SLO's spec, whether inline or in a separate SLI."""
     reference = owner.get("indicatorRef")
     if reference is None:
+        # v1alpha puts thresholdMetric directly under indicator, while v1 puts the metric under indicator.spec.
         return owner.get("indicator") if owner.get("indicator", "thresholdMetric") else owner.get("indicator", "spec")
     if reference.text() not in indicators:
         raise reference.error(f"no SLI {reference.text()} in these files", "name its file in openslo as well")

@@ -1,6 +1,8 @@
 """The gateway's folder: the registry, the grants, the generated certificate, and both gateways' addresses (shell).
 
-Commands and the running gateway change these files under a lock, and readers see each file whole.
+Both commands and the running gateway may write the registry and the certificate, so they take the folder's lock for
+that. Each file is replaced atomically, except for ``listening``: the gateway writes its address there in place, and
+keeps that file locked to show that it is running.
 
 The *registry* lists the joined locations with the hashes of their secrets. The *grants* say which checks and endpoints
 each location may report on.
@@ -25,7 +27,11 @@ logger = logging.getLogger("gateway")
 
 
 class GatewayFolder:
-    """Reads and writes the files. Methods raise ``OSError``, also for a damaged registry."""
+    """Reads and writes the files.
+
+    A failed write raises ``OSError``, as does a registry that is unreadable or damaged. Addresses and grants that
+    cannot be read are treated as absent.
+    """
 
     def __init__(self, path: Path) -> None:
         self.path = path

@@ -22,6 +22,8 @@ _DESCRIPTIONS = {
 _TILES = [p.single_stat(title, description, *_STATS[title]) for title, description in _DESCRIPTIONS.items()]
 _ATTEMPTS, _DURATIONS = "canary_probe_attempts_total", "canary_probe_duration_seconds"
 _DAY = 'window="1d"'
+# A day's bar is drawn at the start of that day, but the metrics cover the 24 hours before each sample. So `offset -1d`
+# looks one day ahead, to take the day's last sample.
 _DAY_UPTIME, _DAY_REQUESTS = (
     f"min(last_over_time({q.select(metric, q.SERVICE, _DAY)}[1d] offset -1d))"
     for metric in ("cfa_service_uptime_ratio", "cfa_service_availability_ratio")

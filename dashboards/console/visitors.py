@@ -18,7 +18,7 @@ from fivenines_core.io.secret_file import read_token
 from fivenines_core.wire.people import SESSION_SCHEME, User
 
 OPEN_SECTIONS = ("ack", "signin", "ping")
-"""Their routes carry their own proof."""
+"""Paths that begin with one of these need no sign-in, because the token in the link or ping URL authorizes them."""
 COOKIE_SECONDS = 400 * 86_400
 """The longest that browsers allow. The alarm engine ends a session that is idle."""
 
@@ -69,7 +69,7 @@ class Visitors:
             return None
 
     async def user(self, request: web.Request) -> User | None:
-        """Return the person who is signed in, or else the extension's guest."""
+        """Return the person who is signed in, or else a guest, such as the local visitor whom the demo admits."""
         guest = self._extension.guest(request)
         return await self.signed_in(request) or (guest.user if guest else None)
 
@@ -84,8 +84,10 @@ class Visitors:
         is_published = section in OPEN_SECTIONS or is_open_status_page
         if self.proxy_user(request) or is_published or request.path in self._access.public:
             return True
+        # Without a read token the access policy admits everyone, which must not open a private console.
         if self._access.may_read(request) and (config.read_token_file or not config.private):
             return True
+        # A private console also accepts a token that the alarm engine recognises.
         token = presented_token(request).decode(errors="replace")
         is_usable = config.private and token and token.isprintable()
         return bool(await self.signed_in(request) or (is_usable and await self._ask(f"Bearer {token}")))
@@ -95,9 +97,13 @@ class Visitors:
         check_origin(request, self._config.proxy_url)
 
     async def operator(self, request: web.Request) -> tuple[str, str]:
-        """Return the ``Authorization`` for an action, and the verified name; the holder of the token types one.
+        """Return the ``Authorization`` with which to forward an action to the alarm engine, and the actor's name.
 
-        Another site cannot send the token, because the console grants no CORS preflight. But browsers add cookies.
+        A bearer token is passed on for the engine to verify. The name is then "", and the caller uses the name in the
+        request's body.
+
+        Browsers may add cookies to requests from other sites, so a request without a token always has its origin
+        checked. Another site cannot send a bearer token, because the console grants no CORS preflight.
         """
         proxied, header = self.proxy_user(request), request.headers.get("Authorization", "")
         has_token = header.lower().startswith("bearer ") and header.isprintable() and not proxied

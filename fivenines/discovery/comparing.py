@@ -20,7 +20,7 @@ _REMEDY = "compare with the manual's page 'Known programs'"
 
 
 def departures(settings: ServiceCounters, page: str) -> list[str]:
-    """Return a doubt for each way in which the settings miscount the page of a known program."""
+    """Return a warning for each way in which the settings may miscount the metrics page of a known program."""
     metrics = {name: [each for each in samples_of(name, page) if 0 <= each[1] < inf] for name in KNOWN_METRICS}
     known = [each for each in candidates_in(metrics, settings.counted_by) if each.program.name != UNKNOWN]
     name, matchers = parse_selector(settings.total)
@@ -36,7 +36,11 @@ def departures(settings: ServiceCounters, page: str) -> list[str]:
 
 
 def _other_counter(name: str, known: list[Candidate]) -> Iterator[str]:
-    """Yield a doubt about another of a program's own counters. One that the user's code adds is taken to be meant."""
+    """Warn if ``total`` names one of the program's built-in counters that is not known to hold all its failures.
+
+    A name without the program's prefix is assumed to come from the user's own code, and to be chosen on purpose.
+    """
+    # The candidates are sorted by their number of requests. Only the busiest, if there is any, is recommended.
     for candidate in known[:1]:
         program = candidate.program
         if program.prefix and name.startswith(program.prefix) and name not in program.also_right:
@@ -44,15 +48,18 @@ def _other_counter(name: str, known: list[Candidate]) -> Iterator[str]:
 
 
 def _other_errors(settings: ServiceCounters, candidate: Candidate) -> Iterator[str]:
+    """Warn if the setting ``errors`` omits the program's second counter of failures, or adds a needless one."""
     program = candidate.program
     name = parse_selector(settings.errors)[0] if settings.errors else ""
     if program.errors and name not in counter_names(program.errors):
         yield f"{program.name} has its requests without a response only in {program.errors}; name that in errors"
     elif name and settings.bad and not program.errors:
+        # When `bad` is set, the requests in `errors` are added to the failures that `bad` selects.
         yield f"{program.name} has its failures in {candidate.counter}, so those in errors may count twice; remove errors"
 
 
 def _missed_failures(settings: ServiceCounters, candidate: Candidate) -> Iterator[str]:
+    """Warn of requests on the page that the usual settings count as failed, but the user's settings do not."""
     _, matchers = parse_selector(settings.total)
     usual = OutcomeRules(CountedRequests(**candidate.settings()))
     own = OutcomeRules(settings)
@@ -69,8 +76,10 @@ def _missed_failures(settings: ServiceCounters, candidate: Candidate) -> Iterato
 
 
 def _is_failure(settings: ServiceCounters, rules: OutcomeRules, labels: Mapping[str, str]) -> bool:
+    """Return whether the user's settings count the series with these labels as failed."""
     if settings.bad or not settings.errors:
         return rules.outcome_of(labels) is Outcome.SERVER_FAULT
     name, matchers = parse_selector(settings.errors)
-    # Another counter does not say which of these requests it holds.
+    # Here `errors` alone defines the failures. If it selects from the same counter as `total`, its matchers decide.
+    # A separate counter cannot be compared series by series, so assume that it includes these requests.
     return name != parse_selector(settings.total)[0] or match_all(matchers, labels)

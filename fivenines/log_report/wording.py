@@ -1,4 +1,8 @@
-"""Word what a report from logs rests on, and which parts fared worst (pure)."""
+"""Write the texts of a report from access logs: its method, its caveats and its table of the worst parts (pure).
+
+A *part* is the requests of a service that share one value of a label. Typically that is one *tenant*, a customer of
+the service, so the texts for users say "tenant".
+"""
 
 from collections.abc import Iterator, Sequence
 from itertools import pairwise
@@ -37,7 +41,7 @@ ACCOUNTING = (
 
 
 def limits_of_figures(report: Report, watched: Sequence[Span]) -> Iterator[str]:
-    """Yield the ways in which the report may look better than the truth."""
+    """Yield the ways in which the report may look better than the truth. ``watched`` holds the times with requests."""
     gaps = [(end, start) for (_, end), (start, _) in pairwise(clip(watched, report.start, report.end))]
     if gaps:
         since, until = max(gaps, key=lambda gap: length([gap]))

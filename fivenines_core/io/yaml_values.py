@@ -1,7 +1,10 @@
 """Convert YAML scalars to typed values, guided by the model's JSON Schema (pure, apart from expanding ``~``).
 
-A string setting gets its text as written. A number whose name ends in a unit accepts any duration: ``deadline_seconds:
-500ms`` becomes 0.5. A number whose maximum is 1 accepts a percentage: ``99.9 %`` becomes 0.999.
+A string setting stays text even if it looks like a number. A leading ``~`` is expanded unless the setting is marked as
+one of ``_NEVER_PATHS``, and a choice among fixed words gets the schema's upper and lower case.
+
+A float setting whose name ends in ``_ms``, ``_seconds`` or ``_days`` accepts any duration: ``deadline_seconds: 500ms``
+becomes 0.5. One whose maximum is 1 accepts a percentage: ``99.9 %`` becomes 0.999.
 """
 
 import re
@@ -64,5 +67,6 @@ def with_units(schema: Any, setting: str = "") -> Any:
         return schema | {"type": ["number", "string"], "pattern": r"^([0-9.,]+\s*[A-Za-z]+\s*)+$"}
     if is_ratio(schema):
         return schema | {"type": ["number", "string"], "pattern": r"^[0-9.,]+\s*%?$"}
+    # Below these keywords the schema still describes the same setting. Any other key may be a setting's name.
     within = ("anyOf", "items", "additionalProperties")
     return {key: with_units(value, setting if key in within else key) for key, value in schema.items()}
