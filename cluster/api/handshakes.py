@@ -1,6 +1,6 @@
 """A TLS listener that recovers from overload: it serves the newest client first, and skips closed sockets (shell).
 
-A handshake is a router's most expensive work. In order of arrival, a queue that is longer than the clients' timeout
+A handshake is a router's most expensive work. If served oldest first, a queue whose wait exceeds the clients' timeout
 would never shrink: all work would go to clients that have given up, and each of them would connect again.
 """
 
@@ -16,13 +16,15 @@ from collections.abc import Callable
 from cluster.config.topology import Address
 
 BACKLOG = 1024
+"""The length of the kernel's queue of connections that are not accepted yet."""
 MAX_WAITING = 1024
+"""The most accepted connections that wait for a handshake. Beyond this, the oldest are dropped."""
 PATIENCE_SECONDS = 5.0
 """The longest that a connection waits in the queue, and also the timeout of its handshake."""
 PAUSE_SECONDS = 0.1
 """How long to stop accepting when there are no file descriptors left."""
 _PEER_CLOSED = getattr(select, "POLLRDHUP", select.POLLHUP)
-"""Linux tells that the peer has closed while its bytes are still unread (poll(2))."""
+"""The poll(2) event for a closed peer. Linux's POLLRDHUP reports it even while the peer's bytes are unread."""
 
 
 class Handshakes:
@@ -41,7 +43,7 @@ class Handshakes:
         self._protocol, self._tls, self._dropped = protocol, tls, dropped
         self._loop = asyncio.get_running_loop()
         self._waiting: deque[tuple[float, socket.socket]] = deque()
-        self._next: asyncio.Task[None] | None = None
+        self._next: asyncio.Task[None] | None = None  # the task that is scheduled but has not started
         self._tasks: set[asyncio.Task[None]] = set()
         self._listener = socket.create_server((address.host, address.port), backlog=BACKLOG)
         self._listener.setblocking(False)
@@ -49,7 +51,7 @@ class Handshakes:
         self._listen()
 
     def _listen(self) -> None:
-        if self._listener.fileno() >= 0:
+        if self._listener.fileno() >= 0:  # it may have been closed during a pause
             self._loop.add_reader(self._listener, self._accept)
 
     def _accept(self) -> None:
@@ -59,6 +61,8 @@ class Handshakes:
                 self._waiting.append((self._loop.time(), self._listener.accept()[0]))
                 self._shed_load()
         except OSError as error:
+            # The usual error only means that the kernel's queue is empty. Without file descriptors, though, the
+            # listener stays readable, and the loop would spin unless we pause.
             if error.errno in (errno.EMFILE, errno.ENFILE):
                 self._loop.remove_reader(self._listener)
                 self._loop.call_later(PAUSE_SECONDS, self._listen)

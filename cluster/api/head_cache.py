@@ -13,6 +13,7 @@ _VARIES = frozenset(
     ("authorization", "x-amz-date", "x-amz-target", "amz-sdk-invocation-id", "amz-sdk-request", "content-length")
 )
 _CHANGES_THE_CONNECTION = frozenset(("connection", "expect", "transfer-encoding", "upgrade"))
+"""Headers that affect the connection itself. A request with one of them always goes through the parser."""
 MAX_HEAD_BYTES = 4096
 MAX_BODY_BYTES = 64 * 1024
 MAX_HEADS = 64
@@ -49,7 +50,10 @@ class KnownHeads:
         self._heads: dict[tuple[bytes, ...], KnownHead] = {}
 
     def learn(self, data: bytes, headers: dict[str, str]) -> KnownHead | None:
-        """Return the pattern for the request ``data``, which was parsed as ``headers``, or None if it is unusual."""
+        """Return the pattern for the request ``data``, which was parsed as ``headers``.
+
+        Return None if it is *unusual*: anything but one small, complete ``POST /`` with plainly formatted headers.
+        """
         read = _constant_parts(data, headers)
         if read is None:
             return None
@@ -74,6 +78,7 @@ def _constant_parts(data: bytes, headers: dict[str, str]) -> tuple[tuple[bytes, 
     for line in lines[1:]:
         name, _, value = line.partition(b": ")
         key = name.decode("latin-1").lower()
+        # The pattern takes values literally, so it cannot stand in for the parser where that changed a value.
         if headers.get(key) != value.decode("latin-1") or key in _CHANGES_THE_CONNECTION:
             return None
         if key in _VARIES:

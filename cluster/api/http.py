@@ -1,4 +1,7 @@
-"""A router's listening sockets: plain HTTP on one address per endpoint, HTTPS for all of them on one (shell)."""
+"""A router's listening sockets: plain HTTP on one address per endpoint, HTTPS for all of them on one (shell).
+
+An *endpoint* is one of the host names under which clients reach the store.
+"""
 
 import asyncio
 import functools
@@ -19,6 +22,7 @@ from cluster.contract.build import build_version
 from cluster.contract.store import Store
 
 _SHUTDOWN_SECONDS = 2.0
+"""How long requests in progress get to finish when the router stops."""
 
 
 class Listener(Protocol):
@@ -56,7 +60,7 @@ async def serve_router(
 ) -> None:
     """Serve ``router`` until cancelled; without ``tls`` there is no HTTPS. ``ready`` is set when all addresses listen.
 
-    Raises OSError when an address cannot be had or a secret cannot be read.
+    Raises OSError when an address cannot be bound or a secret cannot be read.
     """
     front = Front(
         router=router.name,
@@ -75,11 +79,12 @@ async def serve_router(
             accept = functools.partial(connections.accept, endpoint)
             servers.append(await connections.loop.create_server(accept, address.host, address.port, backlog=BACKLOG))
         if tls is not None:
+            # The Host header selects each request's endpoint. The first endpoint is the default for unknown hosts.
             accept = functools.partial(connections.accept, next(iter(router.http)))
             servers.append(listen_tls(accept, router.https, tls, front.metrics.refused))
         if ready is not None:
             ready.set()
-        await connections.sweep()
+        await connections.sweep()  # times out overdue connections until cancelled
     finally:
         for server in servers:
             server.close()

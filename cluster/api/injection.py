@@ -23,7 +23,7 @@ class FrontFaults(Protocol):
         ...
 
     def metrics_muted(self, component: str) -> bool:
-        """Return True if the component's metrics page is muted."""
+        """Return True if the component's ``/metrics`` page must return an error instead of its metrics."""
         ...
 
     def wall_clock(self, component: str) -> float:
@@ -32,12 +32,12 @@ class FrontFaults(Protocol):
 
     @property
     def quiet(self) -> bool:
-        """True if no fault is installed, so that only the clock needs to be read."""
+        """True if no fault is installed. Only then may requests take the fast path, which ignores faults."""
         ...
 
 
 class NoFaults:
-    """Nothing is broken."""
+    """A :class:`FrontFaults` that injects nothing."""
 
     quiet = True
 

@@ -40,8 +40,8 @@ class RouterMetrics:
         self.own_version = version
         self._version = ""  # the reported version, which an injected fault can change
         self.runs(version)
-        ProcessCollector(registry=registry)  # its start time tells readers of the counters when these began anew
-        self._tables = {""}
+        ProcessCollector(registry=registry)  # the process's start time tells scrapers when the counters were reset
+        self._tables = {""}  # the values of the ``table`` label so far
         self._series: dict[tuple[str, str, str, str], tuple[Count, Times]] = {}
 
     def runs(self, version: str) -> None:
@@ -57,7 +57,7 @@ class RouterMetrics:
         series = self._series.get(labels)
         if series is None:
             series = self._series_of(*labels)
-            if table in self._tables:  # else the keys themselves would fill the memory
+            if table in self._tables:  # caching tables beyond MAX_TABLES would let the cache grow without bound
                 self._series[labels] = series
         count, times = series
         count.value += 1
@@ -73,7 +73,7 @@ class RouterMetrics:
         return table if table in self._tables else ""
 
     def throttled(self, throttles: Iterable[Throttled]) -> None:
-        """Count one request, once for each table and reason."""
+        """Count a throttled request, once for each table and reason."""
         for table, reason in dict.fromkeys((throttle.table, throttle.reason) for throttle in throttles):
             self._throttles.of(self._label(table), reason).value += 1
 

@@ -45,7 +45,7 @@ def read(headers: Mapping[str, str], query: str) -> tuple[Authorization, str]:
 
 
 def verify(keyring: Keyring, headers: Mapping[str, str], query: str, body: bytes, at: float) -> None:
-    """Raise ApiError unless this request is what was signed, and the signature is still valid."""
+    """Raise ApiError unless this request is what was signed, and the signature is valid at ``at`` (UTC seconds)."""
     authorization, stamp = read(headers, query)
     pairs = parse_qsl(query, keep_blank_values=True)
     if (expires := dict(pairs).get("X-Amz-Expires")) is not None:

@@ -14,7 +14,9 @@ from dataclasses import dataclass
 from typing import Final
 
 KEPT_GOOD = 8192
+"""How many fast successes are kept."""
 KEPT_OTHERS = 8192
+"""How many failed or slow requests are kept."""
 SLOW_SECONDS = 0.5
 IDS_MAX = 100
 """The most ids in one lookup."""
@@ -26,6 +28,7 @@ Entry = tuple[int, str, float, int, str, float]
 """The router's id, the client's id, arrival (UTC epoch seconds), HTTP status (0: in flight), error, and seconds taken."""
 _ARRIVAL_COLUMN: Final = 2
 _ROUTER_ID_DIGITS = 52
+"""The length of a router's request id in hexadecimal, as clients see it in ``x-amzn-RequestId``."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -68,7 +71,7 @@ class SeenRequests:
         kept.append((request_id, client_id, at, status, error, seconds))
 
     def withdraw(self, request_id: int) -> None:
-        """Forget a request that will be recorded again under another id."""
+        """Forget a request that leaves the fast path. The general path records it again under another id."""
         del self._in_flight[request_id]
 
     def admits(self, now: float) -> bool:
@@ -79,7 +82,7 @@ class SeenRequests:
         return self._lookups <= LOOKUPS_PER_SECOND
 
     def find(self, ids: Iterable[str], now: float) -> Remembered:
-        """Look up at most :data:`IDS_MAX` ids. A client's id may stand for several attempts."""
+        """Look up at most :data:`IDS_MAX` ids. A client's id matches every retry of its request."""
         wanted = set(itertools.islice(ids, IDS_MAX))
         router_ids = {int(text, 16): text for text in wanted if len(text) == _ROUTER_ID_DIGITS and _is_hex(text)}
         in_flight = (

@@ -1,7 +1,7 @@
 """AWS Signature Version 4: who signed a request, and whether this body and these headers are what was signed (pure).
 
-Source: the AWS General Reference, "Signature Version 4". Any region is accepted in the scope, because clients have all sorts of
-default regions; the service must be ``dynamodb``.
+Source: the AWS General Reference, "Signature Version 4". Any region is accepted in the scope, because clients' default
+regions vary; the service must be ``dynamodb``.
 """
 
 import hmac
@@ -29,7 +29,7 @@ _PartialHashes = tuple[float, Any, Any]
 
 The states are those of the canonical request and of HMAC's inner hash, up to where they depend on the body.
 """
-_SIGNED_AT = 0
+_SIGNED_AT = 0  # the index of the signing time in _PartialHashes
 
 
 @dataclass(frozen=True, slots=True)
@@ -90,7 +90,7 @@ def check_time(authorization: Authorization, stamp: str, at: float) -> None:
 
 
 def epoch_of(stamp: str) -> float:
-    """Return an X-Amz-Date in UTC epoch seconds; raise IncompleteSignature."""
+    """Return an X-Amz-Date in UTC epoch seconds; raise ApiError if it is malformed."""
     if not _TIMESTAMP.match(stamp):
         raise _no_timestamp(stamp)
     try:
@@ -124,6 +124,8 @@ class _Verifier:
 
     def __init__(self, authorization: Authorization, key: bytes) -> None:
         self.authorization = authorization
+        # These headers' values are the cache's key. MUST_BE_SIGNED is included so that a request which adds one of them
+        # unsigned misses the cache, and is refused.
         self._names = tuple(dict.fromkeys((*authorization.signed_headers, *MUST_BE_SIGNED)))
         # HMAC's two key blocks (RFC 2104). A signing key is a digest, so never longer than a block.
         block = key.ljust(64, b"\0")
@@ -135,6 +137,7 @@ class _Verifier:
         """Raise ApiError unless the signature matches the request and is recent."""
         values = tuple(map(headers.get, self._names))
         partial = self._partial_hashes.get(values)
+        # A cached signing time that is out of range also goes to ``_hash_headers``, which raises the error for it.
         if partial is None or abs(at - partial[_SIGNED_AT]) > WINDOW_SECONDS:
             if len(self._partial_hashes) >= _MAX_CACHED_HASHES:
                 self._partial_hashes.clear()
@@ -155,6 +158,7 @@ class _Verifier:
         authorization, stamp = self.authorization, headers["x-amz-date"]
         check_time(authorization, stamp, at)
         _refuse_unsigned(headers, authorization)
+        # A canonical request ends with the body's hash. Build one for an empty body, and cut that hash off.
         canonical = canonical_request(headers, authorization.signed_headers, b"").removesuffix(_EMPTY_BODY_HASH)
         inner = self._inner.copy()
         inner.update(
@@ -191,7 +195,7 @@ class Keyring:
     def verify(self, headers: Mapping[str, str], body: bytes, at: float) -> Authorization:
         """Return the signer if ``headers`` and ``body`` match the signature at ``at``; raise ApiError otherwise.
 
-        The result may be that of an earlier request with the same client, day and signed headers.
+        Every request is verified, but the returned object is cached: its ``signature`` may be an earlier request's.
         """
         prefix, _, signature = headers.get("authorization", "").rpartition(_SIGNATURE_MARK)
         is_well_formed = len(signature) == _SIGNATURE_LENGTH and signature.encode().isalnum()
@@ -210,6 +214,7 @@ class Keyring:
         _refuse_unsigned(headers, authorization)
         verifier = _Verifier(authorization, self.signing_key(authorization))
         verifier.check(headers, body, at, authorization.signature)
+        # Cache only if the signature is the header's last part, so that ``prefix`` holds all the other parts.
         if authorization.signature == signature:
             # Only a valid signature gets here, so that nobody without a secret can fill this cache.
             if len(self._verifiers) >= _MAX_CACHED_KEYS:

@@ -28,7 +28,7 @@ logger = logging.getLogger("cluster")
 
 ROUND_SECONDS = 1.0
 OPERATION_SECONDS = 60.0
-"""The timeout for one group's steps in a round. They are retried later."""
+"""The timeout for one group's steps in a *round*, one pass over all groups. Steps that time out are retried later."""
 
 STEPS_A_ROUND = 16
 """The most steps for one group in a round.
@@ -94,10 +94,12 @@ class ArchiveView:
     table: str
     partition: str
     archived: int
+    """The LSN up to which the log is archived and verified by this replica."""
     unarchived_bytes: int
     oldest_age_seconds: float
     """The age of the oldest entry that is committed but not archived."""
     stopped: bool
+    """True if log truncation has stopped, because the archive is damaged or differs from the log."""
 
 
 class ArchiveAgent:
@@ -125,7 +127,7 @@ class ArchiveAgent:
         self._snapshots, self._sources, self._counts = snapshots, sources, counts
         self._clock, self._stalled, self._resting = clock, stalled, resting
         self._chains: dict[str, Chain] = {}
-        self._refused = False
+        self._refused = False  # True while the archive is logged as unavailable
 
     # --- for the node ---------------------------------------------------------------------------------------------------
 
@@ -172,6 +174,7 @@ class ArchiveAgent:
             self._chain(source.place.group).note(
                 first=source.first, committed=source.committed, between=source.between, at=self._clock()
             )
+        # After one group finds the archive unavailable, the rest back off without each waiting for a timeout.
         is_available = True
         for source in sources:
             chain = self._chain(source.place.group)
@@ -185,6 +188,8 @@ class ArchiveAgent:
         try:
             async with asyncio.timeout(OPERATION_SECONDS):
                 for _ in range(STEPS_A_ROUND):
+                    # Learning that the next segment exists (``found``) is progress too, because it can be verified at
+                    # once.
                     before = (chain.archived, chain.found)
                     await self.step(source, chain)
                     if (chain.archived, chain.found) == before:
@@ -196,7 +201,7 @@ class ArchiveAgent:
         except Damage as damage:
             chain.mismatched(self._clock())
             self._counts.mismatch()
-            logger.error(  # noqa: TRY400 - what is wrong is in the damage, not in the stack
+            logger.error(  # noqa: TRY400 - a traceback would add nothing to the message
                 "%s stops truncating %s: %s", self._node, chain.group, damage
             )
         return True
@@ -228,12 +233,14 @@ class ArchiveAgent:
     # --- the three things to do -----------------------------------------------------------------------------------------
 
     async def _locate(self, chain: Chain, first: int) -> None:
-        """Continue from the segment that may hold LSN ``first``. List all objects only if none begins shortly before."""
+        """Continue from the segment that may hold LSN ``first``."""
+        # A segment that holds ``first`` begins within MAX_SEGMENT_ENTRIES of it, so try a shorter listing from there.
         window = segment_key(chain.group, max(0, first - MAX_SEGMENT_ENTRIES))
         found = inventory(chain.group, await names(self._store, f"{chain.group}/", window))
         if found.segment_with(first) is None:
             found = await take_inventory(self._store, chain.group)
         begins = found.segment_with(first)
+        # Resume just before that segment, so that it is verified next. ``ceiling`` is where a later segment begins.
         position = 0 if begins is None else begins - 1
         chain.located(position, first=first, ceiling=found.next_segment(max(first, position + 1)))
 
@@ -248,7 +255,7 @@ class ArchiveAgent:
         if not await self._store.put_if_absent(key, data):
             chain.taken()
             return
-        chain.taken()  # should the manifest fail, the next step verifies the segment and writes it
+        chain.taken()  # if the manifest's upload fails, the next step verifies the segment and retries it
         await self._store.put_if_absent(manifest_key(key), _manifest(Segment(place=place, entries=entries), data))
         chain.advanced(last)
         self._counts.segment_archived()
@@ -282,6 +289,7 @@ class ArchiveAgent:
             await self._on_missing_segment(source, chain, held=source.first <= wanted.lsn)
             return
         found = await self._compare_with_log(source, key, wanted.lsn, data)
+        # Only committed entries can be compared, so a lagging replica must catch up first.
         if found.last > source.committed:
             chain.behind(self._clock())
             return
@@ -294,6 +302,8 @@ class ArchiveAgent:
     async def _compare_with_log(self, source: Source, key: str, first: int, data: bytes) -> Segment:
         """Return the segment in ``data``. Raises :class:`Damage` if it is corrupt or differs from the local log."""
         place, own = source.place, source.between(*segment.span_of(data))
+        # Identical bytes need no decoding. Different bytes prove nothing, because after a change of leader two replicas
+        # may hold the same entry under different ballots (election numbers).
         if own and own[0].lsn == first and await self._worker.run(lambda: segment.is_made_of(data, place, own)):
             return Segment(place=place, entries=own)
         found = await checked_segment(data, place.group, first, self._worker)
@@ -302,7 +312,7 @@ class ArchiveAgent:
         return found
 
     async def _ensure_manifest(self, key: str, found: Segment, data: bytes) -> None:
-        """Check the segment's manifest, or write it: the replica that archived the segment may have crashed first."""
+        """Check the segment's manifest, or write it: the replica that archived the segment may have crashed midway."""
         manifest = await read_manifest(self._store, key)
         if manifest is None:
             await self._store.put_if_absent(manifest_key(key), _manifest(found, data))

@@ -22,7 +22,8 @@ from cluster.storage.worker import Worker
 class GroupAudit:
     """The contents and the problems of one group's folder.
 
-    Times are UTC seconds, or None if nothing in it has a time.
+    ``entries`` and ``size`` (bytes) are totals over the segments. ``first`` and ``last`` are their lowest and highest
+    LSN, or 0 without segments. ``first_at`` and ``last_at`` are UTC seconds, or None if no entry has a timestamp.
     """
 
     group: str
@@ -64,7 +65,7 @@ async def archived_groups(store: ObjectStore) -> tuple[str, ...]:
 
 
 async def summarize(store: ObjectStore, group: str) -> GroupAudit:
-    """Summarize the folder from its manifests alone. An object without one counts as a finding."""
+    """Summarize the folder from its manifests alone. A segment without one is a finding, unless it is the newest."""
     found = await take_inventory(store, group)
     audit = GroupAudit(group, snapshots=len(found.snapshots))
     for first in found.segments:
@@ -76,7 +77,7 @@ async def summarize(store: ObjectStore, group: str) -> GroupAudit:
             continue
         if manifest is not None:
             audit.add(manifest)
-        elif first != found.segments[-1]:  # the newest one's may be on its way
+        elif first != found.segments[-1]:  # the newest segment's manifest may still be uploading
             audit.findings.append(ManifestWrong("it is missing", key=manifest_key(key)))
     return audit
 
@@ -86,7 +87,8 @@ async def verify(
 ) -> GroupAudit:
     """Read and check every object of ``group``. Raises :class:`ArchiveUnavailable`.
 
-    Each snapshot must equal the result of replaying the segments before it.
+    Each snapshot must equal the result of replaying the segments before it. ``progress`` is called with each segment's
+    key.
     """
     found = await take_inventory(store, group)
     audit = GroupAudit(group, snapshots=len(found.snapshots))
@@ -109,6 +111,7 @@ class _Check:
         self._covered: int | None = 0
         """The highest LSN checked so far. None after an unreadable segment, whose last LSN is unknown."""
         self._waiting = list(found.snapshots)
+        """The LSNs of the snapshots that are not checked yet, in order."""
 
     async def segment(self, first: int) -> None:
         """Check one segment and its manifest."""
@@ -131,6 +134,7 @@ class _Check:
             self._audit.findings.append(damage)
 
     def _replay(self, decoded: Segment, key: str) -> None:
+        # ``missing`` is the first LSN not seen yet. After an unreadable segment it is unknown, so assume no gap.
         missing = decoded.first if self._covered is None else self._covered + 1
         self._covered = max(self._covered or 0, decoded.last)
         if decoded.first > missing:
@@ -142,6 +146,7 @@ class _Check:
             self._reference.fold(decoded.entries)
 
     def _found_wrong(self, damage: Damage) -> None:
+        """Record damage that makes it impossible to replay further until the next snapshot."""
         self._audit.findings.append(damage)
         self._reference = None
 
@@ -149,7 +154,7 @@ class _Check:
         manifest = await read_manifest(self._store, key)
         if manifest is not None:
             check_manifest(manifest, described, key=key)
-        elif not newest:  # the newest object's may be on its way
+        elif not newest:  # the newest segment's manifest may still be uploading
             self._audit.findings.append(ManifestWrong("it is missing", key=manifest_key(key)))
 
     async def snapshots_before(self, first: int | None) -> None:
@@ -181,6 +186,7 @@ class _Check:
 
     def _begin_with(self, decoded: Snapshot) -> None:
         """Restart the replay from a snapshot, because the entries before it have expired or are missing."""
+        # Entries before the oldest segment may simply have expired. Only those missing after a segment are a gap.
         if self._audit.segments and self._covered is not None and self._covered < decoded.lsn:
             self._audit.findings.append(
                 Gap(

@@ -16,12 +16,15 @@ ENTRY_BYTES = 64
 """The approximate size of an entry without its payload."""
 
 Between = Callable[[int, int], Iterable[Entry]]
-"""The entries of the log from one LSN to another, both included, as far as held."""
+"""Returns the entries from one log sequence number (LSN) to another, inclusive, as far as the local log has them."""
 
 
 @dataclass(frozen=True, slots=True)
 class Noted:
-    """One round's new entries: their last log sequence number (LSN), when they were seen committed, and their bytes."""
+    """The entries first seen committed in one *round*, the archive agent's once-a-second pass over its groups.
+
+    ``last`` is their highest LSN, ``at`` is the round's time in monotonic seconds, and ``size`` is in bytes.
+    """
 
     last: int
     at: float
@@ -37,7 +40,7 @@ class Backlog:
     """The highest committed LSN noted so far."""
     size: int = 0
     _full: tuple[int, Limits, int] | None = None
-    """The position, limits and last LSN of the latest full segment. Cached, as it is requested until it is archived."""
+    """The position, limits and last LSN of a full segment, cached so that :meth:`cut` reads its entries only once."""
 
     def note(self, position: int, first: int, committed: int, between: Between, at: float) -> None:
         """Add the entries committed since the last round.
@@ -63,10 +66,13 @@ class Backlog:
         limits.
         """
         max_entries = min(limits.seal_entries, MAX_SEGMENT_ENTRIES)
+        # The whole backlog fits in one segment, with room to spare.
         if position < self.seen <= committed and self.seen - position < max_entries and self.size < limits.seal_bytes:
-            return self.seen, False  # what has come since waits for the next round
+            return self.seen, False  # entries committed after ``seen`` wait for the next round
+        # Otherwise take as many whole rounds as fit.
         if (last := self._fitting(position + max_entries, limits.seal_bytes)) > position:
             return last, True
+        # No whole round fits, so the end must be found entry by entry.
         if self._full is not None:
             cached_position, cached_limits, cached_last = self._full
             if (cached_position, cached_limits) == (position, limits):
@@ -111,7 +117,7 @@ def _size(entries: Iterable[Entry]) -> int:
 SHED_RATIO = 0.95
 """Writes are rejected once this share of the budget is used."""
 KEEP_ENTRIES = 1000
-"""Entries kept per group though they are archived and applied, so that a follower which was away for a moment needs no snapshot."""
+"""Archived entries kept in each group's log, so that a briefly absent follower can catch up without a snapshot."""
 _KEEP_LESS_RATIO, _KEEP_NONE_RATIO = 0.25, 0.5
 SPENT_REASON = "the write-ahead log's budget is spent, because the log cannot be archived"
 

@@ -39,7 +39,7 @@ class Chain:
     not_before: float = 0.0  # no step is taken before this time
     missing_since: float | None = None  # since when neither the archive nor this replica has had the next entry
     sealed: int = 0
-    """The number of segments that this replica has archived or verified."""
+    """The number of segments that this replica has archived or verified. It decides when a snapshot is due."""
     backlog: Backlog = field(default_factory=Backlog)
 
     @property
@@ -57,7 +57,7 @@ class Chain:
         # Find the LSN at which the next segment would end, and whether that segment has reached its size limits.
         end, full = self.backlog.cut(position, committed, between, self.limits)
         if self.ceiling is not None and position + 1 < self.ceiling <= end:
-            end, full = self.ceiling - 1, True
+            end, full = self.ceiling - 1, True  # it cannot grow past the later segment, so it counts as full
         return View(
             group=self.group,
             leads=leads,
@@ -84,7 +84,7 @@ class Chain:
         self.backlog.archived(position)
 
     def taken(self) -> None:
-        """Record that the next segment already exists, so that the next step verifies it."""
+        """Record that the next segment is believed to exist already, so that the next step verifies it."""
         self.found = True
 
     def advanced(self, last: int) -> None:
@@ -109,7 +109,7 @@ class Chain:
             self.missing_since = at
         if at - self.missing_since < GAP_PATIENCE * self.limits.seal_seconds:
             return False
-        self.missing_since = at
+        self.missing_since = at  # wait as long again before reporting the loss once more
         return True
 
     def behind(self, at: float) -> None:

@@ -25,31 +25,31 @@ class Truncated(Damage):
 
 
 class ChecksumWrong(Damage):
-    """Bytes have changed since they were sealed."""
+    """Bytes have changed since the object was written."""
 
     reason = "checksum"
 
 
 class Gap(Damage):
-    """LSNs do not follow each other without a hole."""
+    """Log entries are missing, or an object does not have the LSN that its name says."""
 
     reason = "gap"
 
 
 class ForeignGroup(Damage):
-    """The object belongs to another replication group than its key says."""
+    """The object belongs to a different replication group from the one in its key."""
 
     reason = "foreign_group"
 
 
 class ForeignEntry(Damage):
-    """An entry changes an item that is not in this partition's range of the ring."""
+    """An entry changes an item whose key hashes outside this partition's range."""
 
     reason = "foreign_entry"
 
 
 class Mismatch(Damage):
-    """The archive and a replica hold different entries under one LSN."""
+    """The archive and a replica hold different entries at one LSN, or a snapshot differs from the replayed log."""
 
     reason = "mismatch"
 

@@ -17,7 +17,7 @@ from cluster.archive.names import segment_key
 TAKE_OVER = 3.0
 """A follower seals when the oldest unarchived entry has waited this many times ``seal_seconds``."""
 LOOK_SHARE = 0.5
-"""A follower looks for the leader's segment at first after this share of ``seal_seconds``."""
+"""A follower starts looking for the leader's segment once an entry has waited this share of ``seal_seconds``."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -38,6 +38,7 @@ class View:
     first: int
     """The lowest LSN in the local log."""
     committed: int
+    """The highest LSN that this replica knows to be committed."""
     position: int | None
     """The LSN up to which the log is archived and verified here. None until the archive has been searched."""
     cut: int
@@ -47,6 +48,7 @@ class View:
     oldest_at: float | None
     """When the oldest unarchived entry was first seen committed."""
     not_before: float = 0.0
+    """The end of the back-off after an unsuccessful step."""
     found: bool = False
     """True if the next segment is believed to be archived already."""
     stopped: bool = False
@@ -82,7 +84,10 @@ Reason = Literal["backing_off", "nothing_committed", "gathering", "leader_is_fir
 
 @dataclass(frozen=True, slots=True)
 class Wait:
-    """Nothing is to be done now."""
+    """Nothing is to be done now.
+
+    ``gathering``: the leader waits for more entries. ``leader_is_first``: a follower gives the leader time to seal.
+    """
 
     reason: Reason
 
@@ -94,12 +99,15 @@ def decide(view: View, limits: Limits, at: float) -> Decision:
     """Return the next step of one replica's agent."""
     if at < view.not_before:
         return Wait("backing_off")
+    # The local log may begin after the next entry to archive, as when the replica caught up from a snapshot. Then
+    # search the archive again, but only once for each such beginning.
     holds_next = view.position is not None and view.first <= view.position + 1
     if view.position is None or (not holds_next and view.searched != view.first):
         return Locate(view.first)
     if view.committed <= view.position:
         return Wait("nothing_committed")
     verify_next = Verify(segment_key(view.group, view.position + 1))
+    # Sealing is pointless if the segment exists, intact or not, and impossible without its first entry.
     if view.found or view.stopped or not holds_next:
         return verify_next
     age = at - view.oldest_at if view.oldest_at is not None else 0.0

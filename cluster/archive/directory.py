@@ -73,7 +73,7 @@ class DirectoryStore:
         return True
 
     def _list(self, prefix: str, after: str) -> tuple[str, ...]:
-        # Only the folder that the prefix lies in is walked: a group's name is a folder, so others' objects cost nothing.
+        # Each group has its own folder. Walk only the prefix's folder, to skip the objects of other groups.
         start = self._root / prefix.rpartition("/")[0]
         found = (str(path.relative_to(self._root)) for path in start.rglob("*") if path.is_file())
         wanted = (name for name in found if name.startswith(prefix) and name > after and not name.startswith(DRAFTS))

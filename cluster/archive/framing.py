@@ -1,8 +1,10 @@
 """The bytes of an archived object: a header and records, each with its checksum, and one digest over all (pure).
 
-``magic, header record, records, end mark, sha256``; a record is ``length:u32 crc32:u32 bytes``, the end mark is
-``0:u32 number of records:u32``. DynamoDB keeps checksums in every log entry and over every log file (Elhemali et al.,
-USENIX ATC 2022, §5.3); the digest finds any change, the records' checksums say where.
+An object consists of ``MAGIC``, a header record, the other records, an end mark, and the SHA-256 of all those. A record
+is ``length:u32 crc32:u32 bytes``. The end mark is ``0:u32 count:u32``, where the count excludes the header.
+
+DynamoDB keeps checksums in every log entry and over every log file (Elhemali et al., USENIX ATC 2022, §5.3). Here
+the digest detects any change, and the records' checksums say where it is.
 """
 
 import hashlib
@@ -22,6 +24,7 @@ def seal(header: bytes, records: Iterable[bytes]) -> bytes:
     """Encode ``header`` and ``records`` as one object. None of them may be empty."""
     framed = [header, *records]
     assert all(framed), "an empty record would look like the end"
+    # Put each record's length and checksum in front of it.
     marks = map(_RECORD.pack, map(len, framed), map(zlib.crc32, framed))
     marked = itertools.chain.from_iterable(zip(marks, framed, strict=True))
     content = b"".join((MAGIC, *marked, _RECORD.pack(0, len(framed) - 1)))

@@ -25,12 +25,15 @@ from cluster.storage.worker import Worker
 
 T = TypeVar("T")
 Rows = Callable[[str], tuple[int, tuple[Row, ...]] | None]
-"""Returns a group's applied LSN and all its rows on this node, or None for a log replica."""
+"""Returns a group's applied LSN and all its rows on this node, or None for a replica that keeps only the log."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Archive:
-    """A node's dependencies for archiving. ``worker`` encodes and checks, and ``wall`` gives UTC seconds."""
+    """A node's dependencies for archiving. ``wall`` returns UTC seconds.
+
+    ``worker`` encodes and checks objects off the event loop.
+    """
 
     store: ObjectStore
     worker: Worker
@@ -39,7 +42,7 @@ class Archive:
 
 
 class Hosted(Protocol):
-    """A replica with its table, as a node hosts it."""
+    """A replica with its table, as a node hosts it. ``name`` is the name of its replication group."""
 
     name: str
     table: Table
@@ -96,7 +99,8 @@ class HostedSource:
 class NodeArchive:
     """The archiving of one storage node, which runs :meth:`run` as a task.
 
-    :class:`ArchiveAgent` explains ``clock``, ``stalled`` and ``resting``.
+    :class:`ArchiveAgent` explains ``clock``, ``stalled`` and ``resting``. ``wal_bytes`` returns the current size of
+    the node's write-ahead log.
     """
 
     def __init__(
@@ -143,7 +147,11 @@ class NodeArchive:
         return self._agent.archived_lsn(group.name) >= group.replica.commit_lsn
 
     def may_forget(self, group: str, durable: int) -> int:
-        """Return the LSN up to which the log may be truncated. It is applied and fsynced up to ``durable``."""
+        """Return the LSN up to which the log may be truncated.
+
+        An entry must be archived, and also applied to the rows and fsynced, which is so up to LSN ``durable``. While
+        the budget allows, some more entries are kept for lagging followers.
+        """
         return max(0, min(durable - backlog.kept_entries(self.spent), self._agent.archived_lsn(group)))
 
     @property

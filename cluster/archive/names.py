@@ -111,7 +111,8 @@ def groups(names: Iterable[str]) -> tuple[str, ...]:
 def expired(found: Inventory, kept_snapshot: int, names: Iterable[str]) -> tuple[str, ...]:
     """Return the names that no rebuild as of LSN ``kept_snapshot`` or later needs, oldest first.
 
-    A segment expires if the next one begins no later than the entry after the snapshot, which then covers all of it.
+    A segment expires if the snapshot covers all its entries. Its name does not say where it ends, so the start of the
+    next segment is used instead. A manifest expires with its object.
     """
     gone = set[str]()
     for name in names:

@@ -64,7 +64,7 @@ def check_manifest(manifest: Manifest, expected: Manifest, *, key: str) -> None:
 async def rebuild(store: ObjectStore, group: str, worker: Worker, until: Until = LATEST) -> Reference:
     """Rebuild a group's rows from the archive alone, starting at the nearest snapshot.
 
-    If the archive ends before ``until``, the result is not ``complete``, and its ``lsn`` says where. Raises
+    If the archive ends before ``until``, the result is not ``complete``, and its ``lsn`` is the last one. Raises
     :class:`Damage` for a gap or a wrong checksum, and :class:`ArchiveUnavailable`.
     """
     found = await take_inventory(store, group)
@@ -101,15 +101,17 @@ async def _segments(
 
 
 async def _nearest_snapshot(store: ObjectStore, found: Inventory, worker: Worker, until: Until) -> Reference | None:
+    """Return the rows of the newest snapshot that is not past ``until``, or None if there is none."""
     for lsn in reversed(found.snapshots):
         if until.lsn is not None and lsn > until.lsn:
             continue
         key = snapshot_key(found.group, lsn)
         manifest = await read_manifest(store, key)
+        # The manifest is uploaded after its snapshot. Without it, the snapshot's time and digest cannot be checked.
         if manifest is None or (until.at is not None and (manifest.last_at or 0.0) > until.at):
             continue
         read = await read_snapshot(store, found.group, lsn, worker)
-        if read is None:
+        if read is None:  # deleted since it was listed
             continue
         decoded, data = read
         if hashlib.sha256(data).hexdigest() != manifest.sha256:

@@ -63,7 +63,9 @@ class Write:
     given: dict[str, Any]
     """The PutRequest or DeleteRequest as the client sent it, for UnprocessedItems."""
     operation: str
+    """PutItem or DeleteItem."""
     parameters: dict[str, Any]
+    """That operation's ``Item`` or ``Key``, as in a request of its own."""
 
 
 async def _run_jobs(
@@ -75,7 +77,7 @@ async def _run_jobs(
     """
 
     async def run_job(job: _Job) -> tuple[_Job, _Result | StoreError]:
-        async with call.gate:
+        async with call.gate:  # limits the concurrent jobs of all batches on this router
             try:
                 return job, await run(job)
             except StoreError as error:
@@ -108,6 +110,7 @@ def _refuse_duplicates(jobs: Iterable[Get | Write]) -> None:
 
 
 def _consumed(units: dict[str, float], mode: str) -> dict[str, Any]:
+    """Report the capacity units used in each table. ``mode`` is the value of ReturnConsumedCapacity."""
     if mode == "NONE":
         return {}
     return {"ConsumedCapacity": [capacity.consumed(name, used, mode) for name, used in units.items()]}
@@ -133,6 +136,7 @@ async def batch_get_item(call: Call, parameters: dict[str, Any]) -> dict[str, An
         if not isinstance(result, StoreError):
             size = capacity.item_bytes(result.item) if result.item else 0
         if isinstance(result, StoreError) or total_bytes + size > MAX_ANSWER_BYTES:
+            # Repeat the table's options, so that the client can send UnprocessedKeys back as its next request.
             retry_request = unprocessed.setdefault(job.name_or_arn, tables[job.name_or_arn] | {"Keys": []})
             retry_request["Keys"].append(job.given)
             continue
@@ -160,6 +164,7 @@ async def _parse_gets(call: Call, tables: dict[str, Any]) -> list[Get]:
         keys = [check_item(key) for key in table_request["Keys"]]
         if not keys:
             raise constraint(keys, f"requestItems.{name}.member.keys", _NOT_EMPTY)
+        # ``legacy.rewrite`` turns the older AttributesToGet into a ProjectionExpression.
         paths = binding.bind(legacy.rewrite(table_request, _GET_SHAPE), binding.PROJECTION).projection
         table = await call.find(checked_table_name(name, "RequestItems"))
         strong = table_request.get("ConsistentRead") is True
@@ -175,6 +180,7 @@ async def batch_write_item(call: Call, parameters: dict[str, Any]) -> dict[str, 
     jobs = await _parse_writes(call, tables)
 
     async def run(job: Write) -> WriteResult:
+        # Asking for capacity makes the store return the old and new item, from which the cost is computed.
         return await write(call, job.table, job.key, job.operation, job.parameters | {"ReturnConsumedCapacity": mode})
 
     unprocessed: dict[str, list[Any]] = {}

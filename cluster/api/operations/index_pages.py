@@ -74,6 +74,8 @@ async def read(call: Call, table: Table, index: Index, wanted: IndexRange) -> Ra
     try:
         return await call.store.read_index(table, index, wanted)
     except StoreError as error:
+        # A replica that lacks the index responds UNAVAILABLE. So if that is the error, or the index is not active,
+        # check whether it is still being built or has been deleted.
         if error.kind is not ErrorKind.UNAVAILABLE and index.status == "ACTIVE":
             raise
         if index.status == "CREATING":
@@ -87,7 +89,8 @@ def consumed(table: Table, index: Index, wanted: IndexRange, items: Sequence[Ite
     """Return the page's ConsumedCapacity.
 
     The index entries are rounded up to read units together, and each item fetched from the table separately (developer
-    guide, "Local secondary indexes").
+    guide, "Local secondary indexes"). ``wanted.whole`` is True if the items were fetched. ``mode`` is the value of
+    ReturnConsumedCapacity.
     """
     size = sum(capacity.item_bytes(projected(table, index, item)) for item in items)
     fetch_units = (

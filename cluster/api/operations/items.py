@@ -20,6 +20,7 @@ from cluster.model.shapes import capacity_mode, choice, required, table_name
 _RETURN_VALUES = ("ALL_NEW", "UPDATED_OLD", "ALL_OLD", "NONE", "UPDATED_NEW")
 _ON_FAILURE = ("ALL_OLD", "NONE")
 _REPORTS = ("ReturnValues", "ReturnConsumedCapacity", "ReturnItemCollectionMetrics")
+"""The options that add a *report* to a write's response. Reports are computed from the old and new item."""
 _FIELDS_FOR_LEADER = (
     "Item",
     "Key",
@@ -75,7 +76,7 @@ async def update_item(call: Call, parameters: dict[str, Any]) -> dict[str, Any]:
     """Change an item, or create it."""
     name = _check_table_and_reports(parameters)
     return_values = choice(parameters, "ReturnValues", _RETURN_VALUES, "NONE")
-    choice(parameters, "ReturnValuesOnConditionCheckFailure", _ON_FAILURE, "NONE")
+    choice(parameters, "ReturnValuesOnConditionCheckFailure", _ON_FAILURE, "NONE")  # only validates
     key_given = check_item(required(parameters, "Key"))
     bound = binding.bind(parameters, binding.UPDATE, binding.CONDITION)
     table = await call.find(name)
@@ -106,7 +107,7 @@ def updated_paths(table: Table, bound: binding.Bound) -> list[Steps]:
 
 
 def refuse_too_large(call: Call, item: Item) -> None:
-    """Raise Invalid for an item above 400 KB before it is sent on; a small request cannot hold one."""
+    """Raise Invalid for an item above 400 KB. The item is measured only if the request's body is that large."""
     if call.body_bytes > capacity.MAX_ITEM_BYTES and capacity.item_bytes(item) > capacity.MAX_ITEM_BYTES:
         raise Invalid("Item size has exceeded the maximum allowed size")
 
@@ -116,7 +117,7 @@ async def write(call: Call, table: Table, key: ItemKey, operation: str, paramete
     for_leader = {name: parameters[name] for name in _FIELDS_FOR_LEADER if parameters.get(name) is not None}
     # The store returns the old and new item only if the response needs them.
     shows = any(parameters.get(field, "NONE") != "NONE" for field in _REPORTS)
-    # A blind write does not depend on the current item.
+    # A blind write does not depend on the current item, so the leader evaluates it without decoding that.
     blind = operation != "UpdateItem" and binding.CONDITION not in for_leader
     try:
         request = WriteRequest(operation=operation, parameters=for_leader, blind=blind, shows=shows)
@@ -155,6 +156,7 @@ async def _answer(
     if (mode := capacity_mode(parameters)) != "NONE":
         (answer["ConsumedCapacity"],) = write_reports.consumed([(table, result)], mode)
     if table.indexes and write_reports.wants_collections(parameters):
+        # Only the partition key is needed. Deleting an absent item gives neither an old nor a new item.
         written = result.new or result.old or parameters["Key"]
         if metrics := await write_reports.collections(call, [(table, written)]):
             (answer["ItemCollectionMetrics"],) = metrics[table.name]

@@ -37,6 +37,7 @@ _MAX_SEGMENTS = 1_000_000
 _RING_SIZE = 2**64
 _ITEMS_PER_YIELD = 256
 _OPERANDS_PER_YIELD = 65_536
+"""Bounds a filter's work between yields, estimated as the items times the request's names and values."""
 _PAGE_BYTES = 1024 * 1024
 
 
@@ -74,7 +75,9 @@ def _parse_page(parameters: dict[str, Any], *kinds: str) -> Page:
         raise Invalid(
             "One or more parameter values were invalid: ALL_PROJECTED_ATTRIBUTES can be used only when Querying using an IndexName"
         )
+    # ``default`` is SPECIFIC_ATTRIBUTES exactly if the request has a projection. Select must agree with that.
     if default == "SPECIFIC_ATTRIBUTES" and select != default:
+        # Name the field that the client sent: the front end rewrites AttributesToGet as an expression.
         legacy = isinstance(parameters, binding.Rewritten) and binding.PROJECTION in parameters.generated
         field = "AttributesToGet" if legacy else binding.PROJECTION
         raise Invalid(f"Cannot specify the {field} when choosing to get {select}")
@@ -131,7 +134,8 @@ async def query(call: Call, parameters: dict[str, Any]) -> dict[str, Any]:
     )
     answer = await _answer(call, page, table, await _first_megabyte(found))
     if table.range_key is None:
-        answer.pop("LastEvaluatedKey", None)  # a paginator would send it back and be refused
+        # There is at most one item. A paginator would send its key back as a start key, which is refused above.
+        answer.pop("LastEvaluatedKey", None)
     return answer
 
 
@@ -146,6 +150,7 @@ def _filter_attributes(parameters: dict[str, Any], page: Page) -> set[str]:
     text = parameters.get(binding.FILTER)
     if text is None:
         return set()
+    # ``tops`` has the first name of each path, which may be a #placeholder. The size limits were already checked.
     return {page.bound.scope.names.get(top, top) for top in binding.parse(binding.FILTER, text, limited=False).tops}
 
 
@@ -190,6 +195,7 @@ async def _scan_segment(
             "The provided starting key is invalid: Invalid ExclusiveStartKey. Please use ExclusiveStartKey with correct Segment."
         )
     while True:
+        # Unlike ours, the store's segment includes its upper end.
         found = await call.store.scan(table, strong=page.strong, limit=page.limit, after=start, segment=(low, high - 1))
         if not page.stops_early(found) or _ring_position(table, found.items[-1]) >= low:
             break
@@ -245,7 +251,7 @@ async def _apply_filter(page: Page, items: tuple[Item, ...]) -> list[Item]:
         return list(items)
     kept: list[Item] = []
     operands = len(page.bound.scope.names) + len(page.bound.scope.values)
-    step = min(_ITEMS_PER_YIELD, 1 + _OPERANDS_PER_YIELD // (1 + operands))  # a legacy filter can have thousands
+    step = min(_ITEMS_PER_YIELD, 1 + _OPERANDS_PER_YIELD // (1 + operands))  # legacy filters can be very long
     for first in range(0, len(items), step):
         kept += [item for item in items[first : first + step] if condition.holds(item, page.bound.scope)]
         await asyncio.sleep(0)
@@ -263,6 +269,7 @@ def _items_and_counts(page: Page, kept: list[Item], scanned: int) -> dict[str, A
 async def _from_index(
     call: Call, parameters: dict[str, Any], page: Page, table: Table, index: Index, *, wanted: IndexRange
 ) -> dict[str, Any]:
+    """Read a page of the index's key range ``wanted``, and build the response."""
     named = [str(steps[0]) for steps in page.bound.projection or ()]
     whole = index_pages.fetches(table, index, page.select, named, _filter_attributes(parameters, page))
     wanted = replace(wanted, limit=page.limit, strong=page.strong, whole=whole)
@@ -271,6 +278,7 @@ async def _from_index(
     call.via = found.via
     kept = await _apply_filter(page, found.items)
     if whole and page.select == "ALL_PROJECTED_ATTRIBUTES":
+        # Whole items were fetched only for the filter. The client asked for just the index's attributes.
         kept = [projected(table, index, item) for item in kept]
     answer = _items_and_counts(page, kept, len(found.items))
     if page.stops_early(found):

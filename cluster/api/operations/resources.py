@@ -62,9 +62,10 @@ async def get_resource_policy(call: Call, parameters: dict[str, Any]) -> dict[st
 async def describe_continuous_backups(call: Call, parameters: dict[str, Any]) -> dict[str, Any]:
     """Report backups as disabled: the store's archive is restored from the command line, not through the API."""
     name = table_name(parameters)
+    # ``call.definition`` would raise ResourceNotFoundException, but this operation has its own error for that.
     if await call.store.definition(name, at=call.now()) is None:
         raise ApiError("TableNotFoundException", f"Table not found: {name}")
-    call.table = name
+    call.table = name  # metrics count the request under this table
     recovery = {"PointInTimeRecoveryDescription": {"PointInTimeRecoveryStatus": "DISABLED"}}
     return {"ContinuousBackupsDescription": {"ContinuousBackupsStatus": "DISABLED", **recovery}}
 

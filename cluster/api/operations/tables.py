@@ -29,12 +29,12 @@ async def create_table(call: Call, parameters: dict[str, Any]) -> dict[str, Any]
         if error.kind is ErrorKind.TABLE_EXISTS:
             raise ApiError("ResourceInUseException", f"Table already exists: {table.name}") from error
         raise
-    call.table = created.name
+    call.table = created.name  # metrics count the request under this table
     return {"TableDescription": description(call, created, {})}
 
 
 def new_table(parameters: dict[str, Any], *, table_id: str, at: float) -> Table:
-    """Return the table that a CreateTable asks for; raise Invalid."""
+    """Return the table that a CreateTable asks for; raise Invalid if the request is not valid."""
     name = table_name(parameters)
     (hash_key,), range_keys = key_schemas.parsed(parameters, key_schemas.defined_types(parameters))
     table = Table(
@@ -42,7 +42,7 @@ def new_table(parameters: dict[str, Any], *, table_id: str, at: float) -> Table:
         id=table_id,
         hash_key=hash_key,
         range_key=range_keys[0] if range_keys else None,
-        partitions=(),
+        partitions=(),  # the store places them
         created_at=at,
         status="CREATING",
     )
@@ -75,7 +75,7 @@ def _replicas(replication: Replication | None) -> dict[str, Any]:
     """Return the other regions of a global table (DynamoDB's API reference, TableDescription)."""
     if replication is None:
         return {}
-    witness = replication.witness
+    witness = replication.witness  # a region that votes on writes, but does not serve the table
     return {
         "GlobalTableVersion": "2019.11.21",
         "MultiRegionConsistency": "STRONG" if replication.strong else "EVENTUAL",
@@ -100,6 +100,7 @@ async def update_table(call: Call, parameters: dict[str, Any]) -> dict[str, Any]
         require_active(table)
         new = index_definitions.updated(table_settings.updated(table, parameters, at), parameters, at)
         kept = {index.id for index in new.indexes}
+        # Overwrite the list, because ``change`` runs again after a concurrent change to the table.
         deleted[:] = [replace(index, status="DELETING") for index in table.indexes if index.id not in kept]
         return new
 

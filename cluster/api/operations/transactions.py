@@ -91,7 +91,7 @@ async def transact_write_items(call: Call, parameters: dict[str, Any]) -> dict[s
 
     # The fingerprint lets the store tell a retry from a different request that reuses the token.
     request = msgspec.json.encode([(member.kind, member.fields) for member in members], order="sorted")
-    token = token or secrets.token_hex(16)
+    token = token or secrets.token_hex(16)  # optional for the client, but the store needs one
     fingerprint = hashlib.sha256(request).digest()
     with _as_api_errors(call, members):
         committed = await call.store.transact_write(actions, token, fingerprint)
@@ -173,7 +173,10 @@ async def _parse_members(call: Call, parameters: dict[str, Any], shapes: dict[st
 def _check_member(
     call: Call, member: Any, number: int, shapes: dict[str, Shape]
 ) -> tuple[str, dict[str, Any], Item, binding.Bound]:
-    """Validate all that needs no table, and return the member's kind, fields, item and expressions."""
+    """Run the checks that need no table definition, and return the member's kind, fields, item and expressions.
+
+    ``number`` is the member's position, counted from 1, for error messages.
+    """
     if type(member) is not dict:
         raise Unreadable("Unexpected field type")
     check_shape(member, dict.fromkeys(shapes, dict))
@@ -232,6 +235,7 @@ def _as_api_errors(call: Call, members: Sequence[_Member]) -> Iterator[None]:
 
 def _cancellation(reasons: list[dict[str, Any]], *, throttled: bool = False) -> ApiError:
     codes = ", ".join(reason["Code"] for reason in reasons)
+    # Clients see TransactionCanceledException either way. The internal name makes the metrics count a throttle.
     return ApiError(
         "TransactionThrottled" if throttled else "TransactionCanceledException",
         f"Transaction cancelled, please refer cancellation reasons for specific reasons [{codes}]",

@@ -20,7 +20,11 @@ _GIGABYTE = 1024**3
 
 
 def consumed(writes: Iterable[tuple[Table, WriteResult]], mode: str, *, times: int = 1) -> list[dict[str, Any]]:
-    """Return each table's ConsumedCapacity. ``times`` multiplies the units of items, but not of index entries."""
+    """Return each table's ConsumedCapacity.
+
+    ``mode`` is the value of ReturnConsumedCapacity. ``times`` is 2 for a transaction, whose items cost double. It does
+    not apply to index entries.
+    """
     by_table: dict[str, tuple[Table, list[WriteResult]]] = {}
     for table, result in writes:
         _, results = by_table.setdefault(table.name, (table, []))
