@@ -14,9 +14,9 @@ class OtherFormat(OSError):
 
 
 def check(data_dir: Path) -> int:
-    """Return the directory's format version. A new directory is marked with the oldest supported one.
+    """Return the directory's format version, or raise :class:`OtherFormat` if this release cannot read it.
 
-    Raises :class:`OtherFormat` if this release cannot read it.
+    A new directory is marked with the oldest supported version, so that an older release can still open it.
     """
     found = _read(data_dir)
     if found is None and any(data_dir.glob("*/wal")):

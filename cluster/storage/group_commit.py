@@ -26,10 +26,11 @@ SLOW_FSYNC_SECONDS = 0.5
 SEAL_SECONDS = 0.5
 """The log is sealed after it has been idle for this long."""
 GRIDS = ((16.0, 0.016), (5.0, 0.008), (0.3, 0.004))
-"""Pairs of (threshold, grid interval in seconds). The first with a threshold below ``_mean_extra_entries`` applies.
+"""Pairs of (threshold, grid interval in seconds): the larger the recent batches, the longer the interval.
 
-A single client that waits for each response is never delayed. The grid follows the event loop's clock, which all nodes
-of a machine share, so their outgoing messages are batched too.
+The first pair whose threshold is below ``_mean_extra_entries`` applies. If there is none, as with a single client that
+waits for each response, fsyncs start at once. The grid follows the event loop's clock, which all nodes of a machine
+share, so their outgoing messages are batched too.
 """
 AHEAD_SHARE = 0.25
 """A leader proposes this fraction of an interval early, so that followers have the entries when their fsyncs begin."""
@@ -40,7 +41,10 @@ _NEWEST_SHARE = 0.1
 
 
 class GroupCommit:
-    """Takes records, makes them durable in order, then calls back in order."""
+    """Takes records, makes them durable in order, then calls back in order.
+
+    ``took`` is called with the seconds that each batch's fsync took. ``name`` is the node's name, for log messages.
+    """
 
     def __init__(self, wal: Wal, worker: Worker, *, took: Callable[[float], None], name: str) -> None:
         self._wal, self._worker, self._report_fsync_seconds, self._name = wal, worker, took, name
@@ -130,8 +134,10 @@ class GroupCommit:
 
     def _fit_grid(self) -> None:
         """Choose the grid by the size of the recent batches."""
+        # A record without entries, such as a Paxos promise, needs an fsync too, and counts as one entry.
         entries = sum([len(record.entries) or 1 for record in self._records])
         self._single_entry_batches = self._single_entry_batches + 1 if entries == 1 else 0
+        # A weight of 1 resets the average, so that a lone client need not wait for it to decay after a busy period.
         weight = 1.0 if self._single_entry_batches >= ALONE_BATCHES else _NEWEST_SHARE
         self._mean_extra_entries += (entries - 1 - self._mean_extra_entries) * weight
         self._grid_seconds = 0.0
@@ -203,11 +209,11 @@ class GroupCommit:
                 return seconds
 
     async def in_worker(self, work: Callable[[], T]) -> T:
-        """Do other blocking work on this disk, in turn."""
+        """Run other blocking disk work in the log's worker thread, after the work that is already queued there."""
         return await self._worker.run(work)
 
     async def close(self, *, crash: bool = False) -> None:
-        """Wait until the worker is done with the files; what has not been committed is gone."""
+        """Seal the log unless this is a ``crash``, and stop the worker. Records that still wait are dropped."""
         if not crash:
             with contextlib.suppress(OSError):
                 await self._worker.run(self._wal.seal)

@@ -44,6 +44,7 @@ _PUT = """INSERT INTO index_rows VALUES (?, ?, ?, ?, ?, ?) ON CONFLICT DO UPDATE
 _DELETE = "DELETE FROM index_rows WHERE build = ? AND hash = ? AND pk = ? AND sk = ?"
 _ITEMS = "SELECT hash, pk, sk, lsn, checksum, body FROM items WHERE grp = ? AND (hash, pk, sk) > (?, ?, ?) ORDER BY hash, pk, sk"
 _BETWEEN = "SELECT hash, pk, sk, key, size FROM index_rows WHERE build = ? AND (hash, pk, sk) > (?, ?, ?) AND (hash, pk, sk) <= (?, ?, ?)"
+# CROSS JOIN makes SQLite walk the index in the outer loop, so that the rows come in order without a sort.
 _RANGE = """SELECT key, size, hash, pk, sk, lsn, checksum, body
   FROM index_rows INDEXED BY index_order CROSS JOIN items USING (hash, pk, sk)
   WHERE build = ? AND grp = ? AND key >= ? AND key < ? ORDER BY key"""
@@ -54,7 +55,11 @@ _decode_cursor = msgspec.msgpack.Decoder(Position | None).decode
 
 @dataclass(slots=True, eq=False)
 class Build:
-    """One index of one group. ``cursor`` is the last item that was backfilled, or None once the index is complete."""
+    """One index of one group.
+
+    ``number`` is the build's own id in SQLite, and ``group_number`` is the group's. ``cursor`` is the position of the
+    last item that was backfilled, or None once the index is complete.
+    """
 
     number: int
     group: str
@@ -76,7 +81,7 @@ class IndexRows:
     ) -> None:
         self._execute, self._read = execute, read
         self._exists = bool(self._rows("SELECT 1 FROM sqlite_schema WHERE name = 'index_builds'"))
-        """The SQLite tables are created with the first index."""
+        """Whether the SQLite tables of ``_SCHEMA`` exist. They are created with the first index."""
         self.by_group: dict[int, list[Build]] = {}
         self.on_work: Callable[[], None] = lambda: None
         """Called when there may be something to backfill or to sweep."""
@@ -107,6 +112,7 @@ class IndexRows:
             self.by_group[number] = builds
 
     def _begin(self, number: int, index: Index) -> int:
+        """Store a new build and return its id. If the group has no rows, the build is complete at once."""
         build: int = self._rows("SELECT coalesce(max(build), 0) + 1 FROM index_builds")[0][0]
         cursor = START if self._rows("SELECT 1 FROM items WHERE grp = ? LIMIT 1", number) else None
         self._execute("INSERT INTO index_builds VALUES (?, ?, ?, ?, 0, 0)", (build, number, index.id, _encode(cursor)))
@@ -185,6 +191,7 @@ class IndexRows:
                 if (entry := entry_of(build.table, build.index, _item(place, row.body))) != stored:
                     differing[place] = entry
             elif build.cursor is not None:
+                # A backfill must stop, or the index would lack this item. A complete index keeps the row that it has.
                 raise CorruptItem((row.hash + HALF_RING, row.partition_key, row.sort_key))
         differing |= dict.fromkeys(found)  # the remaining index rows have no item, and are deleted
         for place, entry in differing.items():
@@ -211,6 +218,7 @@ def _item(place: Position, body: bytes | None) -> Item | None:
 
 
 def _slice(db: Any, number: int, after: Position) -> tuple[list[Row], Position | None]:
+    """Return a slice of a group's rows, unverified, and the position to continue from, or None at the end."""
     rows, size = [], 0
     for columns in db.execute(_ITEMS, (number, *after)):
         rows.append(Row(*columns))
@@ -231,6 +239,7 @@ def _range(db: Any, build: Build, wanted: IndexRange, max_bytes: int) -> IndexRo
             return IndexRowsAre(tuple(rows), more=True)
         body = verified(Row(hash_ + HALF_RING, *columns)).body
         read_bytes += len(body)
+        # Unless the caller wants whole items, return only the attributes that the index projects.
         if not wanted.whole and build.index.projection != "ALL":
             body = _encode(projected(build.table, build.index, _decode(body)))
         rows.append(IndexRow(key, len(body) if wanted.whole else size, body))

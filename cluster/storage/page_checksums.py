@@ -14,7 +14,8 @@ filled in (*stamped*) on writing and verified on reading. This module goes furth
   records how many frames are durable, and before the log restarts, that all were copied. :func:`inspect` uses it to
   recognise a log that has lost frames, and one that is obsolete.
 
-The two layers are mixins over ``raw_read`` and ``raw_write``, so that real and simulated files share them.
+:class:`PageLayer` and :class:`LogLayer` are mixins over ``raw_read`` and ``raw_write``, so that real and simulated
+files share them.
 """
 
 import struct
@@ -38,6 +39,7 @@ _ALL_ONES = 0xFFFFFFFF
 _LOG_SALTS = slice(16, 24)
 _FRAME_SALTS = slice(8, 16)
 # SQLite's file format, §4.1: the log's header is eight big-endian words, the last two a checksum of those before.
+# The first word is a magic number, which gives the byte order in which the checksum reads the words.
 _WORDS = {0x377F0682: struct.Struct("<6I"), 0x377F0683: struct.Struct(">6I")}
 
 
@@ -59,6 +61,7 @@ class PageDamaged(apsw.IOError):
 
 
 def _stamp(data: bytes | memoryview, seed: int) -> bytes:
+    """Return a page's eight checksum bytes: a CRC-32 and its complement. Zeroed bytes therefore never match."""
     checksum = zlib.crc32(data, seed)
     return _STAMP.pack(checksum, checksum ^ _ALL_ONES)
 
@@ -86,7 +89,10 @@ def sound_frame(frame: bytes) -> bool:
 
 @dataclass(slots=True)
 class LogProgress:
-    """The progress of one database's SQLite log, shared by all connections. ``salts`` identify the log's generation."""
+    """The progress of one database's SQLite log, shared by all connections.
+
+    ``salts`` identify the log's generation. ``frames`` counts its written frames, and ``durable`` the fsynced ones.
+    """
 
     salts: bytes = b""
     frames: int = 0
@@ -105,7 +111,7 @@ class LogProgress:
     def mark(self) -> bytes:
         """Return the mark to make durable before a checkpoint copies a page.
 
-        It says that the frames so far are durable.
+        It records how many frames have been fsynced.
         """
         return _encoded_mark(self.salts, self.durable)
 
@@ -251,6 +257,7 @@ class PageLayer:
         body = page[:_BODY_BYTES]
         if page[_BODY_BYTES:] != _stamp(body, index + 1):
             raise PageDamaged(f"page {index + 1} does not match its checksum")
+        # SQLite sees zeros in place of our checksum, because its own checksums in the log cover these bytes too.
         return body + _BLANK_CHECKSUM
 
     def _header(self, amount: int, offset: int) -> bytes:
@@ -299,7 +306,11 @@ class LogLayer:
         raise NotImplementedError
 
     def xRead(self, amount: int, offset: int) -> bytes:  # noqa: N802 (SQLite's name)
-        """See apsw.VFSFile; raises :class:`PageDamaged` for a page, and shows a damaged frame as zeros: the log's end."""
+        """Read from the log (see apsw.VFSFile).
+
+        A query or a checkpoint reads only a frame's page, and gets :class:`PageDamaged` if the frame is damaged.
+        SQLite's recovery reads whole frames. It gets zeros for a damaged one, which it takes for the end of the log.
+        """
         if self._parts:
             raise UnknownLog(f"SQLite {apsw.sqlite_lib_version()} reads its log between a frame's header and its page")
         place = (offset - LOG_HEADER_BYTES) % FRAME_BYTES
@@ -314,10 +325,11 @@ class LogLayer:
         return data[:-RESERVED_BYTES] + _BLANK_CHECKSUM if sound_frame(data) else bytes(amount)
 
     def xWrite(self, data: bytes, offset: int) -> None:  # noqa: N802 (SQLite's name)
-        """See apsw.VFSFile. SQLite writes a frame's header and its page one after the other: they are stored together.
+        """Write to the log (see apsw.VFSFile).
 
-        Its file format (sqlite.org/fileformat2.html, §4.1) says where they are, not which is written first: up to 3.54 it is the
-        header, since 3.55 the page.
+        SQLite writes a frame's header and its page in two calls. Our checksum covers both, so the first is held until
+        the second arrives. The file format (sqlite.org/fileformat2.html, §4.1) does not fix their order: up to SQLite
+        3.54 the header comes first, and since 3.55 the page.
         """
         if not offset:
             # The log restarts. Always replace the mark, so that the old one is not applied to the new frames.

@@ -24,7 +24,7 @@ class RecentItems:
     _bytes: int = 0
 
     def find(self, place: Hashable) -> tuple[bytes | None] | None:
-        """Return the value at ``place`` in a tuple, since it may be absent, or None if the cache does not know it."""
+        """Return ``(body,)`` on a hit and None on a miss. ``(None,)`` means that the item is known not to exist."""
         return (self._bodies[place],) if place in self._bodies else None
 
     def put(self, place: Hashable, body: bytes | None) -> None:

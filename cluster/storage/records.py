@@ -57,6 +57,7 @@ class GroupLog:
     entries: dict[int, Entry] = field(default_factory=dict)
     lost: bool = False
     _last: int = field(default=0, init=False, repr=False, compare=False)
+    """The LSN of the last entry that was replayed."""
 
     def replay(self, record: WalRecord) -> None:
         """Apply one record. Records must be replayed in the order in which they were written."""
@@ -86,20 +87,22 @@ class GroupLog:
     def recovered(
         self, applied: int, config: Config = NO_CONFIG, *, ballot: Ballot = NO_BALLOT, after: int = 0
     ) -> Recovered:
-        """Return the state for a restarted replica. ``applied``, ``ballot`` and ``config`` come from its item table.
+        """Return the state for a restarted replica.
+
+        The arguments come from its item table. ``applied`` is the LSN of the last applied entry, ``ballot`` is that
+        entry's ballot, and ``config`` holds the members. ``after`` is the LSN of the last installed snapshot.
 
         An item table that has lost items is behind the start of the log. The replica still knows what it promised and
         accepted, so it continues from the log's start, and the table catches up from a snapshot (:meth:`misses`).
-
-        Applied entries are returned too, back to ``after``, the LSN of the last installed snapshot, because other
-        replicas and the archive may need them. But they must be the chosen entries, and a leader may have applied an
-        entry that its followers stored before its own disk did. If the stored entry at ``applied`` has the applied
-        ``ballot``, the disk did have it, and all before it: an acceptor stores a ballot's entries in order
-        (docs/internals/architecture.md, "Recovery").
         """
+        # Begin at the first stored entry that is neither applied nor discarded.
         first = max(applied, self.start) + 1
         if first not in self.entries:
             first = min((lsn for lsn in self.entries if lsn > first), default=first)
+        # Add the applied entries back to the snapshot, because other replicas and the archive may need them. But our
+        # copies may be stale: a leader can apply an entry that its followers have stored, and crash while its own disk
+        # still holds an older proposal. So trust them only if the copy at ``applied`` has the applied ballot. The
+        # earlier ones are then right too, because a replica stores a ballot's entries in order.
         held = self.entries.get(applied)
         if held is not None and held.ballot == ballot and first == applied + 1:
             while first - 1 > max(self.start, after) and first - 1 in self.entries:
@@ -115,20 +118,24 @@ class GroupLog:
             max(applied, first - 1),
             config.members,
             config.lsn,
+            # ``below`` is the ballot of the entry before ``first``. We know it only for the last applied entry.
             below=ballot if first == applied + 1 else NO_BALLOT,
         )
 
     def misses(self, applied: int) -> bool:
-        """Return True if entries after ``applied`` are gone that the item table once held, which means that it lost data."""
+        """Return True if the item table, which has reached ``applied``, has lost data that this log cannot restore."""
+        # Entries are discarded only once the table holds them, so a ``start`` beyond ``applied`` always means a loss.
         if applied + 1 in self.entries:
             return self.start > applied
+        # The entry that the table needs next is absent, which is normal at the end of the log. It is a loss if later
+        # entries follow the gap, or if the table has applied nothing although the group has committed entries.
         later = any(lsn > applied for lsn in self.entries)
         return self.start > applied or later or (applied == 0 and self.committed > 0)
 
 
 _LENGTHS = struct.Struct(">QI")
 _TIME, _CHANGE_WITH_TIME = struct.Struct(">d"), b"\x95"
-"""A :class:`Change` in MessagePack is an array of five, of which the last is eight bytes after their type tag."""
+"""An encoded :class:`Change` begins with 0x95, MessagePack's "array of five", and ends with its 8-byte time."""
 _NO_TIME = _TIME.pack(0.0)
 _WORD = 0xFFFF_FFFF_FFFF_FFFF
 """A mask for 64 bits: a corrupted LSN may have any value, even a negative one."""

@@ -26,6 +26,7 @@ PAGE_BYTES = 1024 * 1024
 HALF_RING = 1 << 63
 """SQLite's integers are signed: ring position p is stored as p - 2⁶³, which keeps the order."""
 ROW_OVERHEAD_BYTES = 64
+"""An allowance for a row's other fields and its encoding, when its size in a message is estimated."""
 DAMAGE = (PageDamaged, apsw.CorruptError, apsw.NotADBError, apsw.IOError)
 """The errors that SQLite raises for a damaged file."""
 
@@ -34,7 +35,7 @@ _PAGE = "SELECT hash, pk, sk, lsn, checksum, body FROM items WHERE grp = ? AND (
 _Stored = tuple[int, bytes, bytes, int, int, bytes]
 """The columns of ``_PAGE``."""
 _Collection = tuple[int, int, bytes]
-"""What the items of one partition key share, as it is stored: group, position, partition key."""
+"""What the items of one partition key share, as it is stored: group number, signed hash, partition key."""
 _Edge = tuple[bytes, bool]
 """A sort key at which a range ends, and whether the range includes it."""
 
@@ -100,7 +101,7 @@ def _between(
     column = RANK if negative else "sk"
     encode: Callable[[bytes], Any] = rank if negative else bytes
     terms, values = "grp = ? AND hash = ? AND pk = ?", list(collection)
-    # SQLite seeks by one edge of each side, so it gets only the tightest.
+    # SQLite uses only one lower and one upper bound to search an index, so pass it the tightest of each.
     if lower:
         value, exclusive = max((encode(key), not inclusive) for key, inclusive in lower)
         terms += f" AND {column} {'>' if exclusive else '>='} ?"
@@ -227,7 +228,7 @@ def _page(rows: Iterator[_Stored], limit: int | None) -> Page:
     bodies: list[bytes] = []
     size = 0
     for hash_, pk, sk, lsn, checksum, body in rows:
-        if not pk:  # a system row
+        if not pk:  # a system row, which customers must not see
             continue
         if size >= PAGE_BYTES or (limit is not None and len(bodies) >= limit):
             return Page(tuple(bodies), more=True)

@@ -27,12 +27,15 @@ _FIELDS = struct.Struct(">4sIIII")
 _CRC = struct.Struct(">I")
 _PLACE = struct.Struct(">QI")
 HEAD_BYTES = _FIELDS.size + _CRC.size
+"""The size of the fixed header of every frame. It is unrelated to :class:`SegmentHead`."""
 
 
 class SegmentHead(msgspec.Struct, array_like=True, frozen=True):
-    """The start of a segment, which lets older ones be removed: every group's state, and the segments still needed.
+    """The payload of a segment's first frame.
 
-    ``oldest``: the first segment that is needed; ``previous_bytes``: how much of the segment before is to be read.
+    ``records`` repeat every group's state, so that older segments can be removed. ``oldest`` is the number of the first
+    segment that is still needed. ``previous_bytes`` is the valid length of the previous segment; any bytes beyond it
+    were never acknowledged.
     """
 
     oldest: int
@@ -130,11 +133,12 @@ def _frame_at(number: int, data: bytes, offset: int) -> Batch | tuple[Bad, int] 
     payload = data[start:end]
     if end > len(data) or zlib.crc32(payload, zlib.crc32(_PLACE.pack(number, offset))) != crc:
         return Bad(offset, _groups.decode(data[start - groups_bytes : start])), end
+    # The first frame holds a SegmentHead, which ``read_segment`` decodes.
     return Batch(offset, end, durable, () if offset == 0 else _records.decode(payload))
 
 
 def _sound_head(number: int, data: bytes, offset: int) -> int | None:
-    """Return the start of the payload of the frame at ``offset``, if there is a frame."""
+    """Return the start of the payload of the frame at ``offset``, or None if no sound header is there."""
     if not data.startswith(MAGIC, offset) or offset + HEAD_BYTES > len(data):
         return None
     fields = data[offset : offset + _FIELDS.size]

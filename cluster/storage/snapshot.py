@@ -33,7 +33,7 @@ class Snapshot:
 
 
 async def fetch_snapshot(hub: Hub, node: str, source: str, group: str, *, items: bool = True) -> Snapshot:
-    """Fetch a snapshot of ``group`` from the node ``source``.
+    """Fetch a snapshot of ``group`` from the node ``source``, on behalf of the local ``node``.
 
     Raises Unreachable, NoAnswer, or ValueError if the source refuses.
 

@@ -32,6 +32,7 @@ class SnapshotReader:
         try:
             self._db.execute("PRAGMA query_only=ON").fetchall()
             self._db.execute("BEGIN")
+            # SQLite takes the snapshot at the transaction's first read, which is this one.
             found = self._db.execute("SELECT name, id, applied FROM groups").fetchall()
         except DAMAGE as error:
             self._db.close()

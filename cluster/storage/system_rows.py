@@ -1,7 +1,10 @@
 """System rows: the store's own state, such as transactions' locks, kept among a table's items (pure).
 
-A system row is replicated, scrubbed and archived like an item, and belongs to the partition that holds its ring position. Its partition
-key is empty, which no customer's is. Its sort key is a kind (one letter), the position and a name, so the checksum covers the position.
+A system row is replicated, scrubbed and archived like an item, and belongs to the partition that holds its position on
+the hash ring. It is recognised by its empty partition key, which no customer's item can have.
+
+Its sort key is a kind (one letter), the position and a name. The position is repeated there because it cannot be
+computed from an empty partition key, and a row's checksum covers the keys but not the stored hash.
 """
 
 from cluster.config.topology import key_hash
@@ -9,7 +12,11 @@ from cluster.contract.messages import Position
 from cluster.contract.store import ItemKey
 
 IS_SYSTEM = "length(pk) = 0"
-"""With ``pk = x''`` SQLite would plan every statement that binds a partition key anew."""
+"""The SQL condition for a system row.
+
+It is not ``pk = x''``, because SQLite would then plan each statement with ``pk = ?`` again for every bound value, to
+see whether the partial index below applies.
+"""
 INDEX = "system_rows"
 CREATE_INDEX = f"CREATE INDEX IF NOT EXISTS {INDEX} ON items (grp, sk) WHERE {IS_SYSTEM}"
 

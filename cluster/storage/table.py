@@ -45,7 +45,7 @@ _DELETE = "DELETE FROM items WHERE grp = ? AND hash = ? AND pk = ? AND sk = ?"
 _DELETE_UP_TO = "DELETE FROM items WHERE grp = ? AND (hash, pk, sk) <= (?, ?, ?)"
 _Statement = tuple[str, Sequence[Any]]
 _Place = tuple[int, int, bytes, bytes]
-"""A row's key as it is stored: group, position, partition key, sort key."""
+"""A row's key as it is stored: group number, signed hash, partition key, sort key."""
 
 
 class ItemTable:
@@ -68,7 +68,9 @@ class ItemTable:
         self._ballots: dict[str, Ballot] = {}
         self._configs: dict[str, Config] = {}
         self._swept = False
+        """True once :meth:`sweep` has found no more rows of dropped groups."""
         self._dirty: set[str] = set()
+        """The groups whose applied LSN has advanced since the last commit."""
         self._uncommitted: list[_Statement] = []
         self._buffer: dict[_Place, tuple[int, bytes | None]] = {}
         """The LSN and body of each row's newest change that is not yet in SQLite. A body of None is a deletion."""
@@ -111,7 +113,8 @@ class ItemTable:
     def drop(self, group: str, *, lazily: bool = False) -> None:
         """Forget a group and its items.
 
-        With ``lazily``, :meth:`sweep` deletes the rows later. Releases before data format 4 have no sweep.
+        With ``lazily``, :meth:`sweep` deletes the rows later. Use it only once the region writes data format 4: until
+        then the node may be rolled back to a release that never sweeps.
         """
         number = self._ids[group]
         drop_rows = RESERVE_NUMBER if lazily else "DELETE FROM items WHERE grp = ?"
@@ -269,7 +272,7 @@ class ItemTable:
             raise self._mark_damaged(error) from error
 
     def _flush_and_read(self, read: Callable[[Any], T]) -> T:
-        """Read all that was applied."""
+        """Flush the buffer first, so that ``read`` sees every applied change."""
         self._flush()
         return self._read(read)
 
@@ -287,6 +290,7 @@ class ItemTable:
 
     def make_durable(self) -> None:
         """Fsync what was committed. Blocks; may run in any thread."""
+        # Clear the flag first, so that a commit during the fsync leaves it set.
         self.changed_since_durable = False
         try:
             self._disk.sync_database(self._file)
@@ -299,7 +303,7 @@ class ItemTable:
         self._disk.checkpoint(self._file)
 
     def close(self, *, crash: bool = False) -> None:
-        """Close; after a ``crash`` what was not committed is gone."""
+        """Commit and close. ``crash`` simulates a crash by skipping the commit."""
         try:
             if not crash and self.damaged is None:
                 self.commit()
@@ -364,7 +368,7 @@ class ItemTable:
         return self._flush_and_read(lambda db: reading.system_places(db, self._ids[group], kind, after, limit))
 
     def complete_indexes(self, group: str) -> list[Build]:
-        """Return the group's indexes that may be read."""
+        """Return the group's indexes whose backfill has finished. Only these may be read."""
         return [build for build in self.indexes.by_group.get(self._ids[group], ()) if build.cursor is None]
 
     # --- snapshots and verification -------------------------------------------------------------------------------------
@@ -432,7 +436,7 @@ class ItemTable:
     def verify_pages(self, first: int = 1, count: int = VERIFY_PAGES) -> tuple[set[int], int | None]:
         """Return the damaged pages among ``count`` from ``first``, and the next page to check, or None at the end.
 
-        Reads the file, not SQLite's cache. Blocks; for the worker, like :meth:`checkpoint`.
+        Reads the file, not SQLite's cache. It blocks, so call it in the worker thread.
         """
         damaged, more = self._disk.damaged_pages(self._file, first, count)
         return damaged, first + count if more else None

@@ -39,7 +39,7 @@ _UPGRADE = (
     f"ALTER TABLE groups ADD COLUMN ballot BLOB NOT NULL DEFAULT x'9200a0'; PRAGMA user_version={_SCHEMA_VERSION}"
 )
 RESERVE_NUMBER = "INSERT INTO facts VALUES ('dropped', ?) ON CONFLICT DO UPDATE SET value = max(value, excluded.value)"
-"""No new group gets the number of a dropped one, whose rows may still wait to be swept."""
+"""Records the highest id of a dropped group. New groups get higher ids, or they would inherit undeleted rows."""
 _HOST = (
     "INSERT INTO groups (id, name, definition, applied)"
     " VALUES (1 + max(ifnull((SELECT max(id) FROM groups), 0),"
@@ -47,6 +47,7 @@ _HOST = (
     " ON CONFLICT (name) DO UPDATE SET definition = excluded.definition"
 )
 _PRAGMAS = (
+    # A commit runs in the event loop, so it neither fsyncs nor checkpoints. ``table_keeping`` does both in a thread.
     "synchronous=NORMAL",
     "wal_autocheckpoint=0",
     # Our checksums need each frame of SQLite's log to be written only once, so no page may go there before the commit.
@@ -75,16 +76,19 @@ def blank() -> bytes:
 
 @dataclass(frozen=True, slots=True)
 class OpenedTable:
-    """An open database. ``set_aside``: the name under which a damaged one is kept, whose groups are now hosted without items."""
+    """An open database.
+
+    If it replaces a damaged file, ``set_aside`` is that file's new name. The database then holds no items.
+    """
 
     db: Any
     set_aside: str | None = None
 
 
 def open_table(disk: Disk, file: str) -> OpenedTable:
-    """Open the table; one that is damaged is set aside, and a new one opened with its groups as far as they can be read.
+    """Open the table. If it is damaged, set it aside and copy its readable group definitions into a new one.
 
-    Raises OSError when the disk refuses; nothing is set aside then.
+    Raises OSError on a disk error such as a full disk, which does not count as damage.
     """
     try:
         return OpenedTable(_open(disk, file))
@@ -124,8 +128,8 @@ def _prepare(db: Any) -> None:
             db.execute(_UPGRADE).fetchall()
     if db.pragma("user_version") != _SCHEMA_VERSION or db.pragma("journal_mode") != "wal":
         raise apsw.CorruptError("not an item table of this version")
-    # A table of format 2 gets the indexes here, each in one transaction. The schema's version stays: older code takes another
-    # one for damage and sets the table aside.
+    # Files from older releases lack these indexes. Adding them must not raise the schema version: after a rollback, the
+    # older release would take an unknown version for damage, and set the table aside.
     db.execute(_INDEXES).fetchall()
     # Read the small tables and their indexes in full, which verifies their checksums. A node needs them to start.
     for table in ("groups", "facts"):

@@ -34,7 +34,7 @@ class TableMaintenance:
             self._condemned.set()
 
     async def fall(self) -> None:
-        """Raise :class:`TableDamaged` as soon as the table is condemned."""
+        """Wait until the table is condemned, and then raise :class:`TableDamaged` to stop the node."""
         await self._condemned.wait()
         raise TableDamaged(self._items.damaged)
 
@@ -57,7 +57,7 @@ class TableMaintenance:
     async def make_durable(self) -> bool:
         """Make the committed items durable, and return True on success.
 
-        After a failed fsync the file's contents are unknown.
+        After a failed fsync the file's contents are unknown, so the table is condemned.
         """
         try:
             await self._log.in_worker(self._items.make_durable)
@@ -83,7 +83,7 @@ class TableMaintenance:
             logger.warning("%s cannot checkpoint its item table: %s", self._name, error)
 
     def close(self, *, crash: bool) -> None:
-        """Close the table; after a ``crash`` what was not committed is gone. A damaged one is set aside."""
+        """Close the table, without a commit if ``crash``. Rename a damaged file, so that a restart makes a new one."""
         try:
             self._items.close(crash=crash)
         except apsw.Error as error:

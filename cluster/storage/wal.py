@@ -49,6 +49,7 @@ class Recovery:
     def lost_among(self, hosted: Iterable[str]) -> set[str]:
         """Return those of the hosted groups (and of the groups in the log) that may have lost something."""
         known = {*hosted, *(record.group for record in self.records)}
+        # A node that hosts groups but has no log at all must assume that the log was lost.
         return known if self.all_lost or self.absent else set(self.lost)
 
 
@@ -77,7 +78,10 @@ class _Segment:
 
 
 class _Move(NamedTuple):
-    """Copying the entries of ``groups`` into a new head, so that all segments before ``oldest`` can go."""
+    """A plan to copy the entries of ``groups`` into a new head, so that segments before ``oldest`` can be deleted.
+
+    ``copied`` estimates the bytes to write, and ``saved`` the bytes by which the log shrinks in the end.
+    """
 
     oldest: int
     groups: frozenset[str]
@@ -91,13 +95,16 @@ class Wal:
     def __init__(self, disk: Disk) -> None:
         self._disk = disk
         self._number = 0
+        """The number of the newest segment, or 0 if there is none."""
         self._segments: dict[int, _Segment] = {}
         self._states: dict[str, GroupLog] = {}
+        """Each group's state without its entries, for the next head."""
         self._damaged: list[str] = []
         self._needs_rewrite = False
         """True after recovery met damage or a disk error: the next head must hold every entry that is needed."""
         self._needs_new_segment = True
         self._unsealed = False
+        """True if no later batch proves yet that the last records were durable (see :meth:`seal`)."""
         self._size_at_failed_move = 0
         """The log's size when a move last met a damaged segment. The next try waits until the log has doubled."""
 
@@ -128,7 +135,10 @@ class Wal:
         return Recovery(tuple(records), lost, reading.all_lost, tuple(reading.notes), not reading.segments)
 
     def _make_sound(self, torn: int) -> bool:
-        """Cut a torn tail off, and make durable what was read: a killed process may have left it in the page cache only."""
+        """Cut off the ``torn`` bytes at the end of the newest segment, and fsync it. Return False on a disk error.
+
+        The fsync is needed because a killed process may have left the records that we read only in the page cache.
+        """
         if self._number not in self._segments:
             return True
         try:
@@ -187,6 +197,7 @@ class Wal:
         try:
             self._disk.append(name, frame)
         except OSError:
+            # Part of the frame may have been written. The segment stays in use only if that part can be cut off.
             self._needs_new_segment = True
             with contextlib.suppress(OSError):
                 self._disk.truncate(name, segment.size)
@@ -203,7 +214,7 @@ class Wal:
     # --- new segments and compaction ------------------------------------------------------------------------------------
 
     def _begin_segment(self, oldest: int | None = None) -> None:
-        """Go on in a new segment, and remove those before ``oldest`` (None: keep all that is sound)."""
+        """Start a new segment, and remove those before ``oldest``, if given. A pending rewrite replaces them all."""
         if self._needs_rewrite:
             self._start(self._number + 1, self._head_records(_Reading(self._disk).read(), self._states))
         else:
@@ -285,7 +296,8 @@ class Wal:
             if not move.groups.isdisjoint(segment.entries):
                 content = read_segment(number, self._disk.read(_name(number))[: segment.size])
                 if content.bad or not content.batches or content.batches[-1].end < segment.size:
-                    # What the disk has lost meanwhile is still in the replicas' memory: the next recovery has to deal with it.
+                    # A move would drop the damaged entries and hide their loss. Leave the segment for the next recovery
+                    # to report. Until then the replicas have those entries in memory.
                     logger.error("WAL: segment %d is damaged; nothing is moved out of it", number)
                     self._size_at_failed_move = self.size
                     return
@@ -310,6 +322,7 @@ class _Reading:
         numbers = sorted(_number(name) for name in self._disk.names(FOLDER) if name.endswith(".wal"))
         found = {number: self._content(number) for number in numbers}
         heads = {number: content.head for number, (content, _) in found.items()}
+        # The newest readable head says where the log begins. Older files are left from an interrupted removal.
         oldest = next((head.oldest for _, head in sorted(heads.items(), reverse=True) if head is not None), 0)
         records: list[WalRecord] = []
         for number in numbers:
@@ -336,7 +349,8 @@ class _Reading:
     ) -> list[WalRecord]:
         """Return a segment's valid records, and note its damage.
 
-        ``proved`` is its length according to the next head.
+        ``size`` is the file's length. ``proved`` is its valid length according to the next segment's head, or None if
+        there is no such head to read. ``newest`` is the number of the log's last segment.
         """
         known_durable = max(content.evidence(), proved or 0)
         end = proved if proved is not None else size
@@ -359,6 +373,7 @@ class _Reading:
         return records
 
     def _damage(self, note: str, groups: Sequence[str] | None, number: int | None = None) -> None:
+        """Record damage to ``groups`` in the segment ``number``. If ``groups`` is None, any group may be affected."""
         self.notes.append(note)
         if groups is None:
             self.all_lost = True

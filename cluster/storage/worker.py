@@ -20,7 +20,7 @@ class Worker(Protocol):
         ...
 
     async def close(self) -> None:
-        """Take no more work, and wait until what runs has ended."""
+        """Wait for all queued work to finish, and stop. Do not call :meth:`run` afterwards."""
         ...
 
 
@@ -48,6 +48,7 @@ class ThreadWorker:
 
     async def close(self) -> None:
         """See :class:`Worker`."""
+        # Jobs run in order, so an empty one waits for all the others. None then ends the thread.
         await self.run(lambda: None)
         self._jobs.put(None)
 

@@ -66,6 +66,7 @@ def evaluate_action(evaluate: Evaluate, request: WriteRequest, table: Table, sto
 def applies(intent: Intent, committed: Collection[str]) -> bool:
     """Return True if the intent changes its item, given the stamps that its attempt committed with.
 
-    A prepare that arrives again after the commit leaves an intent with a new stamp, so no write happens twice.
+    A prepare that arrives again after the commit leaves an intent with a new stamp. That stamp is not among
+    ``committed``, so the write does not happen twice.
     """
     return intent.writes and intent.stamp in committed

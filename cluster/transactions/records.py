@@ -31,7 +31,7 @@ TABLE = Table(
 )
 """Holds all records. The API refuses its name, so no customer can read or delete it."""
 ABANDONED_SECONDS = 4.0
-"""An attempt that is pending for longer has lost its coordinator."""
+"""An attempt that is pending for longer is presumed to have lost its coordinator, and may be aborted."""
 TOKEN_SECONDS = 600.0
 """A token is valid for 10 minutes after its request has completed (API reference, TransactWriteItems)."""
 
@@ -70,8 +70,8 @@ def begin(record: Record | None, attempt: Attempt, fingerprint: bytes, age: floa
 def decide(record: Record | None, attempt: Attempt, votes: tuple[Vote, ...] | None, age: float) -> Record | None:
     """Return the record after a proposal to commit or abort. A decision that was already made stays.
 
-    Non-empty ``votes`` commit the attempt, and an empty tuple aborts it. None aborts it only if it is abandoned, and
-    otherwise raises :class:`StoreError`.
+    Non-empty ``votes`` commit the attempt, and an empty tuple aborts it. None only asks for the outcome: a pending
+    attempt is then aborted if it is abandoned, and otherwise :class:`StoreError` says that it is still in progress.
     """
     if record is None or record.attempt != attempt or record.state != "pending":
         return record

@@ -35,9 +35,9 @@ _HELLO_BYTES = 1024
 class Link(asyncio.Protocol):
     """One connection. ``dials`` is True on the side that initiated it.
 
-    It calls ``opened`` once the peer has proved that it has the secret, ``received`` for each frame, and ``closed`` at
-    the end. Frames from two iterations of the event loop are sent in one write. Frames are refused while more than
-    ``QUEUE_BYTES`` are queued.
+    It calls ``opened`` once the peer has proved that it has the secret, and aborts if that returns False. It calls
+    ``received`` for each frame, and ``closed`` at the end. Frames from two iterations of the event loop are sent in one
+    write. Frames are refused while more than ``QUEUE_BYTES`` are queued.
     """
 
     def __init__(
@@ -60,8 +60,11 @@ class Link(asyncio.Protocol):
         self._transport: asyncio.Transport | None = None
         self._timer: asyncio.TimerHandle | None = None
         self.peer: str | None = None
+        """The other zone's name, or None until the handshake has succeeded."""
         self.peer_reads = OLDEST
+        """The newest data format that the peer can read."""
         self.reason = "lost"
+        """Why the connection ended. It stays "lost" unless this side aborts it."""
         self.heard_at = self._loop.time()
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
@@ -74,7 +77,7 @@ class Link(asyncio.Protocol):
             self._transport.write(encode_hello(Hello(self._zone, self._nonce, b"")))
 
     def connection_lost(self, exc: Exception | None) -> None:  # noqa: ARG002 (`reason` says more)
-        """Tell the hub, once."""
+        """Report the end of the connection, and its reason, to ``closed``."""
         if self._timer:
             self._timer.cancel()
         self._transport = None
@@ -183,7 +186,9 @@ class Connections:
         if link.send(frame):
             return None
         if frame.kind == FrameKind.FORMAT:
-            link.abort("queue_full")  # No frame may overtake a format change. Reconnecting sends it first.
+            # The peer must learn of a new data format before it gets any data in that format. So this announcement
+            # cannot just be dropped: close the link, and the next connection begins with it.
+            link.abort("queue_full")
         return "queue_full"
 
     # --- links ----------------------------------------------------------------------------------------------------------
@@ -215,6 +220,7 @@ class Connections:
 
     def _link_closed(self, link: Link, reason: str) -> None:
         if link.peer is None or self._links.get(link.peer) is not link:
+            # This link was never in use, or a newer one has replaced it, so no zone has become unreachable.
             self._lost(None, reason)
             return
         del self._links[link.peer]
@@ -224,7 +230,10 @@ class Connections:
     # --- running --------------------------------------------------------------------------------------------------------
 
     async def run(self, listening: asyncio.Event | None = None) -> None:
-        """Listen, dial the zones named before ours, keep the connections alive; until cancelled."""
+        """Maintain the connections until cancelled. ``listening`` is set once the port is open.
+
+        A zone dials only those before it in the topology, so that each pair of zones has one connection.
+        """
         loop = asyncio.get_running_loop()
         own = self._zones[self._zone]
         server = await loop.create_server(lambda: self._new_link(dials=False), own.host, own.port)

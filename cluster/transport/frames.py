@@ -38,7 +38,7 @@ class FrameKind:
     LOST = 4
     """The receiver stopped while serving the request, so the outcome is unknown."""
     FORMAT = 5
-    """From zone to zone: the region writes the format ``id`` from now on."""
+    """From zone to zone: the region writes a newer data format from now on. The frame's ``id`` is its version."""
     LEAVING = 6
     """From zone to zone: the sender is about to stop. It finishes open requests, but must be sent no new ones."""
 
@@ -55,7 +55,11 @@ class Frame(msgspec.Struct, array_like=True, frozen=True, gc=False):
 
 
 class Hello(msgspec.Struct, array_like=True, frozen=True):
-    """A step of the handshake: challenge (nonce), hello (zone, nonce, proof), welcome (zone, nonce, proof)."""
+    """One of the handshake's three messages.
+
+    The accepting side sends a nonce as a challenge. The dialling side answers with its own nonce and its proof. The
+    accepting side then sends its proof. A ``nonce`` or ``proof`` that a step does not need is empty.
+    """
 
     zone: str
     nonce: bytes
@@ -78,7 +82,7 @@ def encode_frame(frame: Frame) -> bytes:
 
 
 def join(frames: list[bytes]) -> bytes:
-    """Pack encoded frames into one payload with its header, or several if too long. No frames make a heartbeat."""
+    """Pack encoded frames into one payload with its header, or several if too long. An empty list is a heartbeat."""
     if len(frames) > 1 and sum(map(len, frames)) > MAX_FRAME_BYTES - _ARRAY.size:
         half = len(frames) // 2
         return join(frames[:half]) + join(frames[half:])
@@ -131,5 +135,8 @@ def decode_hello(payload: bytes) -> Hello:
 
 
 def proof(secret: bytes, side: str, zone: str, challenge: bytes, nonce: bytes) -> bytes:
-    """Return a proof of holding ``secret``. ``side`` (dial or accept) keeps it from being replayed."""
+    """Return a proof that ``zone`` holds ``secret``.
+
+    The two nonces tie it to one connection. ``side`` (dial or accept) keeps one side's proof from serving the other.
+    """
     return hmac.digest(secret, b"\0".join((side.encode(), zone.encode(), challenge, nonce)), "sha256")

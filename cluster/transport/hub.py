@@ -25,7 +25,10 @@ from cluster.transport.replies import Begin, Reply
 logger = logging.getLogger("cluster")
 
 MAX_SERVING = 1024
-"""The most requests that one component serves at a time; more are refused."""
+"""The most requests that one component serves in tasks at a time; more are refused.
+
+The same limit applies separately to the ``begin`` fast path (:meth:`Hub.attach`), whose overflow goes to tasks.
+"""
 TIMEOUT_CHECK_SECONDS = 0.02
 """The interval at which requests are checked for timeouts."""
 LEAVING_SECONDS = 5.0
@@ -164,12 +167,14 @@ class Hub:
         """The open requests that are served without a task, by component."""
         self._serving: dict[str, dict[asyncio.Task[None], None]] = defaultdict(dict)
         self._held: dict[str, deque[tuple[Callable[[Frame], None], Frame]]] = {}
+        """The frames held for each paused component, each with the method to pass it to when the component resumes."""
         self._pending: dict[int, _Pending] = {}
         self._ids: Iterator[int] = itertools.count(1)
         self._leaving: dict[str, float] = {}
         """Zones that are about to stop, and until when they are not asked."""
         self._timer_is_set = False
         self.refusals: dict[str, int] = defaultdict(int)
+        """Counts of refused frames and closed connections, by reason, for the admin API."""
 
     @cached_property
     def loop(self) -> asyncio.AbstractEventLoop:
@@ -231,6 +236,7 @@ class Hub:
 
     async def leave(self) -> None:
         """Tell the other zones to stop asking. A write that met a closing connection would have an unknown outcome."""
+        # ``formats.behind`` holds the zones that run an older release.
         for zone in sorted(self.connected() - self.formats.behind):
             self._carrier.send(zone, Frame(FrameKind.LEAVING, 0, self.zone, zone, LEAVING_SECONDS, None))
         await asyncio.sleep(REDIRECT_SECONDS if self.connected() & self.formats.behind else DRAIN_SECONDS)
@@ -264,6 +270,7 @@ class Hub:
 
         Return the request's id, or 0 if it was answered directly.
         """
+        # A receiver in this zone may answer without any frame, unless a pause or a fault could affect the request.
         if (at_once := self._at_once.get(receiver)) is not None and not self._held and self._paths.quiet:
             answer = _answer_of(at_once, receiver, body)
             if answer is not None:
@@ -304,6 +311,7 @@ class Hub:
         return held is not None
 
     def _send(self, frame: Frame, delayed: bool = False) -> None:
+        """Route a frame to its receiver. ``delayed`` means that a fault has delayed it already, and must not again."""
         if (self._held or not self._paths.quiet) and not delayed and self._is_intercepted(frame):
             return
         zone = self._zone_of.get(frame.receiver, "")
@@ -318,6 +326,7 @@ class Hub:
         if zone in self._leaving and frame.kind == FrameKind.ASK and self.time() < self._leaving[zone]:
             self._fail(frame.id, sent=False)
             return
+        # A zone of an older release would close the connection on a message that it does not know.
         unreadable = zone in self.formats.behind and not self.formats.older_reads(frame.body)
         try:
             refusal = "older_version" if unreadable else self._carrier.send(zone, frame)

@@ -26,7 +26,11 @@ from cluster.zone.http import admin_app, exposition
 
 @dataclasses.dataclass(frozen=True, slots=True, kw_only=True)
 class ZoneAdmin:
-    """A zone's reports on its own state. ``zone_of`` maps each component of the region to its zone."""
+    """A zone's reports on its own state.
+
+    ``zone_of`` maps each component of the region to its zone. ``memds`` is the zone's in-memory directory of tables and
+    their partitions. ``replicators`` send the writes of global tables to other regions.
+    """
 
     config: ClusterConfig
     zone: Zone
@@ -37,7 +41,7 @@ class ZoneAdmin:
     actions: FaultActions
     replicators: Mapping[str, Replicator]
     registry: CollectorRegistry = dataclasses.field(default_factory=CollectorRegistry)
-    """The metrics of the zone's components that have no page of their own."""
+    """The metrics of the zone's components that have no ``/metrics`` endpoint of their own."""
 
     def app(self, token: str | None) -> web.Application:
         """Return the application to serve."""

@@ -31,6 +31,7 @@ async def keep_tables(
     ``node`` returns this zone's host of the catalogue, or None while that is down. ``nonce`` makes a table's id differ
     from that of an earlier table with the same name.
     """
+    # The node on which no table was missing any more. A restart makes a new node object, which is checked again.
     finished_on: StorageNode | None = None
     while True:
         host = node()
@@ -41,6 +42,7 @@ async def keep_tables(
             for table in wanted:
                 try:
                     if table.replication is not None:
+                        # This raises until every zone is known to support them. The next poll tries again.
                         formats.require("global tables")
                 except StoreError as error:
                     logger.info("table %s waits: %s", table.name, error)

@@ -32,7 +32,10 @@ class _Running:
 
 @dataclass(slots=True)
 class ZoneComponents:
-    """Starts and stops storage nodes and routers by name. ``open_node`` opens a node from its files."""
+    """Starts and stops storage nodes and routers by name.
+
+    ``open_node`` opens a node from its files, and ``serve_node`` runs it until cancelled.
+    """
 
     hub: Hub
     faults: FaultSet
@@ -122,6 +125,7 @@ class ZoneComponents:
     async def _wait_for_reopen(self, name: str) -> None:
         """Wait for any such restart of the node to finish."""
         task = self._reopening.get(name)
+        # The restart itself calls ``stop`` and ``start``, and must not wait for its own task.
         if task is not None and task is not asyncio.current_task():
             await asyncio.wait([task])
 
@@ -135,6 +139,7 @@ class ZoneComponents:
             return
         if not crash:
             await self._hand_over(name)
+        # Another call may have stopped the component during the hand-over.
         if self._running.pop(name, None) is not running:
             return
         self.resume(name)
@@ -145,6 +150,7 @@ class ZoneComponents:
         logger.info("%s is %s", name, "crashed" if crash else "stopped")
 
     async def _hand_over(self, name: str) -> None:
+        """Have a working node pass on the leadership of its groups, so that they need not wait for leases to expire."""
         running = self._running.get(name)
         if running is not None and running.node is not None and not running.task.done() and name not in self._paused:
             await running.node.hand_over()

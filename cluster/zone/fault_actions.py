@@ -53,6 +53,7 @@ class FaultActions:
         if whole_zone:
             raise NotHere(422, f"{fault.kind} of a zone is applied to its process by the supervisor; name a node here")
         place = fault.node or fault.router
+        # A component's name begins with its zone's. Only names that claim to be in this zone can be checked here.
         if place and place.startswith(f"{self._zone.name}-") and place not in self._nodes | self._routers:
             names = ", ".join(sorted(self._nodes | self._routers))
             raise NotHere(422, f"{self._zone.name} has no {place}; it has {names} ({', '.join(places_of(fault.kind))})")
@@ -83,6 +84,7 @@ class FaultActions:
         return fault
 
     async def _undo(self, kind: FaultKind, name: str, others: set[FaultKind]) -> None:
+        """Undo a fault's effect, unless ``others``, the kinds of fault still active on the component, have it too."""
         if kind in _DOWN and not others & _DOWN:
             await self._components.start(name)
             if FaultKind.PAUSE in others:

@@ -58,7 +58,11 @@ class Faulty(Protocol):
 
 @asynccontextmanager
 async def listening(app: web.Application, address: Address) -> AsyncIterator[None]:
-    """Serve ``app`` inside the block. Beyond ``MAX_CONNECTIONS`` waiting connections, the oldest are closed."""
+    """Serve ``app`` inside the block.
+
+    A connection is *waiting* while it is idle or its request is incomplete. Beyond ``MAX_CONNECTIONS`` of those, the
+    oldest are closed, so that slow or silent clients cannot use up the process's file descriptors.
+    """
     busy: set[web.RequestHandler] = set()
 
     @web.middleware
