@@ -98,6 +98,7 @@ async def metrics_page(node: StorageNode, faults: FaultSet, address: Address) ->
     """Serve ``GET /metrics`` of a storage node inside the block."""
 
     async def page(_request: web.Request) -> web.StreamResponse:
+        # A node that an injected fault has paused leaves the scrape hanging, as a frozen process would.
         while node.paused:
             await asyncio.sleep(PAUSED_POLL_SECONDS)
         if faults.metrics_muted(node.name):
@@ -274,6 +275,7 @@ class ZoneProcess:
         )
         try:
             if self._front is None:
+                # Without a front end, callers use ``stores`` directly. Keep the back end there until cancelled.
                 await asyncio.Event().wait()
             else:
                 await self._front(router, store, self.faults)
@@ -284,8 +286,9 @@ class ZoneProcess:
     # --- running --------------------------------------------------------------------------------------------------------
 
     async def keep_tables(self) -> None:
-        """Create the configured tables if a node in this zone leads the catalogue of tables, until cancelled."""
+        """Create the configured tables if a node in this zone leads the catalogue of tables. Runs until cancelled."""
         local_nodes = {node.name for node in self.zone.nodes}
+        # The name is empty, and matches no node, if this zone has no replica of the catalogue.
         host = next((name for name in self._catalogue.partitions[0].replicas if name in local_nodes), "")
         ports = self._ports
         await keep_tables(

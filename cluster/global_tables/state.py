@@ -42,6 +42,7 @@ def supersedes(new: Copy, old: Copy) -> bool:
 
 def apply(state: State, step: Step, replication: Replication, at: float) -> tuple[State, Result]:
     """Return the state after a step, and the answer to give once that is durable."""
+    # A stored version was chosen, so it rules out lower ballots as a promise does.
     promised = max(state.acceptor.promised, state.copy.version)
     current = Result(version=promised, stored=state.copy, accepted=state.acceptor.accepted)
     match step:
@@ -60,10 +61,12 @@ def apply(state: State, step: Step, replication: Replication, at: float) -> tupl
             if step.copy.version == state.copy.version:  # already chosen and stored
                 return state, Result()
             return replace(state, acceptor=Acceptor(step.copy.version, step.copy)), Result()
+    # Refuse a damaged copy, or a ballot that is too low. The version tells a proposer which ballot to exceed.
     return state, Result(ok=False, version=promised)
 
 
 def _merged(state: State, step: Merge, replication: Replication, at: float) -> State:
+    """Store the copy if it supersedes ours. Either way, ``step.ships`` puts every other region in the outbox."""
     outbox = dict.fromkeys(replication.others, at) | state.outbox if step.ships else state.outbox
     if not supersedes(step.copy, state.copy):
         return replace(state, outbox=outbox)
@@ -76,5 +79,6 @@ def _shipped(state: State, step: Shipped) -> State:
     """Remove a region from the outbox, unless the item has changed since the version that the region confirmed."""
     outbox = dict(state.outbox)
     if outbox.pop(step.region, None) is not None and state.copy.version != step.version:
+        # The region has every write up to ``step.at``, so the oldest one that it lacks is no older than that.
         outbox[step.region] = step.at
     return replace(state, outbox=outbox)

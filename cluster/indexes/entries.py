@@ -48,5 +48,6 @@ def index_write_units(table: Table, index: Index, old: Item | None, new: Item | 
     before, after = entry_of(table, index, old), entry_of(table, index, new)
     units = [ceil(entry.size / WRITE_UNIT_BYTES) for entry in (before, after) if entry]
     if old and new and before and after and before.key == after.key:
+        # The entry keeps its key, so a change costs one write, of the larger of its two sizes.
         return 0.0 if projected(table, index, old) == projected(table, index, new) else float(max(units))
     return float(sum(units))

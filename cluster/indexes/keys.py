@@ -16,7 +16,7 @@ from cluster.model.numbers import MIN_EXPONENT
 _INVERTED = bytes(range(255, -1, -1))
 _NEGATIVE, _ZERO, _POSITIVE = b"\x01", b"\x02", b"\x03"
 _END = b"\x00\x01"
-"""Ends a string or a binary. It sorts below every byte, because a zero byte is escaped as 00 FF."""
+"""Ends a string or a binary. It sorts before any continuation, because a zero byte in a value is escaped as 00 FF."""
 
 
 def index_key(table: Table, index: Index, item: Item) -> bytes:
@@ -59,6 +59,7 @@ def _number(text: str) -> bytes:
         return _ZERO
     # Each digit is stored plus one, which leaves the zero byte free as a terminator. Trailing zeros are dropped.
     digits = bytes(digit + 1 for digit in number.as_tuple().digits).rstrip(b"\x01")
+    # DynamoDB allows exactly 256 exponents, so one byte holds them.
     magnitude = bytes([number.adjusted() - MIN_EXPONENT]) + digits + b"\x00"
     # Inverting the bytes reverses their order: among negative numbers, the larger magnitude sorts first.
     return _POSITIVE + magnitude if number > 0 else _NEGATIVE + magnitude.translate(_INVERTED)

@@ -128,6 +128,7 @@ _CHECKS: dict[str, Callable[[Any, int], Any]] = {
     "NULL": _check_null,
     "M": _check_map,
     "L": _check_list,
+    # The grammar and the double spaces are those of DynamoDB's messages.
     "SS": _set_of(_check_text, "An string set  may not be empty"),
     "NS": _set_of(_check_number, "An number set  may not be empty"),
     "BS": _set_of(_check_binary, "Binary sets should not be empty"),
@@ -230,7 +231,10 @@ def key_of_item(table: Table, item: Item) -> ItemKey:
 
 
 def check_index_keys(table: Table, written: Item) -> None:
-    """Raise Invalid when a written attribute cannot be the key that an index makes of it (API reference, PutItem)."""
+    """Raise Invalid if an index key in ``written`` has the wrong type, or is empty or too long.
+
+    Source: DynamoDB's API reference, PutItem.
+    """
     for index in table.indexes:
         if problem := index_key_problem(index, written):
             raise problem

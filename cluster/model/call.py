@@ -25,6 +25,7 @@ class Call:
     now: Callable[[], float]
     gate: AbstractAsyncContextManager[object]
     host: str = ""
+    """The address that the client used, which DescribeEndpoints returns."""
     body_bytes: int = 0
     table: str = ""
     via: Via = _NO_NODE

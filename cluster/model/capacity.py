@@ -1,7 +1,7 @@
 """Compute the size of an item and the capacity that a request consumes (pure).
 
 Sizes follow DynamoDB's developer guide. Both names and values count. A number takes one byte, plus one for every two
-digits. A list or map takes three bytes, plus one for each element.
+digits and one for a minus sign. A list or map takes three bytes, plus one for each element.
 """
 
 from math import ceil
@@ -45,7 +45,7 @@ def value_bytes(value: dict[str, Any]) -> int:
         case "SS" | "NS" | "BS":
             member_kind = kind[0]
             return sum(value_bytes({member_kind: member}) for member in inner)
-        case _:
+        case _:  # BOOL or NULL
             return 1
 
 
@@ -67,7 +67,10 @@ def read_units(size: int, *, strong: bool) -> float:
 
 
 def consumed(table: str, units: float, mode: str, indexes: dict[Index, float] | None = None) -> dict[str, Any]:
-    """Return the ``ConsumedCapacity`` that ``ReturnConsumedCapacity`` = ``mode`` (TOTAL or INDEXES) asks for."""
+    """Return the ``ConsumedCapacity`` that ``ReturnConsumedCapacity`` = ``mode`` (TOTAL or INDEXES) asks for.
+
+    ``units`` is what the table itself consumed, and ``indexes`` what each index consumed in addition.
+    """
     answer: dict[str, Any] = {"TableName": table, "CapacityUnits": units}
     if mode == "INDEXES":
         answer["Table"] = {"CapacityUnits": units}

@@ -15,6 +15,7 @@ from cluster.model.shapes import BrokenConstraint, Shape, constraint
 
 _MAX_COMPLAINTS = 10
 _MAX_ELEMENTS = 100
+"""Only this many elements of a list are examined."""
 _REQUIRED = ("TableName", "Key", "Item", "RequestItems", "KeySchema", "ResourceArn", "TimeToLiveSpecification")
 _STRUCTURES = {
     "AttributeDefinitions": ("AttributeName", "AttributeType"),
@@ -58,6 +59,7 @@ def _violations(field: str, value: Any, within: str = "") -> Iterator[BrokenCons
     path = within + field[0].lower() + field[1:]
     for rule in _violated_rules(field, value):
         yield constraint(value, path, f"Member must {rule}")
+    # The value may be one structure or a list of them. Key each by the path prefix of its members.
     structures = {f"{path}.": value}
     if type(value) is list:
         structures = {f"{path}.{number}.member.": each for number, each in enumerate(value[:_MAX_ELEMENTS], 1)}

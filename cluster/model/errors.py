@@ -1,7 +1,7 @@
 """Every error a customer can be told: its DynamoDB name, HTTP status, whether a retry may help, and whose fault it is (pure).
 
-Sources: the DynamoDB API reference (common errors, errors of each operation) and what long-lived compatible
-servers recorded of the message texts.
+Sources: the DynamoDB API reference (common errors, errors of each operation). The message texts are those that
+established DynamoDB-compatible servers have recorded.
 """
 
 from dataclasses import dataclass
@@ -31,6 +31,7 @@ class Meaning:
     message: str = ""
 
 
+# The prefixes of ``__type``, for errors of DynamoDB's own API and of Coral, the Amazon framework that serves it.
 _MODEL = "com.amazonaws.dynamodb.v20120810#"
 _CORAL = "com.amazon.coral.service#"
 _CAPITAL_MESSAGE = (
@@ -162,7 +163,10 @@ class Invalid(ApiError):
 
 
 class EmptyKey(Invalid):
-    """A key attribute of a table or an index is empty."""
+    """A key attribute of a table or an index is empty.
+
+    In a transaction's write this is a ValidationException, whereas other invalid keys cancel the transaction.
+    """
 
 
 class Unreadable(ApiError):

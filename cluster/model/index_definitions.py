@@ -17,7 +17,9 @@ from cluster.model.table_settings import NO_LIMIT, UNITS, given_units, throughpu
 GLOBAL, LOCAL, UPDATES = "GlobalSecondaryIndexes", "LocalSecondaryIndexes", "GlobalSecondaryIndexUpdates"
 _MAX_INDEXES = {GLOBAL: 20, LOCAL: 5}
 _MAX_KEY_ATTRIBUTES = 4
+"""A global index may have this many attributes in its partition key, and as many in its sort key."""
 _MAX_INCLUDED, _MAX_INCLUDED_IN_TABLE = 20, 100
+"""The most NonKeyAttributes that one index may project, and that all indexes of a table may project together."""
 _INVALID = "One or more parameter values were invalid: "
 _INDEX: Shape = {"IndexName": str, "KeySchema": list, "Projection": dict, **dict.fromkeys(UNITS, dict)}
 _ACTIONS: Shape = {"Create": dict, "Update": dict, "Delete": dict}
@@ -145,6 +147,7 @@ def updated(table: Table, parameters: dict[str, Any], at: float) -> Table:
         action, given = actions.get(index.name, ("", {}))
         if action == "Delete":
             continue
+        # Check global indexes without an action too, because the table's billing mode may have changed.
         kept.append(index if index.local else _with_capacity(table, index, given))
         if action == "Update" and kept[-1] == index:
             raise Invalid(

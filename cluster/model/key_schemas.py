@@ -75,7 +75,7 @@ def used_types(table: Table) -> dict[str, str]:
 
 
 def refuse_unused(table: Table, types: dict[str, str]) -> None:
-    """Raise Invalid when a defined attribute is no key."""
+    """Raise Invalid if AttributeDefinitions (``types``) has an attribute that no table or index key uses."""
     used = used_types(table)
     if types.keys() <= used.keys():
         return

@@ -13,6 +13,7 @@ _MAX_TEXT = 512
 _PLAIN = re.compile(r"(?:-?[1-9][0-9]{0,36}|0)\Z")
 _NUMBER = re.compile(r"[+-]?(?:[0-9]+(?:\.[0-9]*)?|\.[0-9]+)(?:[eE][+-]?[0-9]{1,9})?\Z")
 _EXACT = Context(prec=400)
+"""Enough digits to add the largest number to the smallest without rounding."""
 _EXPONENT_BIAS = 1024
 
 
@@ -66,7 +67,8 @@ def subtract(left: str, right: str) -> str:
 def sortable(text: str) -> bytes:
     """Encode a number as a key: sign, biased exponent, digits; all inverted for negative numbers.
 
-    Stored data depends on these bytes. Sort them by :func:`cluster.storage.number_order.rank`: their own order is wrong below zero.
+    Some negative numbers sort wrongly as bytes, such as -100 before -105. The encoding cannot change, because stored
+    data depends on it, so sort by :func:`cluster.storage.number_order.rank` instead.
     """
     sign, digits, exponent = parse(text).as_tuple()
     if digits == (0,):

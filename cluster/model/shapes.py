@@ -24,7 +24,7 @@ EXPRESSION_FIELDS: Shape = {
 
 
 def check_shape(parameters: dict[str, Any], shape: Shape) -> None:
-    """Raise Unreadable when a field holds the wrong type. Unknown ones are ignored."""
+    """Raise Unreadable when a field holds the wrong type. Unknown fields and nulls are ignored."""
     for name, value in parameters.items():
         wanted = shape.get(name)
         if wanted is not None and type(value) is not wanted and value is not None:

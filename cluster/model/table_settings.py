@@ -34,6 +34,7 @@ UNITS = {
 NO_LIMIT = -1
 _MAX_LONG = 2**63 - 1
 _ON_DEMAND_WARM_UNITS = (12_000, 4_000)
+"""The least warm throughput of an on-demand table: the read and write units a second that it can serve at once."""
 _MAX_POLICY_BYTES = 20 * 1024
 _MAX_KMS_KEY = 2048
 _DAY_SECONDS = 86_400
@@ -78,7 +79,7 @@ def check_update(parameters: dict[str, Any]) -> None:
 def updated(table: Table, parameters: dict[str, Any], at: float) -> Table:
     """Return the table with the settings of an UpdateTable.
 
-    Any change but that of deletion protection makes it UPDATING.
+    Any change, except to deletion protection, sets ``updated_at``, so that the table briefly shows as UPDATING.
     """
     new = _with_options(_with_capacity(table, parameters, at), parameters)
     if parameters.get("OnDemandThroughput") and new.billing_mode == "PROVISIONED":
@@ -138,6 +139,7 @@ def _with_capacity(table: Table, parameters: dict[str, Any], at: float) -> Table
     reads, writes = throughput(parameters, mode)
     new = replace(table, billing_mode=mode, read_units=reads, write_units=writes)
     if new == table:
+        # Repeating the current provisioned units is an error, unless the request also updates an index.
         if mode == "PAY_PER_REQUEST" or parameters.get("GlobalSecondaryIndexUpdates"):
             return table
         raise Invalid(
@@ -164,6 +166,7 @@ def _with_options(table: Table, parameters: dict[str, Any]) -> Table:
         table = with_option(table, table_class=table_class)
     if encryption := parameters.get("SSESpecification"):
         check_shape(encryption, {"Enabled": bool, "SSEType": str, "KMSMasterKeyId": str})
+        # The type is only validated. DescribeTable always shows KMS.
         choice(encryption, "SSEType", ("AES256", "KMS"), "KMS")
         key = encryption.get("KMSMasterKeyId") or "alias/aws/dynamodb"
         if len(key) > _MAX_KMS_KEY:
@@ -178,7 +181,10 @@ def _with_options(table: Table, parameters: dict[str, Any]) -> Table:
 
 
 def warm_units(table: Table, index: Index | None = None) -> tuple[int, int]:
-    """Return the WarmThroughput of the table, or of one of its indexes."""
+    """Return the WarmThroughput of the table, or of one of its indexes, as read and write units.
+
+    Each is the highest of the recorded value, the billing mode's default and the provisioned units.
+    """
     default = _ON_DEMAND_WARM_UNITS if table.billing_mode == "PAY_PER_REQUEST" else (0, 0)
     reads, writes = (index or table.options).warm_units or default
     default_reads, default_writes = default
@@ -187,6 +193,7 @@ def warm_units(table: Table, index: Index | None = None) -> tuple[int, int]:
 
 
 def _on_demand_since(table: Table) -> float | None:
+    """Return when the table last became on-demand, or None if it never was."""
     return table.options.on_demand_since or (table.created_at if table.billing_mode == "PAY_PER_REQUEST" else None)
 
 

@@ -1,6 +1,7 @@
 """Convert an internal throttling error into the error that DynamoDB would return (pure).
 
-Source: botocore's service-2.json, where only ThrottlingException spells its list of reasons with a small letter.
+Source: botocore's service-2.json, in which ThrottlingException has ``throttlingReasons``, and the other errors have
+``ThrottlingReasons``.
 """
 
 from cluster.contract.admission import Cause, Throttled

@@ -92,6 +92,7 @@ class Autoadmin:
                     ),
                     names(replica.members),
                     replica.config_lsn,
+                    # The first move has its own field, which is the only one that older releases read.
                     moves[0] if moves else None,
                     tuple(moves[1:]),
                 )
@@ -118,6 +119,7 @@ class Autoadmin:
                 await self._write(*self._unwritten.popitem())
 
     async def _write(self, name: str, report: MembersAre) -> None:
+        """Try once to record a group's members. Its leader repeats the report until the catalogue has them."""
         group = self._groups.get(catalogue.GROUP)
         if group is None or not self.leads():
             return

@@ -26,6 +26,7 @@ SLICE_ROWS = 250
 SLICE_BYTES = 256 * 1024
 TAIL_ENTRIES = 2000
 TAIL_BYTES = 1024 * 1024
+"""A step takes no further log entries once it has this many bytes of them, or ``TAIL_ENTRIES`` entries."""
 Bodies = dict[Position, bytes | None]
 """Row contents by (key hash, partition key, sort key). None deletes the row."""
 
@@ -38,7 +39,8 @@ def offer(items: ItemTable, parent: HostedGroup, child: Partition, progress: Cop
         progress = CopyProgress(applied, (child.start, b"", b""))
     bodies, lsn = tail(parent, progress.lsn)
     after, sliced_after = progress.after, None
-    # ``after`` is the last row copied, or None once all slices are done.
+    # ``after`` is the last row copied, or None once all slices are done. A slice shows the rows as of ``applied``, so
+    # it is added only once the entries reach that LSN. ``sliced_after`` tells the child where the slice begins.
     if after is not None and lsn == applied:
         rows = items.slice(parent.name, after, SLICE_ROWS, SLICE_BYTES)
         bodies |= {place_of(row): verified(row).body for row in rows if child.holds(row.hash)}
@@ -99,7 +101,10 @@ def to_log(items: ItemTable, child: HostedGroup, step: RowsToCopy) -> Bodies:
 
 
 async def log_rows(node: Host, group: HostedGroup, bodies: Mapping[Position, bytes | None], ballot: Ballot) -> bool:
-    """Write rows in one entry, if the replica still leads under ``ballot``. The locks keep a repair from undoing it."""
+    """Write rows in one log entry if the replica still leads under ``ballot``, and return True if it was accepted.
+
+    The rows are locked meanwhile, so that a concurrent repair by the scrub cannot write their old contents back.
+    """
     async with contextlib.AsyncExitStack() as stack:
         for _, *key in bodies:
             await stack.enter_async_context(group.requests.locks.held(ItemKey(*key)))
@@ -107,4 +112,5 @@ async def log_rows(node: Host, group: HostedGroup, bodies: Mapping[Position, byt
             return False
         at = node.wall_clock()
         payload = encode_changes([Change(*place, body, at) for place, body in bodies.items()])
+        # A child that is copying and a parent that is being sealed do not serve requests, but must write these rows.
         return isinstance(await group.propose(payload, must_serve=False), Accepted)

@@ -60,7 +60,9 @@ class _Sweep:
     after: ItemKey | None = None
     """The last key examined; None between passes."""
     earliest_expiry: float = math.inf
+    """The earliest expiry that the pass has seen, in UTC seconds."""
     rests_until: float = -math.inf
+    """When the next slice may be read, on the event loop's clock."""
 
 
 class Expiry:
@@ -74,7 +76,7 @@ class Expiry:
         self._has_ttl_tables = asyncio.Event()
 
     def take_routes(self, tables: Iterable[Table]) -> None:
-        """Start or stop sweeping."""
+        """Start or stop sweeping, depending on whether any of the current tables has a time to live."""
         if any(table.ttl_attribute for table in tables):
             self._has_ttl_tables.set()
         else:
@@ -140,6 +142,7 @@ class Expiry:
                 if cost_seconds >= REST_SECONDS:
                     break
         else:
+            # The whole slice was examined. If it was the last one, end the pass and rest.
             if not page.more:
                 sweep.after, cost_seconds = None, REST_SECONDS
         sweep.rests_until = now + cost_seconds

@@ -44,6 +44,7 @@ REFUSED_SECONDS = 5.0
 FLEET_SECONDS = 10.0
 """How long autoadmin's last broadcast is trusted. After that, every node counts as alive until it refuses a replica."""
 HEALED_SECONDS = (1, 2, 3, 4, 5, 6, 7, 8, 10, 15, 20, 30, 60, 120, 300, 600)
+"""The bucket bounds of the histograms of recovery times."""
 
 
 class HealingMetrics(Collector):
@@ -94,12 +95,14 @@ class _GroupProgress:
     """The state of one led group between two rounds. Times are the node's monotonic seconds."""
 
     learning: dict[str, Member] = field(default_factory=dict)
+    """By node, the learners: new replicas that receive the log but are not members yet."""
     lacking_since: float | None = None
     """Since when the group has had too few storage replicas."""
     degraded_since: float | None = None
     """Since when too few members have stored the log."""
     reported_at: float = float("-inf")
     action: healing.Action | None = None
+    """The last action, begun at ``acted_at``. It is not repeated within ``RETRY_SECONDS``."""
     acted_at: float = float("-inf")
 
 
@@ -214,6 +217,7 @@ class Healer:
             return fleet
         home = group.partition.replicas
         logs = len(health.members) - len(healing.bad(health, fleet, self._timeouts))
+        # Enough healthy members store the log, but too few store items, so the next replica is a storage replica.
         rebuilding = len(storage(health.members)) < healing.COPIES <= logs
         return {name: node for name, node in fleet.items() if name in home or not rebuilding}
 
@@ -225,6 +229,7 @@ class Healer:
         if lacking and progress.lacking_since is None:
             progress.lacking_since = at
         if state is GroupState.DEGRADED and progress.degraded_since is None:
+            # Count from the last contact with the lost member, so that the time to detect the loss is included.
             silent = [
                 peer.silent_seconds
                 for peer in health.peers.values()

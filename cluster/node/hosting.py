@@ -43,7 +43,7 @@ _DISK_REFUSES = "the disk refuses a new replica"
 BACKFILL_SECONDS = 60.0
 """A new replica joins after this long even without its indexes.
 
-A damaged item stops a backfill, and can only be repaired through the log.
+Otherwise it could wait forever: a damaged item stops an index's backfill, and can only be repaired through the log.
 """
 FORGOTTEN_SECONDS = 30.0
 """A replica that is not in the routes is dropped after this long without a message from a leader."""
@@ -114,7 +114,7 @@ class Replicas:
             partition=partition,
             replica=replica,
             evaluate=self._evaluate(group),
-            node=self._node,  # type: ignore[arg-type]  # a storage node is both
+            node=self._node,  # type: ignore[arg-type]  # the storage node is also a Host
             clock=self._clock,
             watch=self._watch,
         )
@@ -133,10 +133,12 @@ class Replicas:
         log, items = self._logs.pop(group, None), self._node.items
         applied, config = items.applied(group), items.config(group)
         if log is None:
+            # A new learner has no log yet. A replica that has applied entries must have had one, and has lost it.
             is_learner = bool(config.members) and self._node.name not in names(config.members)
             newcomer = self._learner_state(group, config) if is_learner and not applied else None
             return newcomer, applied > 0 or group in self._node.lost
-        # A log replica advances its applied LSN too, so only a stored fact shows that its items never arrived.
+        # A snapshot is needed if the item table has lost changes that the log cannot replay, or if a former log replica
+        # still waits for its items. Only a fact shows the latter, because a log replica advances its applied LSN too.
         if (log.misses(applied) and not items.fact(_log_only_fact(group))) or items.fact(_lacks_items_fact(group)):
             logger.warning("%s has lost items of %s: a snapshot is needed", self._node.name, group)
             self.rebuilding.add(group)
@@ -271,6 +273,7 @@ class Replicas:
         """Delete a replica. Nothing changes if the disk rejects the write."""
         for fact in (_log_only_fact(group), _born_fact(group), _lacks_items_fact(group)):
             self._node.items.set_fact(fact, 0)
+        # Leave the rows for a background sweep only under the newest data format: older releases may have no sweep.
         self._node.items.drop(group, lazily=self._hub.formats.writes == NEWEST)
         logger.info("%s drops %s", self._node.name, group)
         hosted = self.groups.pop(group)
@@ -304,6 +307,7 @@ class Replicas:
 
     async def _fetch(self, group: str, need: NeedSnapshot) -> None:
         node, hosted = self._node, self.groups[group]
+        # ``need.members`` is set only for a log replica, which wants no items unless it is being rebuilt.
         with_items = need.members is None or group in self.rebuilding
         try:
             snapshot = await fetch_snapshot(self._hub, node.name, need.source, group, items=with_items)
@@ -341,8 +345,8 @@ class Replicas:
                 return False
 
         def install() -> None:
-            # Store the LSN in the same transaction: after a restart, committed and superseded entries before it look
-            # alike.
+            # Store the snapshot's LSN in the same transaction. Recovery must ignore the log up to there, because it
+            # cannot tell which of those entries were committed and which were superseded.
             items.set_fact(snapshot_fact(group), lsn)
             items.install(group, chain(*slices), lsn, snapshot.config, after)
             if with_items:
@@ -354,11 +358,13 @@ class Replicas:
         """Wait for a new replica's indexes: it may lead as soon as it joins, and must then serve strong index reads."""
         until, indexes = self._clock() + BACKFILL_SECONDS, self._node.items.indexes
         while not hosted.replica.votes and self._clock() < until:
+            # A backfill has no cursor once it is complete.
             if all(build.cursor is None for build in indexes.builds() if build.group == hosted.name):
                 return
             await asyncio.sleep(SLICE_SECONDS)
 
     def _needs_snapshot(self, hosted: HostedGroup, lsn: int, *, with_items: bool) -> bool:
+        # The snapshot is useless if the replica was dropped, or if entries are missing between it and the log.
         if self.groups.get(hosted.name) is not hosted or lsn < hosted.replica.first_lsn - 1:
             return False
         # A replica without items can use a snapshot that its log has passed, because it replays the later entries.

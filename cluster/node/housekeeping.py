@@ -21,7 +21,7 @@ logger = logging.getLogger("cluster")
 COMMIT_SECONDS = 1.0
 HOUSEKEEPING_SECONDS = 5.0
 COMPACT_BYTES = 8 * 1024 * 1024
-"""The write-ahead log (WAL) is compacted once it exceeds both this size and twice its size after the last time."""
+"""The write-ahead log (WAL) is compacted once it exceeds both this size and twice its last compacted size."""
 TEACHING_ENTRIES = 100_000
 """The extra entries that a leader keeps for a new replica, which needs all that follow its snapshot."""
 CHECKPOINT_PAGES = 2048
@@ -48,6 +48,7 @@ class Housekeeping:
         self._name, self._items, self._log, self._keeping = name, items, log, keeping
         self._groups, self._archive, self._is_paused = groups, archive, resting
         self._durable: dict[str, int] = {}
+        """By group, the LSN up to which the item table is known to be fsynced."""
         self._compacted_size = 0
         self._truncated = 0
         """The sum of the LSNs up to which the last compaction truncated the groups' logs."""
@@ -62,7 +63,7 @@ class Housekeeping:
         while True:
             await asyncio.sleep(COMMIT_SECONDS)
             if not self._is_paused():
-                self._keeping.attempt(self._items.sweep)
+                self._keeping.attempt(self._items.sweep)  # deletes some rows of dropped replicas
                 self._keeping.commit()
 
     async def _sync_and_compact(self) -> None:
@@ -84,7 +85,10 @@ class Housekeeping:
                 await self._compact(keep_after)
 
     def _truncatable_lsn(self, group: str) -> int:
-        """Return the LSN up to which a group's entries can be dropped: durable in the table, archived, and old."""
+        """Return the LSN up to which a group's entries can be dropped.
+
+        They must be durable in the item table, and archived if there is an archive. The latest are kept for followers.
+        """
         durable = self._durable.get(group, 0)
         if self._groups[group].replica.teaches and not (self._archive and self._archive.is_tight):
             durable -= TEACHING_ENTRIES
@@ -93,7 +97,7 @@ class Housekeeping:
         return max(0, durable - backlog.KEEP_ENTRIES)
 
     def _worth_compacting(self, truncatable: int) -> bool:
-        """Return True if the log has grown, or if its budget is tight and some of it has been archived."""
+        """Return True if the log has grown, or if its budget is tight and more can be dropped than last time."""
         if self._log.size > max(COMPACT_BYTES, 2 * self._compacted_size):
             return True
         return self._archive is not None and self._archive.is_tight and truncatable > self._truncated

@@ -49,6 +49,8 @@ class IndexActivation:
         ready = set.intersection(*by_partition)
         indexes = tuple(replace(index, status="ACTIVE") if index.id in ready else index for index in table.indexes)
         if indexes != table.indexes:
+            # This node leads the catalogue, so it asks itself. Clearing ``updated_at`` ends the table's UPDATING
+            # status. If the write fails, the next poll repeats it.
             await redefine(self._hub, self._node, [self._node], table, replace(table, indexes=indexes, updated_at=None))
 
     async def _complete_on_majority(self, table: Table, partition: Partition) -> set[str]:
@@ -57,6 +59,7 @@ class IndexActivation:
         return {index.id for index in table.indexes if 2 * sum(index.id in ids for ids in answers) > len(answers)}
 
     async def _complete_on_node(self, node: str, group: str) -> set[str]:
+        """Return the ids of the indexes that a replica has backfilled. It reports sizes only for those."""
         with contextlib.suppress(Unreachable, NoAnswer):
             answer = await self._hub.ask(self._node, node, WhatIndexes(group), timeout_seconds=ASK_SECONDS)
             if isinstance(answer, IndexesAre):

@@ -115,6 +115,7 @@ class StorageNode:
         self.metrics = NodeMetrics(settings.name, settings.zone, self.views)
         self.capacity = NodeCapacity(settings.admission, settings.configured_tables)
         self.paused = False
+        """True while an injected fault freezes the node."""
         self._outgoing = Outgoing(settings.name, hub)
         self._barrier = ReadBarrier(settings.name, hub)
         self._routes_version = -1
@@ -127,7 +128,7 @@ class StorageNode:
         self.keeping = TableMaintenance(settings.name, items=self.items, log=self.log, disk=disk)
         self.lost = recovery.lost_among(self.items.groups())
         """Groups that may have lost Paxos promises or log entries to disk damage."""
-        wal.settle(self.lost)
+        wal.settle(self.lost)  # records the loss in the log, so that a restart does not forget it
         self.replicas = Replicas(
             self,
             hub=hub,
@@ -207,6 +208,7 @@ class StorageNode:
         self._hub.attach(self.name, self, at_once=self.answered_at_once, begin=self.begin)
         try:
             async with asyncio.TaskGroup() as tasks:
+                # ``keeping.fall`` raises TableDamaged once the item table is condemned, which ends all tasks.
                 for work in (
                     self.log.run, self._tick, self._follow_routes, self.keeping.fall,
                     self._housekeeping.run, self._transactions.run, self._expiry.run, self._activation.run,
@@ -258,7 +260,7 @@ class StorageNode:
     def _live_group(self, name: str) -> HostedGroup | None:
         """Return this node's replica of a group, or None if it has none or an injected fault has taken it down."""
         group = self.groups.get(name)
-        if group is None or self._faults.quiet:
+        if group is None or self._faults.quiet:  # quiet: no fault is injected
             return group
         return None if self._faults.replica_down(self.name, group.table.name, group.partition.id) else group
 
@@ -335,6 +337,7 @@ class StorageNode:
         return await self._serve_item_request(group, body, deadline)
 
     def _not_hosted(self, body: ItemRequest | FetchSnapshot) -> Body:
+        """Answer for a group that is not here. Unless it was split, a request that needs no leader is refused."""
         if (redirect := self._splitter.redirect(body.group)) is not None:
             return redirect
         if isinstance(body, FetchSnapshot) or not getattr(body, "strong", True):
@@ -357,6 +360,7 @@ class StorageNode:
         return index_sizes(self.items, name)
 
     def _routes(self, known: int) -> Body:
+        """Return the catalogue's version, with its tables unless the sender has that version (``known``) already."""
         replica = self.groups.get(catalogue.GROUP)
         if replica is None or replica.kept is not Kept.ITEMS or not replica.replica.votes:
             # A log replica, or one whose items are still to come, would say that there are no tables, and be believed.

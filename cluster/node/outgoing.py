@@ -32,7 +32,7 @@ class Outgoing:
         self._now[to].append((group, message))
 
     def hurry(self) -> None:
-        """Stop waiting for more messages, and send those that are queued."""
+        """Send all queued messages now, including the deferred commit notices. The node calls this on every tick."""
         for to, later in self._later.items():
             if later:
                 self._now[to] += later.items()

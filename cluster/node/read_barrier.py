@@ -66,12 +66,14 @@ class ReadBarrier:
 
         def on_outcome(outcome: Outcome) -> None:
             if released not in self._waiting or isinstance(outcome, NoAnswer):
-                return
+                return  # the read is over, or will time out below
             if isinstance(outcome, CommittedIs):
+                # Wait only for entries that are committed, and that were here when the read arrived.
                 self._waiting[released] = group, min(last, outcome.committed.committed)
                 group.receive(leader, outcome.committed)
                 self.applied()
             else:
+                # The leader is unreachable or no longer leads, so the read goes ahead.
                 released.set()
 
         self._waiting[released] = group, last

@@ -25,5 +25,6 @@ async def redefine(hub: Hub, sender: str, replicas: Sequence[str], expected: Tab
             if not isinstance(answer, NotLeader):
                 return isinstance(answer, Written)
             if answer.leader is not None and answer.leader not in nodes:
+                # The leader is not among ``replicas``. Extending the list makes this loop try it too.
                 nodes.append(answer.leader)
     return False

@@ -103,11 +103,14 @@ class SplitPlanner:
         if weights.total() > self._config.partition_bytes:
             cut = by_weight(weights)
             await self.decide(group, Cause.SIZE, cut if isinstance(cut, NoSplit) else start + cut * width)
-        elif after is not None:
+        elif after is not None:  # at least one slice was read
             self._small_at[group] = lsn
 
     async def decide(self, group: HostedGroup, cause: Cause, point: int | NoSplit) -> None:
-        """Plan a split at ``point`` unless something forbids it; count and log the decision."""
+        """Plan a split unless something forbids it, and count and log the decision.
+
+        ``point`` is the key hash at which the second child begins, or the reason why no such hash was found.
+        """
         if not _may_split(group):
             return
         refusal = point if isinstance(point, NoSplit) else await self._plan(group, point)
@@ -116,6 +119,7 @@ class SplitPlanner:
         logger.info("%s: %s exceeds its limit of %s: %s", self._node.name, group.name, cause, decision)
 
     async def _plan(self, group: HostedGroup, point: int) -> NoSplit | None:
+        """Write the plan to the catalogue. Return None on success, and otherwise the reason for not splitting."""
         table, parent = group.table, group.partition
         if not self._config.enabled:
             return NoSplit.DISABLED
@@ -127,6 +131,7 @@ class SplitPlanner:
         placed = placement.place(len(lineage.HALVES), zones, self._fleet(), others)
         if placed is None:
             return NoSplit.ZONE_UNAVAILABLE
+        # Placement falls back on other zones if one has no healthy node. A split is put off instead.
         for child in placed:
             wanted_zones = set(child.zones[: len(child.replicas)])
             if {zone_of(node) for node in child.replicas} != wanted_zones:

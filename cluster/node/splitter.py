@@ -34,9 +34,9 @@ logger = logging.getLogger("cluster")
 ASK_SECONDS = 1.5
 RETRY_SECONDS = 0.25
 SLICE_SECONDS = 0.05
-"""The pause after each batch of rows, which leaves the event loop and the disk to customers."""
+"""The shortest pause after a batch of rows, which leaves the event loop and the disk to customers."""
 COPY_BYTES_PER_SECOND = 512 * 1024
-"""The limit for one child.
+"""The rate at which one child may copy rows. The pause after a large batch is lengthened to keep to it.
 
 Logs, tables and the archive write each byte many times, so a faster copy can fill the disk's queue until requests time
 out.
@@ -69,7 +69,7 @@ class Splitter:
         self._has_splits = asyncio.Event()
         self._busy: set[str] = set()
         self._waiting: WeakKeyDictionary[HostedGroup, dict[str, float]] = WeakKeyDictionary()
-        """By parent: until when each child waits."""
+        """By parent and child id, the time until which a child that has caught up waits for its sibling."""
 
     def take_routes(self, tables: Sequence[Table]) -> None:
         """Record the current table definitions, and start or stop working on splits."""
@@ -91,6 +91,8 @@ class Splitter:
         async with asyncio.TaskGroup() as tasks:
             while await self._has_splits.wait():
                 for name, group in self._groups.items():
+                    # "Open" means open for requests. Only a group that is closed to them has work to do here: a child
+                    # that is filling, or a parent that is sealed.
                     if name not in self._busy and self._leads(group) and not group.cutover.is_open():
                         self._busy.add(name)
                         tasks.create_task(self._advance(group))
@@ -113,7 +115,7 @@ class Splitter:
     # --- a child --------------------------------------------------------------------------------------------------------
 
     async def _fill(self, child: HostedGroup) -> bool:
-        """Copy one step; False when that failed."""
+        """Fetch the next rows from the parent, and write them to the child's log. Return False if that fails."""
         node, table, ballot = self._node, child.table, child.replica.ballot
         parent = lineage.parent_of(table, child.partition)
         if parent is None or node.log.full or node.sheds_writes():
@@ -123,6 +125,7 @@ class Splitter:
         step = (await self._leaders.ask(table, parent, request)).body
         if not isinstance(step, RowsToCopy) or not child.leads():
             return False
+        # The copied rows may include transactions' prepared writes, so drop the child's cached index of those.
         child.requests.forget(split=True)
         changed = step.final or step.progress != progress
         rows = copying.to_log(node.items, child, step) if changed else {}
@@ -131,6 +134,8 @@ class Splitter:
         if step.final:
             logger.info("%s: %s has its parent's rows and serves", node.name, child.name)
         elif step.sliced_after is not None or not changed:
+            # The step held a batch of stored rows (``sliced_after`` is where it began), or nothing new, so pause. A
+            # step with only log entries gets no pause, so that the child can catch up with the parent's writes.
             size = min(copying.SLICE_BYTES, sum(len(body or b"") for body in rows.values()))
             await asyncio.sleep(max(SLICE_SECONDS, size / COPY_BYTES_PER_SECOND))
         return True
@@ -163,16 +168,18 @@ class Splitter:
 
     async def _seal(self, parent: HostedGroup) -> None:
         """Write the seal to the parent's log. Requests are held back first, so that no write follows it."""
+        # While ``clear`` is True, requests skip the check of the stage. Reset it, so that they notice the sealing.
         parent.cutover.sealing, parent.cutover.clear = True, False
         seal = {split_rows.place(parent.partition.start, split_rows.SEALED): split_rows.SEALED}
         if await copying.log_rows(self._node, parent, seal, parent.replica.ballot):
             logger.info("%s has sealed %s", self._node.name, parent.name)
             self._node.metrics.splits.labels(parent.table.name).inc()
+            # The children take over the transactions' prepared writes, so wake the reads that wait for them here.
             parent.requests.forget(split=True)
         parent.cutover.sealing = False
 
     async def _publish_or_retire(self, parent: HostedGroup) -> None:
-        """Route to the children. Later, when they and the archive have everything, have the parent dropped."""
+        """Publish the children or, if that is done, retire the parent once they are filled and its log is archived."""
         table, parent_id = parent.table, parent.partition.id
         successors = lineage.successors(table, parent_id)
         if not successors and lineage.planned(table, parent_id):

@@ -43,7 +43,7 @@ class TransactionRecovery:
         self._busy: set[str] = set()
 
     def look(self) -> None:
-        """Start a round for each group that may need one."""
+        """Queue a round of recovery for each serving group that may hold intents or records."""
         for name, group in self._groups.items():
             if not group.requests.participant.rows.empty and name not in self._busy and group.serves():
                 self._busy.add(name)
@@ -59,6 +59,7 @@ class TransactionRecovery:
         return next((table for table in self.tables if table.name == name), None)
 
     async def _round(self, group: HostedGroup) -> None:
+        """Delete expired records if the group is of the internal table of records, or else resolve overdue intents."""
         with self._handling_errors(group):
             if group.serves() and group.table.id == records.TABLE.id:
                 expired = group.requests.participant.rows.older_than(records.TOKEN_SECONDS)[:EXPIRED_AT_ONCE]
