@@ -1,8 +1,9 @@
 """Replay archived log entries into a *reference*: a group's rows as of a log sequence number (LSN) or a time (pure).
 
-The scrub compares live replicas with the reference, and a restore writes it back. A point in time is always a prefix of
-the log, which ends before the first change with a later timestamp. So a leader whose clock ran ahead can hide writes,
-but never mixes two states of the table.
+The scrub (the periodic search for damaged rows) compares live replicas with the reference. A restore writes it back.
+
+A replay up to a time stops at the first change with a later timestamp. If a leader's clock ran ahead, it stops early
+and misses some writes, but the result is still a state that the group really had.
 """
 
 from collections.abc import Iterable
@@ -41,7 +42,7 @@ class Reference:
 
     group: str
     place: Place | None = None
-    """The partition that they belong to."""
+    """The partition that the rows belong to, or None until something has been read."""
     lsn: int = 0
     at: float = 0.0
     """The time of the latest change in UTC seconds, or 0.0 if there is none."""

@@ -60,6 +60,7 @@ async def read_table(
     if name not in tables:
         known = ", ".join(sorted(tables)) or "no table"
         raise NotArchived(f"the archive has no table '{name}' at that time; it has: {known}")
+    # Start from the children of any split in progress: they may have taken writes before the catalogue routed to them.
     table = msgspec.structs.replace(tables[name], partitions=lineage.leaves(tables[name]), unrouted=())
     references = []
     for partition in table.partitions:
@@ -81,6 +82,7 @@ async def _read_partition(
     parent = lineage.parent_id(partition.id)
     if parent is not None and not _is_opened(reference):
         return await _read_partition(store, table, msgspec.structs.replace(partition, id=parent), worker, until)
+    # Rows that were read from a parent include those of its other child.
     reference.rows = {place: row for place, row in reference.rows.items() if partition.holds(row.hash)}
     return reference
 

@@ -1,9 +1,9 @@
 """The archive in S3, or anything that speaks its protocol (shell).
 
-``If-None-Match: *`` makes a put conditional: of two replicas that seal the same entries one wins. ``ChecksumSHA256`` is verified
-by the store on put and by the client on get. Needs boto3 (the extra ``s3``).
+``If-None-Match: *`` makes a put conditional: if two replicas write the same key, only the first succeeds.
+``ChecksumSHA256`` is verified by the store on put and by the client on get. Needs boto3 (the extra ``s3``).
 
-S3 has supported that header on PUT since August 2024. Older compatible stores reject it (501), or ignore it and
+S3 has supported ``If-None-Match`` on PUT since August 2024. Older compatible stores reject it (501), or ignore it and
 overwrite the object. So each store is tested with :data:`PROBE` before the first put.
 https://docs.aws.amazon.com/AmazonS3/latest/userguide/conditional-writes.html
 """
@@ -119,6 +119,7 @@ class S3Store:
         await self._do(lambda: self._client.delete_object(Bucket=self._bucket, Key=self._prefix + key))
 
     async def _do(self, work: Callable[[], T], *, nothing_when: frozenset[str] = frozenset()) -> T | None:
+        """Run a boto3 call in a thread. Return None if it fails with one of the error codes in ``nothing_when``."""
         from botocore.exceptions import BotoCoreError, ClientError  # noqa: PLC0415
 
         try:

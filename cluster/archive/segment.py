@@ -36,7 +36,7 @@ class Place(msgspec.Struct, frozen=True, kw_only=True):
     end: int
 
     def holds(self, position: int) -> bool:
-        """Return True if a position of the ring belongs to the partition."""
+        """Return True if a position of the ring belongs to the partition. The last partition includes its end."""
         return self.start <= position < self.end or position == self.end == RING_END
 
 
@@ -60,8 +60,11 @@ class Segment(msgspec.Struct, frozen=True, kw_only=True):
 class Manifest(msgspec.Struct, frozen=True, kw_only=True):
     """A description of a segment or snapshot.
 
-    ``first_at`` and ``last_at`` are the UTC seconds of its first and last change, if any. For a snapshot, ``last_at``
-    is the latest change up to its LSN. ``members`` comes from the last membership change in the segment.
+    ``kind`` is ``wal`` (write-ahead log) for a segment, or ``snapshot``. ``first`` and ``last`` are LSNs, ``count`` is
+    the number of entries or rows, and ``size`` is in bytes.
+
+    ``first_at`` and ``last_at`` are the UTC seconds of its earliest and latest change, if any. For a snapshot,
+    ``last_at`` is the latest change up to its LSN. ``members`` comes from the last membership change in the segment.
     """
 
     format: int = FORMAT
@@ -105,7 +108,7 @@ def changed_at(entry: Entry) -> float | None:
     changes = records.changes_of(entry.payload)
     if not changes:
         return None
-    return changes[-1].at or None
+    return changes[-1].at or None  # 0.0 means that the time is unknown
 
 
 def check(place: Place, entries: Sequence[Entry]) -> None:
@@ -149,7 +152,7 @@ def span_of(data: bytes) -> tuple[int, int]:
 def is_made_of(data: bytes, place: Place, entries: Sequence[Entry]) -> bool:
     """Return True if ``data`` equals the encoding of these local entries, in which case it need not be decoded.
 
-    False does not prove a mismatch: replicas may hold the same entries with different ballots.
+    False does not prove a mismatch: replicas may hold the same entries with different ballots (leaders' terms).
     """
     return bool(entries) and _sealed(place, entries) == data
 

@@ -45,7 +45,7 @@ def encode(snapshot: Snapshot) -> bytes:
 
 
 def decode(data: bytes, *, group: str, key: str | None = None) -> Snapshot:
-    """Decode and check a snapshot. Raises :class:`Damage` that names ``key``."""
+    """Decode and check a snapshot. Raises :class:`Damage` that names ``key``, the object's name in the archive."""
     try:
         return _decode(data, group)
     except Damage as damage:

@@ -57,12 +57,14 @@ class Snapshots:
         base = await self._last_snapshot_before(store, found, horizon)
         if base is None:
             return 0
+        # A restore to the start of the retention period begins at the snapshot ``base``, so only older objects go.
         gone = expired(found, base, await names(store, f"{group}/"))
         for name in gone:
             await store.delete(name)
         return len(gone)
 
     async def _last_snapshot_before(self, store: ObjectStore, found: Inventory, horizon: float) -> int | None:
+        """Return the LSN of the newest snapshot with no change after ``horizon`` (UTC seconds), if there is one."""
         for lsn in reversed(found.snapshots):
             manifest = await read_manifest(store, snapshot_key(found.group, lsn))
             if manifest is not None and (manifest.last_at or 0.0) <= horizon:

@@ -1,8 +1,14 @@
 """Names and addresses of everything in a region, computed from the configuration (pure).
 
-``many`` loopback: zone *i*, router *j* → 127.0.i.j; storage node *j* → 127.0.i.(10+j); the zone itself → 127.0.i.100.
-``single`` loopback: everything on 127.0.0.1 with a port of its own: port + 100·i + 10·j; clients learn router ports from SRV records.
-Region *r* (from 0) has 127.r.x.x, or ports that are 4,000·r higher. The ports of its name server are always that much higher.
+Regions *r* are numbered from 0. Zones *i*, and the routers and storage nodes *j* of a zone, are numbered from 1.
+
+On a host with many loopback addresses, a router is at 127.r.i.j, a storage node at 127.r.i.(10+j), and the zone's own
+process at 127.r.i.100.
+
+On a host with a single one, everything is at 127.0.0.1, and 4,000·r + 100·i + 10·j is added to each configured port
+(*j* is 0 for the zone's process). Clients learn the routers' ports from SRV records.
+
+In both cases the DNS server is at 127.0.0.1, and 4,000·r is added to its ports.
 """
 
 import hashlib
@@ -65,7 +71,7 @@ class Zone:
     routers: tuple[Router, ...]
     nodes: tuple[Node, ...]
     memds: str  # the name of the zone's in-memory metadata service
-    transport: Address
+    transport: Address  # where other zones connect
     admin: Address
 
     @property
@@ -92,7 +98,7 @@ class Topology:
     endpoint_hosts: dict[str, str]
     dns: Address
     dns_admin: Address
-    single: bool
+    single: bool  # True if everything shares 127.0.0.1 and differs only by port
 
     @property
     def routers(self) -> tuple[Router, ...]:
@@ -130,6 +136,7 @@ def build(config: ClusterConfig, *, single: bool) -> Topology:
 
     def address(zone: int, member: int, port: int) -> Address:
         if single:
+            # ``member`` is the last byte that the address would otherwise have. Recover *j* from it.
             number = member % _NODE_OFFSET if member < _ZONE_MEMBER else 0
             return Address("127.0.0.1", port + shift + 100 * zone + 10 * number)
         return Address(f"127.{region}.{zone}.{member}", port)
@@ -164,7 +171,7 @@ def gateways(config: ClusterConfig, *, single: bool) -> Topology:
     """Build the topology of the gateways, which carry the traffic between regions.
 
     Each zone of each region appears as a zone named ``REGION/ZONE``, without routers or storage nodes. Its gateway has
-    the same name, and is stored in the ``memds`` field.
+    the same name. :class:`Zone` has no field for a gateway, so ``memds`` holds the name, which makes it a component.
     """
     zones = []
     for region in config.region_names:

@@ -25,8 +25,10 @@ class Cause(StrEnum):
 class Limit(msgspec.Struct, frozen=True, array_like=True):
     """The settings of a token bucket for the reads or writes of a table, or of its global ``index``.
 
-    The rate, in capacity units a second, starts at ``initial`` and can grow to ``most``. A request that is throttled at
-    ``most`` is given ``cause`` as the reason. Changed settings make a new bucket, with a full burst.
+    ``index`` is empty for the table itself. The rate, in capacity units a second, starts at ``initial``, and for an
+    on-demand table can grow to ``most``. A request that is throttled at ``most`` is given ``cause`` as the reason.
+
+    Unused units are saved for ``burst_seconds``. Changed settings make a new bucket, which starts full.
     """
 
     table_id: str

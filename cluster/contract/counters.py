@@ -23,7 +23,7 @@ class Count:
 
 
 class Counts(Collector):
-    """A counter with labels; ``name`` without ``_total``."""
+    """A counter with labels. ``name`` is given without the suffix ``_total``, and ``about`` is the help text."""
 
     def __init__(self, name: str, about: str, labels: Sequence[str]) -> None:
         self._name, self._about, self._labels = name, about, labels
@@ -51,7 +51,11 @@ class Counts(Collector):
 
 
 class Times:
-    """One series of a histogram. ``bounds``: upper ends of its buckets in seconds; one more holds what is longer."""
+    """One series of a histogram.
+
+    ``bounds`` are the buckets' upper ends in seconds, and an extra bucket counts longer durations. ``seconds`` is the
+    sum of all durations.
+    """
 
     __slots__ = ("bounds", "buckets", "seconds")
 

@@ -9,7 +9,10 @@ from collections.abc import Callable, Iterable
 from cluster.contract.store import ErrorKind, StoreError
 
 OLDEST = 2
-"""Every supported version reads this format. Format 3 adds only a local SQLite index, which older versions keep up to date too."""
+"""The format that every supported version reads.
+
+Format 3 needs no agreement: it adds only a local SQLite index, which older versions keep up to date too.
+"""
 NEWEST = 4
 """The newest format.
 
@@ -26,7 +29,7 @@ _OLDEST_MESSAGES = frozenset((
 
 
 class ZoneBehind(StoreError):
-    """A feature has to wait for a zone. Customers see this message, because it names the remedy."""
+    """A feature cannot be used until a zone is started or upgraded. Customers see the message, which says so."""
 
 
 class Formats:
@@ -45,7 +48,7 @@ class Formats:
         mark: Callable[[int], None] = lambda _format: None,
     ) -> None:
         self.reads, self.writes, self._mark = reads, writes, mark
-        self.announce: Callable[[str], object] = lambda _zone: None
+        self.announce: Callable[[str], object] = lambda _zone: None  # the transport replaces this
         self._others = tuple(others)
         self.behind = set(self._others)
         """Zones that ran an older version when they were last connected, or were never connected."""
@@ -61,7 +64,10 @@ class Formats:
         return True
 
     def older_reads(self, body: object) -> bool:
-        """Return True if a zone with an older version can read this message."""
+        """Return True if a zone with an older version can read this message.
+
+        Once this zone writes the newest format, even a message of an old type may carry data in that format.
+        """
         return self.writes < NEWEST and (body is None or type(body).__name__ in _OLDEST_MESSAGES)
 
     def require(self, feature: str) -> None:

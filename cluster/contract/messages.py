@@ -5,6 +5,7 @@ A one-way message may be lost. A request gets one response or a transport error;
 bytes, so that only the router decodes them.
 
 * A ``group`` is the replication group of one partition, and an LSN is a sequence number in its log.
+  ``config_lsn`` is the LSN at which the group's members last changed.
 * The *ring* is the range of the partition keys' hashes.
 * The *catalogue* is the internal table that holds each table's definition and *routes*: its partitions and their nodes.
 * *Autoadmin* is the control plane, which watches the nodes and moves replicas.
@@ -52,7 +53,7 @@ class Replicate(Payload, frozen=True):
 
 
 class RoutesChanged(Payload, frozen=True):
-    """The catalogue may have changed: ask for the routes now and not at the next second."""
+    """The catalogue may have changed, so the receiver should fetch the routes without waiting for its next poll."""
 
 
 class TableNow(Payload, frozen=True):
@@ -113,9 +114,10 @@ class MembersAre(Payload, frozen=True):
 
 
 class ReadItem(Payload, frozen=True):
-    """One item; ``strong``: only from the leader under its lease. Answered by :class:`ItemIs`.
+    """Read one item. Answered by :class:`ItemIs`.
 
-    ``position``: the key's place on the ring, if the sender has already computed it.
+    Only a leader that holds its lease may answer a ``strong`` read. ``position`` is the key's hash, if the sender has
+    already computed it.
     """
 
     group: str
@@ -159,7 +161,7 @@ class ReadPage(Payload, frozen=True, kw_only=True):
 
 
 class CountItems(Payload, frozen=True):
-    """Count a slice of a partition. Answered by :class:`Counted`."""
+    """Count the next slice of a partition's items, after the key ``after``. Answered by :class:`Counted`."""
 
     group: str
     after: ItemKey | None
@@ -203,8 +205,8 @@ class WriteItem(Payload, frozen=True):
 class FetchSnapshot(Payload, frozen=True):
     """A part of a partition, for a replica that is too far behind.
 
-    ``after`` is the last row's position; without ``items`` only the members
-    are asked for. Answered by :class:`SnapshotPart`.
+    ``after`` is the position of the last row received so far. If ``items`` is False, only the group's members are
+    requested. Answered by :class:`SnapshotPart`.
     """
 
     group: str
@@ -227,9 +229,10 @@ class HostReplica(Payload, frozen=True):
 
 
 class WhatDigest(Payload, frozen=True):
-    """A request for the digest of a replica's rows at the scrub marker ``lsn``, to compare it with other replicas.
+    """A request for the digest of a replica's rows as of ``lsn``, to compare it with other replicas.
 
-    With ``anew``, a replica that has applied exactly up to ``lsn`` computes it now. Answered by :class:`DigestIs`.
+    A replica normally computes its digest when it applies a scrub's marker entry in the log. With ``anew``, a replica
+    that has applied exactly up to ``lsn`` computes it now. Answered by :class:`DigestIs`.
     """
 
     group: str
@@ -238,7 +241,7 @@ class WhatDigest(Payload, frozen=True):
 
 
 class WhatPrints(Payload, frozen=True):
-    """A request for the fingerprints of a bucket's current rows after a position. Answered by :class:`PrintsAre`."""
+    """A request for the fingerprints of the current rows in a :class:`Bucket`. Answered by :class:`PrintsAre`."""
 
     group: str
     bucket: int
@@ -246,7 +249,10 @@ class WhatPrints(Payload, frozen=True):
 
 
 class WhatRow(Payload, frozen=True):
-    """The row at ``place`` as it is stored, once everything up to ``at_least`` is applied (or time is up). Answered by :class:`RowIs`."""
+    """A request for the row at ``place``, even if it is damaged. Answered by :class:`RowIs`.
+
+    The replica first waits, for a limited time, until it has applied its log up to the LSN ``at_least``.
+    """
 
     group: str
     place: Position
@@ -266,13 +272,16 @@ class CommittedIs(Payload, frozen=True):
 
 
 class WhatRoutes(Payload, frozen=True):
-    """All tables, unless the receiver's version is ``known``. Answered by :class:`Routes`."""
+    """A request for all tables, unless the catalogue is still at version ``known``. Answered by :class:`Routes`."""
 
     known: int
 
 
 class LookUp(Payload, frozen=True):
-    """A router to MemDS: a table's name for each request that hit or missed the cache. Answered by :class:`LookedUp`."""
+    """From a router to MemDS: the table's name for each recent request. Answered by :class:`LookedUp`.
+
+    Requests that hit the router's cache can be sent too, so that the load on MemDS does not jump when caches are cold.
+    """
 
     hits: list[str]
     misses: list[str]
@@ -351,7 +360,11 @@ class IndexesAre(Payload, frozen=True):
 
 
 class Written(Payload, frozen=True):
-    """The write is committed; the item before and after, if the request asked for them."""
+    """The write is committed.
+
+    ``old`` and ``new`` are the item before and after, if the request asked for them. ``updated`` names the top-level
+    attributes that an update touched.
+    """
 
     old: bytes | None
     new: bytes | None
@@ -428,14 +441,14 @@ class PrintsAre(Payload, frozen=True):
 
 
 class RowIs(Payload, frozen=True):
-    """The row that is stored as of ``applied``, sound or not; None: there is none."""
+    """The stored row, damaged or not, or None if there is none. ``applied`` is the replica's last applied LSN."""
 
     row: Row | None
     applied: int
 
 
 class Routes(Payload, frozen=True):
-    """The catalogue at ``version``; ``tables`` is None when the sender knows this version already."""
+    """The catalogue at ``version``. ``tables`` is None if the requester already has this version."""
 
     version: int
     tables: tuple[Table, ...] | None
@@ -495,7 +508,7 @@ class RowsToCopy(Payload, frozen=True):
 
 
 class WhetherFilled(Payload, frozen=True):
-    """From a sealed parent to a successor. Answered by :class:`Filled` or :class:`NotLeader`."""
+    """A sealed parent asks a successor if it has all its rows. Answered by :class:`Filled` or :class:`NotLeader`."""
 
     group: str
 
@@ -511,7 +524,10 @@ SplitRequest = WhatToCopy | WhetherFilled
 
 
 class BeginTransaction(Payload, frozen=True):
-    """Start an attempt, unless the token has committed. Answered by :class:`TransactionIs`."""
+    """Start an attempt, unless one with this idempotency token has committed. Answered by :class:`TransactionIs`.
+
+    ``fingerprint`` is a hash of the request. It tells a retry from a different request that reuses the token.
+    """
 
     group: str
     token: str
@@ -553,7 +569,10 @@ class IntentsPrepared(Payload, frozen=True):
 
 
 class FinishIntents(Payload, frozen=True):
-    """Remove the attempt's intents at ``positions``, and apply those whose stamp is ``committed``. Answered by :class:`Written`."""
+    """Remove the attempt's intents at the ring ``positions``. Answered by :class:`Written`.
+
+    An intent's write is applied only if its stamp is listed in ``committed``.
+    """
 
     group: str
     attempt: Attempt

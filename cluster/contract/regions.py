@@ -16,7 +16,7 @@ from cluster.contract.store import ItemKey
 
 
 class Version(msgspec.Struct, frozen=True, order=True, array_like=True):
-    """A hybrid timestamp; the region breaks ties. In a strong table it is also a ballot."""
+    """A write's timestamp, with the region to break ties. In a strong table it also serves as a Paxos ballot."""
 
     microseconds: int = 0
     region: str = ""
@@ -27,7 +27,11 @@ class Version(msgspec.Struct, frozen=True, order=True, array_like=True):
 
 
 class Stamp(msgspec.Struct, frozen=True, array_like=True):
-    """An item's version and the checksum of its body. ``writes``: in a strong table, the ballots of its latest writes."""
+    """An item's version and the checksum of its body.
+
+    In a strong table, ``writes`` lists the ballots of the item's latest writes. An interrupted proposer looks for its
+    own ballot there, so that it does not repeat a write that another proposer has finished for it.
+    """
 
     version: Version = Version()
     checksum: int = 0
@@ -68,7 +72,11 @@ class Merge(_Step, frozen=True):
 
 
 class Shipped(_Step, frozen=True):
-    """``region`` has stored ``version``, which was the newest here at ``at`` (UTC seconds)."""
+    """Record that ``region`` has stored ``version``. The region that sent the copy runs this step on itself.
+
+    The item leaves the sender's outbox for ``region``, unless it has changed since. In that case it stays, and counts
+    as waiting since ``at``, when the confirmed copy was read for sending (UTC seconds).
+    """
 
     region: str
     version: Version
@@ -99,7 +107,14 @@ Step = Merge | Shipped | Compare | Peek | Prepare | Accept
 
 
 class Result(msgspec.Struct, frozen=True, array_like=True):
-    """The result of a step. ``version`` is the highest ballot seen, or the answer to :class:`Compare`."""
+    """The result of a step.
+
+    ``ok`` is False if the copy in a Merge is damaged, if Compare finds the stored copy damaged, or if the ballot of a
+    Prepare or Accept is too low. Peek and Shipped always succeed.
+
+    Peek and a successful Prepare return the ``stored`` copy and the ``accepted`` proposal. For these and for a rejected
+    step, ``version`` is the highest ballot promised or stored before the step. For Compare it is the stored version.
+    """
 
     ok: bool = True
     version: Version = Version()
@@ -108,7 +123,7 @@ class Result(msgspec.Struct, frozen=True, array_like=True):
 
 
 Results = tuple[Result | None, ...]
-"""One for each step. None: it may or may not have been carried out."""
+"""One result for each step. None means that the step may or may not have been carried out."""
 
 
 class Regions(Protocol):

@@ -20,7 +20,7 @@ Segment = tuple[int, int]
 """The first and the last position of a part of the ring."""
 WHOLE_RING: Segment = (0, 2**64 - 1)
 Sizes = dict[str, tuple[int, int]]
-"""Items and bytes, by the id of an index; "" stands for the table."""
+"""The number of items and their bytes, by the id of an index. The key "" stands for the table itself."""
 
 
 class KeyAttribute(msgspec.Struct, frozen=True):
@@ -51,9 +51,10 @@ class Partition(msgspec.Struct, frozen=True):
 
 
 class Index(msgspec.Struct, frozen=True, kw_only=True):
-    """A secondary index. ``id`` tells it from an earlier one of the same name; ``status``: CREATING or ACTIVE.
+    """A secondary index. ``id`` tells it from an earlier one of the same name, and ``status`` is CREATING or ACTIVE.
 
-    ``projection``: ALL, KEYS_ONLY or INCLUDE (with ``included``). Pairs of units are reads and writes.
+    ``projection`` is ALL, KEYS_ONLY or INCLUDE, which adds the attributes in ``included``. ``on_demand_limits`` and
+    ``warm_units`` are DynamoDB's OnDemandThroughput and WarmThroughput, each as (read units, write units).
     """
 
     name: str
@@ -93,7 +94,11 @@ class TableOptions(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True
 
 
 class Replication(msgspec.Struct, frozen=True):
-    """The regions of a global table. ``regions`` includes ``region``, which is this one, and the witness."""
+    """The regions of a global table.
+
+    ``regions`` includes the local ``region`` and any ``witness``, which votes on writes but does not serve the table.
+    ``strong`` is True if the table is strongly consistent across regions.
+    """
 
     region: str
     regions: tuple[str, ...]
@@ -201,7 +206,8 @@ class Bounds(msgspec.Struct, frozen=True, kw_only=True):
 class IndexRange(msgspec.Struct, frozen=True, kw_only=True):
     """The keys ``[lower, upper)`` of a secondary index (``cluster.indexes.keys``), and how to read them.
 
-    ``partition_key``: the table's, if all items share it. ``whole``: the table's items instead of their projections.
+    ``partition_key`` is set if all items in the range have that partition key in the table. If ``whole`` is True, the
+    read returns complete items instead of only the attributes that the index projects.
     """
 
     lower: bytes
@@ -220,7 +226,10 @@ class IndexRange(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Via(msgspec.Struct, frozen=True, kw_only=True, gc=False):
-    """The storage node and partition that responded, for ``x-replica`` and ``x-partition``; None if none was reached."""
+    """The storage node and partition that responded, or None for both if none was reached.
+
+    They are reported in the response headers ``x-replica`` and ``x-partition``.
+    """
 
     node: str | None = None
     partition: str | None = None
@@ -326,7 +335,11 @@ class Store(Protocol):
         ...
 
     async def delete_table(self, name: str) -> Table:
-        """Delete it; raises NO_SUCH_TABLE, TABLE_EXISTS unless it is ACTIVE, or :class:`InvalidWrite` if it is protected."""
+        """Delete the table.
+
+        Raises NO_SUCH_TABLE if it is missing, TABLE_EXISTS if it is still being created or updated, and
+        :class:`InvalidWrite` if it is protected against deletion.
+        """
         ...
 
     async def read(self, table: Table, key: ItemKey, *, strong: bool) -> ReadAnswer:
@@ -352,7 +365,7 @@ class Store(Protocol):
     ) -> RangeAnswer:
         """Return items of ``segment`` in ring order, after ``after``.
 
-        A node of an older version adds others of its partition.
+        A node of an older version ignores ``segment``, so the answer may include items outside it.
         """
         ...
 
@@ -369,7 +382,11 @@ class Store(Protocol):
         ...
 
     async def transact_write(self, actions: Sequence[Action], token: str, fingerprint: bytes) -> TransactionAnswer:
-        """Apply all actions or none, once for each token; raises TransactionCancelled, :class:`InvalidWrite` or :class:`StoreError`."""
+        """Apply all actions or none, at most once for each idempotency ``token``.
+
+        ``fingerprint`` is a hash of the request, which tells a retry from a different request with the same token.
+        Raises TransactionCancelled, :class:`InvalidWrite` or :class:`StoreError`.
+        """
         ...
 
     async def transact_read(self, items: Sequence[tuple[Table, ItemKey]]) -> list[ReadAnswer]:

@@ -23,7 +23,11 @@ class Attempt(msgspec.Struct, frozen=True, array_like=True):
 
 
 class Vote(msgspec.Struct, frozen=True, array_like=True):
-    """A prepared action: where its intent is, the intent's stamp, and the item's size in bytes."""
+    """The record of a prepared action.
+
+    The table and ``position``, the hash of the item's partition key, locate its intent. ``stamp`` identifies the
+    prepare that made the intent, and ``size`` is the item's size in bytes.
+    """
 
     table: str
     table_id: str
@@ -43,7 +47,7 @@ class Reason(msgspec.Struct, frozen=True, array_like=True):
     item: bytes | None = None
 
 
-NO_REASON = Reason("None")
+NO_REASON = Reason("None")  # DynamoDB's code for an action that did not cause the cancellation
 CONFLICT = Reason("TransactionConflict", "Transaction is ongoing for the item")
 THROTTLED = Reason("ThrottlingError", "Throughput exceeds the current capacity of your table or index")
 

@@ -22,7 +22,10 @@ _Groups = Mapping[str, Partition]
 
 
 def next_moves(tables: Sequence[Table], fleet: Mapping[str, FleetNode], before: Sequence[Move] = ()) -> list[Move]:
-    """Return the moves to make now: replicas first, then leaders. Unfinished moves from ``before`` have priority."""
+    """Return the moves to make now. Leaders move only when no replica needs to.
+
+    ``before`` is the previous result. Its replica moves go first if they are still useful, since they may have begun.
+    """
     groups = {catalogue.group_of(table, leaf): leaf for table in tables for leaf in lineage.leaves(table)}
     load = Counter(node for partition in groups.values() for node in partition.replicas)
     moves = list(_unfinished_moves(groups, load))
@@ -53,7 +56,10 @@ def _unfinished_moves(groups: _Groups, load: Mapping[str, int]) -> Iterator[Move
 
 
 def _replica_moves(groups: _Groups, load: Mapping[str, int], healthy: Sequence[str]) -> list[Move]:
-    """Return moves within a zone, largest difference first. Followers precede leaders, which must hand over."""
+    """Return moves within a zone, largest difference in load first.
+
+    On a tie, followers move first, because a leader would also have to hand over its leadership.
+    """
     ranked = sorted(
         (load[target] - load[source], partition.replicas[0] == source, group, source, target)
         for group, partition in groups.items()

@@ -38,7 +38,7 @@ CREATE_SECONDS = 15.0
 After that the table can be deleted, even if the router never reported back.
 """
 UPDATE_SECONDS = 1.0
-"""A table is UPDATING for one polling interval of the routes."""
+"""How long a table stays UPDATING. It equals the interval at which the catalogue is polled for changes."""
 _ATTRIBUTE = "table"
 _CREATING_SINCE = "creating_since"
 
@@ -99,6 +99,7 @@ def redefinition(expected: Table, changed: Table) -> WriteRequest:
     A leader of an older release treats any unknown operation as a deletion. So this is a CreateTable with ``completed``
     set to None, which such a leader safely refuses.
     """
+    # The stored status is always ACTIVE (see ``table_at``), and ``before`` must equal what is stored.
     before = msgspec.structs.replace(expected, status="ACTIVE")
     after = msgspec.structs.replace(changed, status="ACTIVE", version=expected.version + 1)
     parameters = {"completed": None, "expected": msgspec.to_builtins(before), "changed": msgspec.to_builtins(after)}
@@ -130,12 +131,17 @@ def with_members(table: Table, group: str, members: Members, epoch: int) -> Tabl
         else partition
         for partition in table.hosted
     )
+    # ``hosted`` lists the routed partitions first, then the unrouted ones of a split in progress.
     routed = len(table.partitions)
     return msgspec.structs.replace(table, partitions=changed[:routed], unrouted=changed[routed:])
 
 
 def _preferred_zones(partition: Partition, members: Members) -> tuple[str, ...]:
-    """Return the zones in the members' order, which a leader move changes, or the old order if the zones differ."""
+    """Return the zones in order of preference for the leader.
+
+    They follow the order of ``members``, so that a move of the leader is recorded. If a zone is missing or doubled, as
+    happens during healing, the old order is kept.
+    """
     before = partition.zones or tuple(zone_of(node) for node in partition.replicas)
     now = tuple(zone_of(node) for node in storage(members))
     return now if sorted(now) == sorted(before) else before
@@ -230,7 +236,11 @@ def table_in(item: dict[str, Any]) -> Table:
 
 
 def table_at(item: Item, at: float) -> Table:
-    """Return the table with its status at a time. The stored status is always ACTIVE, so a router that dies leaves no table stuck."""
+    """Return the table with its status at ``at`` (UTC seconds).
+
+    The stored status is always ACTIVE. CREATING and UPDATING are derived from timestamps and expire, so a router that
+    dies leaves no table stuck. A timestamp far in the future, from a skewed clock, also counts as expired.
+    """
     table = table_in(item)
     if _CREATING_SINCE in item and abs(at - item[_CREATING_SINCE]) < CREATE_SECONDS:
         return msgspec.structs.replace(table, status="CREATING")
@@ -242,7 +252,8 @@ def table_at(item: Item, at: float) -> Table:
 def missing(config: ClusterConfig, existing: Iterable[Table], *, at: float, nonce: str) -> list[Table]:
     """Return tables that the configuration wants from the start and the catalogue does not hold yet.
 
-    Their partitions go to all nodes, also to those that are not up yet.
+    Their partitions go to all nodes, also to those that are not up yet. ``nonce`` makes a table's id differ from that
+    of an earlier table with the same name.
     """
     tables = list(existing)
     names = {table.name for table in tables}

@@ -32,7 +32,7 @@ class _NodeHistory:
 
 
 class Fleet:
-    """The nodes' reports, and the health that follows from them. Times are the owner's monotonic seconds."""
+    """The nodes' reports, and the health that follows from them. Times are the caller's monotonic seconds."""
 
     def __init__(self) -> None:
         self._seen: dict[str, _NodeHistory] = {}

@@ -28,7 +28,7 @@ def visible(config: ClusterConfig, table: Table | None) -> Table | None:
 
 
 def is_replicated(config: ClusterConfig, table: Table | None) -> bool:
-    """Return True if the table is global in the configured way."""
+    """Return True if the table is global, and its stored replication settings match the current configuration."""
     return table is not None and table.replication is not None and table.replication == configured(config, table.name)
 
 

@@ -1,7 +1,8 @@
 """Decide how a leader replaces lost members: with a log replica in seconds, and a rebuilt one in minutes (pure).
 
-DynamoDB (Elhemali et al., USENIX ATC 2022, §3, §5): when a storage replica is unhealthy, the leader adds a log replica, which needs only
-the recent log; the storage replica, items and all, is rebuilt afterwards. One change at a time; the order of the rules is below.
+A *storage replica* holds the log and the items. When one fails, the leader first adds a *log replica*, which is quick
+because it needs only the recent log, and rebuilds the storage replica afterwards. The members change one at a time.
+DynamoDB does the same (Elhemali et al., USENIX ATC 2022, §3, §5).
 
 A new replica starts as a *learner*, which receives the log but does not vote. The *fleet* is all storage nodes, and
 *autoadmin* is the control plane, which requests moves to balance them. Start reading at :func:`decide`.
@@ -109,7 +110,10 @@ Action = Teach | Forget | Change | Yield
 
 
 def bad(health: Health, fleet: Mapping[str, FleetNode], patience: HealingTimeouts) -> list[str]:
-    """Return the members to replace: those that are silent, have lost data, or are on a slow node."""
+    """Return the members to replace: those that are silent, have lost data, or are on a slow node.
+
+    The leader is never among them, because it is not in ``health.peers``. A slow leader hands over first.
+    """
     found = []
     for member in health.members:
         peer = health.peers.get(member.node)
@@ -129,6 +133,7 @@ def state(health: Health, fleet: Mapping[str, FleetNode], patience: HealingTimeo
     healthy = [member for member in health.members if member.node not in failed]
     if len(healthy) < COPIES:
         return GroupState.DEGRADED
+    # The leader is not among its own peers, and always holds the items.
     holding = [
         member
         for member in healthy
@@ -149,10 +154,10 @@ class Situation:
     leader: str
     """The node that decides."""
     zones: Sequence[str]
-    """The group's order of preference."""
+    """The zones in order of preference for the group's leader."""
     health: Health
     learning: Mapping[str, Member]
-    """What the learners are to become."""
+    """The member that each learner is to become, by node."""
     fleet: Mapping[str, FleetNode]
     lacking_seconds: float
     """How long the group has had too few storage replicas."""
@@ -198,6 +203,7 @@ def _learner_action(situation: Situation, failed: list[str]) -> Action | None:
         if _has_failed(peer, situation.patience):
             return Forget(node, "the learner is gone")
         ready = peer.lag <= CAUGHT_UP_ENTRIES and (member.log_only or peer.holds_items)
+        # Require a recent reply, so as not to add a member that is about to count as dead.
         if ready and peer.silent_seconds < situation.patience.dead_after_seconds / 2:
             kind = "log replica" if member.log_only else "storage replica"
             return Change(with_member(situation.health.members, member, situation.zones), f"a {kind} has caught up")
@@ -234,7 +240,7 @@ def _member_action(situation: Situation, failed: list[str]) -> Action | None:
     learning = [situation.learning[node] for node in situation.health.learners if node in situation.learning]
     if len(healthy) < COPIES:
         if learning:
-            return None
+            return None  # a replacement is already catching up
         return _new_member(
             situation, healthy, log_only=True, reason="too few logs", anywhere=_is_loss_permanent(situation, failed)
         )
@@ -322,7 +328,10 @@ def _start_rebuild(situation: Situation, learning: Sequence[Member]) -> Action |
 
 
 def _is_loss_permanent(situation: Situation, failed: list[str]) -> bool:
-    """Return True if a member will not come back: its data is lost, it has long been silent, or none is left to wait for."""
+    """Return True if the group should stop waiting for a member to come back.
+
+    That is so if the member has already been removed, has lost its data, or is silent beyond ``zone_after_seconds``.
+    """
     if len(situation.health.members) < COPIES:
         return True
     peers = situation.health.peers

@@ -47,7 +47,10 @@ def rerouted(table: Table, partition_id: str, instead: Sequence[Partition]) -> T
 
 
 def plan(table: Table, parent: Partition, point: int, placed: Sequence[Partition]) -> Table:
-    """Add two unrouted children on the nodes of ``placed``. The second begins at the ring position ``point``."""
+    """Add two unrouted children. The second begins at the ring position ``point``.
+
+    ``placed`` holds two new partitions whose nodes are already chosen. They get their ids and ranges here.
+    """
     halves = zip(placed, HALVES, (parent.start, point), (point, parent.end), strict=True)
     children = (replace(child, id=parent.id + half, start=start, end=end) for child, half, start, end in halves)
     return replace(table, unrouted=(*table.unrouted, *children))
@@ -60,5 +63,5 @@ def publish(table: Table, partition_id: str) -> Table:
 
 
 def retire(table: Table, partition_id: str) -> Table:
-    """Remove a parent that nobody needs any more."""
+    """Remove an unrouted parent, once its children have copied all its rows."""
     return replace(table, unrouted=tuple(other for other in table.unrouted if other.id != partition_id))

@@ -33,10 +33,13 @@ class _Load:
 def place(
     count: int, zones: Sequence[str], fleet: Mapping[str, FleetNode], tables: Iterable[Table] = ()
 ) -> tuple[Partition, ...] | None:
-    """Return ``count`` new partitions, each on three healthy nodes, in three zones if possible.
+    """Return ``count`` new partitions on healthy nodes, or None if too few nodes are healthy.
 
-    Return None if too few nodes are healthy. Preferred leaders rotate over the zones, and over each zone's nodes.
-    Within a zone, the node with the fewest replicas is chosen, counting those of the existing ``tables``.
+    Each gets three replicas, in three zones if possible. If ``fleet`` (all storage nodes) has fewer than three nodes,
+    all of them must be healthy, and each gets a replica.
+
+    A partition's first replica is its preferred leader. These rotate over the zones, and over each zone's nodes. Within
+    a zone, the node with the fewest replicas is chosen, counting those of the existing ``tables``.
     """
     healthy = [name for name, node in sorted(fleet.items()) if node.alive and not node.slow]
     if len(healthy) < min(COPIES, len(fleet)):

@@ -85,7 +85,11 @@ class Heat:
 
 
 def by_weight(weights: Mapping[int, int]) -> int | NoSplit:
-    """Return the first position of the upper half, midway between the two positions that divide the weight most evenly."""
+    """Return the split point that divides the weight most evenly, or SINGLE_KEY if one half would get too little.
+
+    ``weights`` gives the requests or bytes at each position. The point is the first position of the upper half, and
+    lies midway between two neighbouring positions of ``weights``.
+    """
     positions, total = sorted(weights), sum(weights.values())
     # For a cut after each position, the weight of the smaller half.
     smaller = [min(below, total - below) for below in accumulate(weights[position] for position in positions)]

@@ -21,7 +21,7 @@ class Withdrawal(BaseModel):
 
 @dataclasses.dataclass(slots=True)
 class DnsAdmin:
-    """Keeps the installed faults; the newest one for an endpoint wins."""
+    """The installed faults and withdrawn routers, and their API. The newest fault for an endpoint wins."""
 
     endpoints: frozenset[str]
     routers: frozenset[str]
@@ -74,7 +74,7 @@ class DnsAdmin:
         return web.json_response({"routers": sorted(self.withdrawn)})
 
     async def _withdraw(self, request: web.Request) -> web.Response:
-        """Replace the set of withdrawn routers. At most half may be withdrawn: an empty answer would be an outage."""
+        """Replace the set of withdrawn routers. At most half may be withdrawn, since the rest take all the load."""
         try:
             wanted = Withdrawal.model_validate_json(await request.read()).routers
         except ValidationError as error:

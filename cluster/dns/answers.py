@@ -23,7 +23,7 @@ from cluster.config.topology import Topology
 
 TTL_SECONDS = 1
 NOBODY = "127.0.250.1"
-"""An address at which nothing listens."""
+"""The address that the fault ``wrong`` returns. Nothing listens there."""
 _SRV_PREFIX = dns.name.Name((b"_https", b"_tcp"))
 
 
@@ -37,7 +37,7 @@ class DnsFault(StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class Target:
-    """A router in the DNS: its name, its address, its HTTPS port."""
+    """A router's DNS name, address and HTTPS port. ``router`` is its name in the topology, such as az1-router-1."""
 
     name: dns.name.Name
     address: str
@@ -61,7 +61,10 @@ class Directory:
         return self.endpoints.get(name)
 
     def exists(self, name: dns.name.Name) -> bool:
-        """Return True if there is a record at or below ``name``."""
+        """Return True if there is a record at or below ``name``.
+
+        A name that only has records below it must get an empty answer: NXDOMAIN would deny those records too.
+        """
         return name in self.existing
 
 
@@ -98,7 +101,7 @@ def answer(
     The ``withdrawn`` routers are left out, unless none would remain.
     """
     response = dns.message.make_response(query)
-    response.flags |= dns.flags.AA
+    response.flags |= dns.flags.AA  # "authoritative answer"
     if query.opcode() != dns.opcode.QUERY or len(query.question) != 1:
         response.set_rcode(dns.rcode.NOTIMP if query.opcode() != dns.opcode.QUERY else dns.rcode.FORMERR)
         return response
@@ -141,6 +144,7 @@ def _add_records(
         found = [NOBODY] if wrong else list(dict.fromkeys(target.address for target in rotated))
         _add(response.answer, question.name, "A", found)
     elif names.endpoint_of(name) is not None and kind in (dns.rdatatype.SRV, dns.rdatatype.ANY):
+        # An SRV record is priority, weight, port and host. All routers rank equally.
         _add(response.answer, question.name, "SRV", [f"0 1 {target.port} {target.name}" for target in rotated])
         for target in rotated:
             _add(response.additional, target.name, "A", [NOBODY if wrong else target.address])
@@ -157,6 +161,7 @@ def _add(section: list[dns.rrset.RRset], name: dns.name.Name, kind: str, values:
 
 
 def _soa(names: Directory) -> dns.rrset.RRset:
+    # The numbers are serial, refresh, retry, expire, and the time for which a negative answer may be cached.
     text = f"ns.{names.domain} hostmaster.{names.domain} 1 60 60 600 {TTL_SECONDS}"
     return dns.rrset.from_text(names.domain, TTL_SECONDS, "IN", "SOA", text)
 

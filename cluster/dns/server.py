@@ -57,6 +57,7 @@ class Responder:
         """Return the encoded response, or None if ``wire`` is not a query and is dropped."""
         admin = self.admin
         serving = (admin.routers - admin.withdrawn) or admin.routers
+        # ``turn`` rotates the addresses for round robin. It is part of the cache's key, so it must wrap around.
         turn = next(self._turns) % len(serving)
         query_id, query = wire[:2], wire[2:]
         try:
@@ -76,7 +77,7 @@ class Responder:
     ) -> tuple[str, bytes] | None:
         """Return the response's code and bytes. For caching, both messages lack their two-byte id (RFC 1035 §4.1.1)."""
         query = dns.message.from_wire(bytes(2) + asked, ignore_trailing=False)
-        if query.flags & dns.flags.QR:
+        if query.flags & dns.flags.QR:  # the message is itself a response
             return None
         response = answer(query, self._names, dict(faults), turn, withdrawn)
         return dns.rcode.to_text(response.rcode()), self._encoded(query, response, tcp=tcp)[2:]
@@ -85,6 +86,7 @@ class Responder:
         """Encode the response. If it is too big for UDP, drop the additional records, or else make the client use TCP."""
         if tcp:
             return response.to_wire(max_size=65535, want_shuffle=False)
+        # A client that uses EDNS states the largest UDP payload that it accepts. Without EDNS, ``edns`` is -1.
         room = min(max(query.payload, _PLAIN_UDP_BYTES), _MAX_UDP_BYTES) if query.edns >= 0 else _PLAIN_UDP_BYTES
         try:
             return response.to_wire(max_size=room, want_shuffle=False)
@@ -94,7 +96,7 @@ class Responder:
             return response.to_wire(max_size=room, want_shuffle=False)
         response.answer.clear()
         response.authority.clear()
-        response.flags |= dns.flags.TC
+        response.flags |= dns.flags.TC  # "truncated": the client should retry over TCP
         return response.to_wire(max_size=room, want_shuffle=False)
 
 
@@ -113,7 +115,7 @@ class _Udp(asyncio.DatagramProtocol):
 
 
 class _Tcp:
-    """Serves TCP connections, a few at a time."""
+    """Serves up to ``_TCP_CONNECTIONS`` connections at once, and closes any further ones."""
 
     def __init__(self, responder: Responder) -> None:
         self._responder = responder
@@ -139,6 +141,7 @@ class _Tcp:
             writer.close()
 
     async def _serve_query(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> bool:
+        """Answer one query, and return whether to keep the connection open."""
         (length,) = struct.unpack("!H", await reader.readexactly(2))
         if length > _MAX_TCP_QUERY_BYTES:
             self._responder.refused("too_large")

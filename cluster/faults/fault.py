@@ -1,8 +1,9 @@
 """Faults as values: what may be broken, where, and how (pure).
 
 The same value is applied live (by the supervisor, the zone processes, the DNS server, the canaries) and simulated.
-Whoever installs a fault can remove it. A fault names its place by exactly one of ``zone``, ``node``, ``router``,
-``canary``, ``endpoint``, or by ``from`` and ``to`` for the network.
+
+A fault's *place* is what it affects. It is named by exactly one of ``region``, ``zone``, ``node``, ``router``,
+``canary`` and ``endpoint``, or by ``from`` and ``to`` for the network. Some kinds, such as ``load``, have no place.
 """
 
 from enum import StrEnum
@@ -71,6 +72,7 @@ class Fault(BaseModel):
     source: str | RolePlace | None = Field(None, alias="from")
     target: str | RolePlace | None = Field(None, alias="to")
     one_way: bool = False
+    # Each description below begins with the kinds of fault that use the field.
     ms: float | None = Field(None, ge=0, description="delay; cold_cache: between two flushes, by default 1000")
     mode: Literal["constant", "bimodal"] | None = Field(None, description="metadata_cache")
     probability: float | None = Field(None, ge=0, le=1, description="drop, error, version")
@@ -94,11 +96,11 @@ class Fault(BaseModel):
 
     @property
     def is_regional(self) -> bool:
-        """True if the fault affects a whole region."""
+        """True if the fault powers off or crashes a whole region."""
         return "region" in places_of(self.kind) and not (self.zone or self.node or self.router)
 
     def to_json(self) -> dict[str, Any]:
-        """Return the fault as JSON for the process that applies it. That runs in its region, so ``region`` is omitted."""
+        """Return the fault as JSON, without ``region``: the process that applies it already runs in that region."""
         return self.model_dump(mode="json", by_alias=True, exclude_defaults=True, exclude={"region"})
 
     @model_validator(mode="after")

@@ -16,7 +16,10 @@ _UNHARMED = Fate()
 
 
 class FaultSet:
-    """The installed faults, by id. Lookups are cheap while there are none."""
+    """The installed faults, by id. Lookups are cheap while there are none.
+
+    ``zone_of`` maps each component's name to its zone, and ``chance`` returns a random number from 0 to 1.
+    """
 
     def __init__(
         self,
@@ -95,6 +98,7 @@ class FaultSet:
             named = self.concerns(fault, router) or fault.endpoint in (endpoint, "any")
             if named and self._fails_request(fault, router, operation, table):
                 return fault.status or _DEFAULT_ERROR_STATUS
+        # A version fault imitates a bad deployment, so it fails requests too.
         for fault in self._of(FaultKind.VERSION, router):
             if self._fails_request(fault, router, operation, table):
                 return fault.status or _DEFAULT_ERROR_STATUS
@@ -136,6 +140,7 @@ class FaultSet:
         faults = self._by_kind.get(FaultKind.ERROR)
         if not faults:
             return False
+        # An error fault that names a zone is applied by the zone's routers, in ``error_for``.
         return any(fault.node == node and self._fails_request(fault, node, operation, table) for fault in faults)
 
     def replica_down(self, node: str, table: str, partition: str) -> bool:

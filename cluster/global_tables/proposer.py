@@ -19,6 +19,7 @@ from cluster.contract.store import ErrorKind, ItemKey, Replication, StoreError
 T = TypeVar("T")
 MAJORITY = 2
 REMEMBERED_WRITES = 8
+"""How many ballots of its latest writes a copy lists."""
 ROUNDS = 3
 """After this many lost rounds, a write that has certainly had no effect fails as a conflict."""
 PEEKS = 3
@@ -46,7 +47,9 @@ class Proposer:
         needed: Version | None = None
         for _ in range(PEEKS):
             stored, newest = _newest(await self._majority(Peek(self._key)))
-            needed = needed or newest.version  # at least as new as all that was chosen before the read began
+            # The first poll sees a version at least as new as every write chosen before the read began. Later polls
+            # keep that target, so that the read does not wait for newer writes.
+            needed = needed or newest.version
             if stored.version >= needed:
                 return stored.body
             await asyncio.sleep(PAUSE_SECONDS)
@@ -58,14 +61,15 @@ class Proposer:
     ) -> T:
         """Change the item at most once. ``function`` maps the current item to the new item and an answer.
 
-        ``above`` is a ballot known to be in use. If ``yields``, report a conflict instead of retrying until the
-        deadline.
+        ``above`` is a ballot known to be in use. If ``yields`` is True and no write has been proposed after ``ROUNDS``
+        rounds, raise a conflict. Otherwise retry until the caller's deadline.
         """
         self._highest = above
         loop = asyncio.get_running_loop()
         proposed: dict[Version, T] = {}  # by ballot, the answer for each proposal that may have taken effect
         for rounds in itertools.count(1):
             began = loop.time()
+            # A conflict tells the client that nothing was written, so it cannot be reported after a proposal.
             must_finish = bool(proposed) or not yields
             ballot = self._ballot(urgency=rounds if must_finish else 0)
             if promises := await self._majority(Prepare(self._key, ballot)):
@@ -89,6 +93,7 @@ class Proposer:
                 break
             # The winner needs two round trips. Regions back off for different times, so as not to collide again.
             turn = (self._replication.regions.index(self._replication.region) + rounds) % len(self._replication.regions)
+            # A request whose write may have taken effect retries sooner, ahead of those that can still give up.
             rounds_to_wait = turn / 2 if proposed else 2 + turn
             round_seconds = max(PAUSE_SECONDS, loop.time() - began)
             await asyncio.sleep(rounds_to_wait * round_seconds)
@@ -124,6 +129,7 @@ class Proposer:
         """Store the chosen copy in this region, whose outbox ensures that every other region gets it."""
         merge = Merge(self._key, chosen, ships=True)
         results = await self._regions.ask(self._replication.region, self._table, [merge])
+        # None means that the outcome of the step is unknown.
         if results == (None,):
             raise StoreError(ErrorKind.TIMEOUT, "the regions have agreed, but this one could not store the item")
         # Sending it right away only saves the readers in other regions a wait.

@@ -5,10 +5,10 @@ position) as the item, an empty partition key, and a sort key that begins with a
 
 * ``V``: the item's *stamp*, with its version and checksum.
 * ``A``: its Paxos acceptor state, in a strong table.
-* ``0`` to ``4``: an *outbox* entry for the table's region of that index, with the time of the oldest unconfirmed write.
+* ``0`` to ``4``: an *outbox* entry for the table's region of that index, which may not have the latest write yet.
+  It holds the time of the oldest write that the region has not confirmed.
 
-Each destination thus has its own outbox. ``beside(kind, key)`` gives the place of an item's system row, and
-``item_beside`` gives the item's key back.
+``beside(kind, key)`` gives the place of an item's system row, and ``item_beside`` gives the item's key back.
 """
 
 from collections.abc import Callable
@@ -27,7 +27,7 @@ from cluster.storage.system_rows import beside, item_beside
 T = TypeVar("T")
 STAMP = b"V"
 ACCEPTOR = b"A"
-_OUTBOXES = b"01234"
+_OUTBOXES = b"01234"  # the configuration allows at most five regions
 Get = Callable[[int, ItemKey], bytes | None]
 """Reads the body of a row by its ring position and key, or returns None if there is no such row."""
 
