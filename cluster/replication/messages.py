@@ -48,7 +48,7 @@ class Message(msgspec.Struct, frozen=True, tag=True, array_like=True, gc=False):
 
 
 class Heartbeat(Message, frozen=True):
-    """The leader is here and asks for its lease to be renewed; ``sent_at`` is on the leader's own clock."""
+    """The leader asks to renew its lease. ``sent_at`` is on its own clock, and ``last`` is the last LSN in its log."""
 
     ballot: Ballot
     sent_at: float
@@ -64,9 +64,10 @@ class Committed(Message, frozen=True):
 
 
 class HeartbeatReply(Message, frozen=True):
-    """The lease is granted; ``sent_at`` is the heartbeat's, echoed. ``received``, ``stored``: see AcceptReply.
+    """A follower grants the lease, and echoes the heartbeat's ``sent_at``.
 
-    ``holds_items``: it could lead; a log replica cannot, nor one whose items are being rebuilt.
+    ``holds_items`` is False if the sender cannot lead, because it is a log replica or its items are being rebuilt.
+    :class:`AcceptReply` explains ``received``, ``stored`` and ``born``.
     """
 
     ballot: Ballot
@@ -80,7 +81,8 @@ class HeartbeatReply(Message, frozen=True):
 class Accept(Message, frozen=True):
     """Paxos phase 2a for consecutive entries, the first at ``first``.
 
-    Everything up to ``reproposed_to`` may have been chosen under an earlier ballot; above it no earlier ballot counts.
+    ``reproposed_to`` is the last LSN that the leader inherited from earlier leaders. None of their entries above it
+    was chosen, so the follower may drop those.
     """
 
     ballot: Ballot
@@ -113,7 +115,8 @@ class Outdated(Message, frozen=True):
 class LogGone(Message, frozen=True):
     """To a follower: the log that it needs is truncated; a snapshot up to ``committed`` is needed.
 
-    A log replica needs no items: it begins at ``first``, with ``members``. ``below``: the ballot of the entry before ``first``, if known.
+    A log replica needs no items: it skips to ``first``, where the leader's log begins, and adopts ``members``.
+    ``below`` is the ballot of the entry before ``first``, if known. A follower that holds that entry needs no snapshot.
     """
 
     ballot: Ballot
@@ -167,9 +170,10 @@ class Prepare(Message, frozen=True):
 
 
 class Promise(Message, frozen=True):
-    """Phase 1b: ``entries`` are all that the voter holds above the candidate's ``committed``; up to ``committed`` they are chosen.
+    """Phase 1b: a vote, with all the ``entries`` that the voter holds above the candidate's commit position.
 
-    The voter's lease grant has run out or was released: ``lease_remaining`` is 0.
+    ``committed`` is the voter's own commit position, so the entries up to it are final. ``lease_remaining`` is always
+    0, because a replica does not vote while it grants a lease to another leader.
     """
 
     ballot: Ballot
@@ -179,9 +183,13 @@ class Promise(Message, frozen=True):
 
 
 class Refusal(Message, frozen=True):
-    """No promise for ``ballot``; ``reason`` is ``lease``, ``higher_ballot``, ``behind``, or ``log_gone`` (a log replica's ``behind``).
+    """The voter refuses to promise ``ballot``, for one of the following reasons.
 
-    ``lease_remaining``: seconds until the voter is free again; ``healthy``: it hears a leader.
+    * ``lease``: it has granted a lease that lasts ``lease_remaining`` more seconds. ``healthy`` is True if it still
+      hears a leader.
+    * ``higher_ballot``: it has already promised the higher ballot ``promised``.
+    * ``behind``: the candidate lacks too much of the log, so the voter should lead instead.
+    * ``log_gone``: the candidate lacks too much of the log, but the voter cannot lead.
     """
 
     ballot: Ballot
@@ -284,7 +292,10 @@ class StopTeaching(msgspec.Struct, frozen=True, gc=False):
 
 
 class ChangeMembers(msgspec.Struct, frozen=True, gc=False):
-    """To a leader: the group shall consist of ``members``, which differ from today's by one; answered like a Propose."""
+    """To a leader: the group shall consist of ``members``, which differ from the current ones by one member.
+
+    It is answered like a Propose.
+    """
 
     proposal: int
     members: Members
@@ -366,8 +377,9 @@ class Accepted(msgspec.Struct, frozen=True, gc=False):
 class Rejected(msgspec.Struct, frozen=True, gc=False):
     """The proposal was not accepted here.
 
-    ``reason`` is ``not_leader``, ``waiting_for_lease``, ``handing_over``, ``overloaded``, ``invalid_change``, ``change_pending`` (these:
-    certainly not written) or ``outcome_unknown`` (leadership lost meanwhile).
+    If ``reason`` is ``outcome_unknown``, leadership was lost meanwhile, and the next leader may still commit it.
+    It was certainly not written after ``not_leader``, ``waiting_for_lease``, ``handing_over``, ``overloaded``,
+    ``invalid_change``, ``change_pending`` or ``splitting``. ``leader`` is the presumed leader, if any.
     """
 
     proposal: int

@@ -115,6 +115,7 @@ class Replica:
         # After a restart, the log may hold committed entries that the item table lacks.
         if state.applied < state.committed:
             state.commit(state.committed)
+        # The inputs that every write causes are tested first, for speed. ``_local`` handles the rest.
         if type(event) is Receive:
             self._receive(event, at)
         elif type(event) is Persisted:
@@ -123,7 +124,8 @@ class Replica:
             leading.propose_all(state, event, at)
         else:
             self._local(event, at)
-        # A successor named in a handover campaigns at once, without waiting for a Tick.
+        # A successor named in a handover has its election timer set to NEVER, which is minus infinity and so already
+        # due. It campaigns at once, without waiting for a Tick.
         if state.suspect_at == NEVER and state.role is FOLLOWER:
             campaigning.tick_follower(state, at)
         return state.effects
@@ -170,6 +172,7 @@ class Replica:
     def _persisted(self, token: int, at: float) -> None:
         """Do the work that was waiting for the disk writes up to ``token``."""
         state = self._state
+        # One acknowledgement covers all of a leader's entries that are on disk, so each leader gets only one.
         leaders_to_acknowledge: list[str] = []
         while state.waiting and state.waiting[0].token <= token:
             done = state.waiting.popleft()
@@ -201,6 +204,7 @@ class Replica:
             return max(at, min(campaign.ends_at, next_prepare))
         if not state.may_lead:
             return FOREVER
+        # A follower waits for the end of its poll of the peers (the canvass), or else for its election timer.
         return max(at, state.canvass.deadline if state.canvass else state.suspect_at)
 
     def may_serve_strong_read(self, at: float) -> bool:
@@ -241,7 +245,7 @@ class Replica:
 
     @property
     def members(self) -> Members:
-        """The members as of what is committed here."""
+        """The group's members, according to the latest change that this replica knows to be committed."""
         return self._state.membership
 
     @property

@@ -108,19 +108,24 @@ class State:
         else:
             self.adopt(members, 0)
         self.timing = timing
+        # A learner has never voted, so it has no promises that it could have forgotten.
         self.past = NO_PAST if recovered is None and self.votes else SOUND
         """Whether its saved state is absent, intact or lost."""
         self.role = FOLLOWER
         self.leader: str | None = None
         self.canvass: Canvass | None = None
+        """The poll in progress, in which a follower asks its peers whether they still hear the leader."""
         self.campaign: Campaign | None = None
+        """None unless this replica is a candidate."""
         self.effects: list[Effect] = []
         self.token = 0  # the serial number of the latest Append
         self.promise_token = 0
         """The token of the Append that wrote the latest promise."""
         self.waiting: deque[Waiting] = deque()
         self.leader_committed = 0
+        """The highest commit position that the current leader has announced. It may be beyond this log's end."""
         self.last_heard = NEVER
+        """When the leader was last heard."""
         self.snapshot_asked_at = NEVER
         self.snapshot_source = ""
         self.released = NO_BALLOT
@@ -131,6 +136,7 @@ class State:
         """Restore the log, the promise and the timers from what was found on disk."""
         base = max(recovered.applied, recovered.first_lsn - 1)
         entries = recovered.entries
+        # Everything up to ``base`` counts as applied. Keep the entries only if they connect to it without a gap.
         if not entries or entries[0].lsn > base + 1 or entries[-1].lsn < base:
             entries = ()
         first = entries[0].lsn if entries else base + 1
@@ -147,6 +153,7 @@ class State:
         # else for one whole lease period (Paxos Made Live §5.2).
         self.grant = Grant(self.promised, NEVER if self.past is NO_PAST else at + self.timing.grant_seconds)
         stagger = self.timing.stagger_seconds * self.rank
+        # A new group has no leader to wait for, so its preferred member starts the election at once.
         fresh = self.past is NO_PAST and self.rank == 0
         self.suspect_at = at if fresh else at + self.timing.silence_seconds + stagger
         """The election timer: when to poll the peers, unless the leader is heard first."""
@@ -201,7 +208,7 @@ class State:
     # --- effects ---------------------------------------------------------------------------------------------------------
 
     def send(self, to: str, message: Message) -> None:
-        """Send at once: nothing in ``message`` rests on what is not yet on disk."""
+        """Send at once. Use this only for a message that does not depend on an unfinished disk write."""
         self.effects.append(Send(to, message))
 
     def send_when_stored(self, to: str, message: Message) -> None:
@@ -212,7 +219,7 @@ class State:
             self.send(to, message)
 
     def send_when_promised(self, to: str, message: Message) -> None:
-        """Send when the promise is on disk; entries that are still on their way do not matter."""
+        """Send at once if the latest promise is on disk, and otherwise after the disk writes that are in progress."""
         if self.waiting and self.waiting[0].token <= self.promise_token:
             self.waiting.append(Waiting(self.token, 0, to, message))
         else:

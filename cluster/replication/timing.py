@@ -11,7 +11,9 @@ class Timing:
     missed_heartbeats: int = 3
     lease_seconds: float = 3.0
     drift_bound_seconds: float = 0.1
+    """The margin for clock drift: a leader's lease ends this much early, and a follower's grant this much late."""
     return_after_seconds: float = 10.0
+    """How long the group's preferred member must be fit to lead before leadership is handed back to it."""
 
     @property
     def silence_seconds(self) -> float:

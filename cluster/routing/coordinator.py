@@ -116,7 +116,8 @@ class Coordinator:
         try:
             committed = await self._decide(attempt, votes)
         except StoreError:
-            committed = await self._decide(attempt, votes)  # the record's next leader may know
+            # The decision may or may not be stored. Ask once more, in case the record's partition has a new leader.
+            committed = await self._decide(attempt, votes)
         await self.finish(attempt, votes, committed)
         if not committed:
             raise StoreError(ErrorKind.TIMEOUT, "the transaction took too long and was aborted", via=answer.via)
@@ -127,7 +128,10 @@ class Coordinator:
         await self.finish(attempt, held, await self._decide(attempt, None))
 
     async def finish(self, attempt: Attempt, held: Sequence[Vote], committed: Sequence[Vote]) -> bool:
-        """Apply the ``held`` intents that are ``committed``, and drop the others. True when all are gone, or their tables are."""
+        """Apply the ``held`` intents that are ``committed``, and drop the others.
+
+        Return True if none of them remains. An intent in a deleted table counts as gone.
+        """
         try:
             found = [(await self._table(vote.table, vote.table_id), vote.position) for vote in held]
         except StoreError:
@@ -159,13 +163,14 @@ class Coordinator:
         """
         shares, answers = await self._ask_all(places, lambda share: ReadTogether(share.group, _part(keys, share)))
         parts = list(zip(shares, _all_agree(shares, answers, ItemsTogether), strict=True))
+        # A single partition reads all its items at one moment, and needs no second round.
         if len(shares) > 1:
             checks = (
                 self._ask(share, ReadTogether(share.group, _part(keys, share), part.lsn)) for share, part in parts
             )
             try:
                 _all_agree(shares, await asyncio.gather(*checks), ItemsTogether)
-            except PartitionSplit:  # the parent's LSN means nothing to its children
+            except PartitionSplit:  # start again: the log position of the first round is void in the new partitions
                 return await self._read(places, keys)
         found = {
             number: ReadAnswer(item=item_in(body), via=answer.via)
@@ -175,9 +180,10 @@ class Coordinator:
         return [found[number] for number in range(len(keys))]
 
     async def _decide(self, attempt: Attempt, votes: tuple[Vote, ...] | None) -> tuple[Vote, ...]:
-        """Commit with ``votes``, abort if they are empty, or with None abort only if abandoned.
+        """Ask the transaction's record for a decision. Return the committed votes, or none if the attempt is aborted.
 
-        Return the committed votes.
+        Pass the ``votes`` to commit, or an empty tuple to abort. Recovery passes None, which aborts an undecided
+        attempt only if its coordinator has abandoned it.
         """
         answer = await self._ask_record_partition(
             attempt.token, lambda share: DecideTransaction(share.group, attempt, votes)
@@ -222,6 +228,7 @@ class Coordinator:
         return all_shares, all_answers
 
     async def _ask(self, share: _Share, request: ItemRequest) -> Answered:
+        """Ask one partition. A failure is returned as a refusal, so that the other partitions' answers are not lost."""
         try:
             return await self._ask_leader(share.table, share.partition, request)
         except PartitionSplit:

@@ -91,9 +91,10 @@ class FastPath:
         self._hub.ask_then(self._name, node, request, on_outcome, timeout_seconds=self._timeout_seconds)
 
     def _trusted(self, node: str | None, partition: Partition) -> str | None:
-        """Return the node, if it has the partition and has not failed to answer a moment ago."""
+        """Return the node, or None if it does not host the partition or has recently failed to answer."""
         if node is None or node not in partition.replicas:
             return None
+        # There are usually no suspects, and testing for that first saves reading the clock.
         return None if self._suspects.until and self._suspects.suspected(node, self._hub.time()) else node
 
     def _local_replica(self, partition: Partition) -> str | None:

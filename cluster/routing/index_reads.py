@@ -1,7 +1,8 @@
 """Reads a secondary index: asks the partitions at once, and merges their rows by key (shell).
 
-Each partition is asked for its share of the page, and again for twice as much when the merge has used that up. So a page moves a small
-multiple of its size, plus a few rows for each partition, whether its items are spread or all in one partition.
+Each partition indexes only its own items. It is asked for its share of the page, and again for twice as much when the
+merge has used that up. So the data fetched is a small multiple of the page's size, plus a few rows for each partition,
+whether the page's items are spread out or all in one partition.
 """
 
 import asyncio
@@ -41,7 +42,7 @@ class _Source:
         return (self.rows[0].key < other.rows[0].key) is self._wanted.forward
 
     async def fill(self, *, merged_rows: int = 0, merged_bytes: int = 0) -> None:
-        """Get the next rows, no more than the page still takes."""
+        """Fetch the next rows, at most as many as fit in a page that already has the merged rows and bytes."""
         limit = self._wanted.limit
         if limit is not None:
             limit = min(limit - merged_rows, int(limit * self._share) + SPARE_ROWS)
@@ -79,6 +80,7 @@ async def read_index(ask: Ask, table: Table, index: Index, wanted: IndexRange) -
         size += row.size
         if len(items) == wanted.limit or size >= PAGE_BYTES or refills == MAX_REFILLS:
             return RangeAnswer(items=tuple(items), more=bool(heap or source.rows or source.more), via=via)
+        # Refill before merging on, because this partition's next row may come before those of all the others.
         if not source.rows and source.more:
             refills += 1
             await source.fill(merged_rows=len(items), merged_bytes=size)

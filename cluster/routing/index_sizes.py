@@ -13,7 +13,11 @@ ASK_SECONDS = 0.3
 
 
 async def index_sizes(hub: Hub, router: str, table: Table, leaders: Mapping[str, str]) -> Sizes:
-    """Return items and bytes by index id. A partition counts when any of its replicas answers with a complete index."""
+    """Return the item count and the bytes of each index, by its id. ``leaders`` are the known leaders, by group.
+
+    A replica reports only the indexes that it has finished building. So each partition's replicas are asked in turn,
+    the leader first, and the first figure for each index is used. A partition without a figure adds nothing.
+    """
 
     async def sizes_of(partition: Partition) -> Sizes:
         group = catalogue.group_of(table, partition)

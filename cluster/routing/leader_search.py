@@ -50,6 +50,7 @@ def for_eventual_read(
 
 
 MAX_HINTS = 2
+"""The most hints that are followed in one round."""
 ROUND_PAUSE_SECONDS = 0.1
 SEARCH_SHARE = 0.4
 """The share of the request timeout after which a search gives up, and the client is told that there is no leader."""
@@ -64,9 +65,12 @@ class Search:
     believed: list[str] = field(default_factory=list)
     """The presumed leaders: the one that the router had cached, then each hint."""
     hints: int = 0
+    """The number of hints followed in this round."""
     tried: set[str] = field(default_factory=set)
     answered: set[str] = field(default_factory=set)
+    """The nodes that replied, in any round, that they are not the leader."""
     hinted: str | None = None
+    """The hint to try next, ahead of ``nodes``."""
 
     def next_node(self) -> str | None:
         """Return the next node to try, or None if all were tried in this round."""
@@ -88,12 +92,16 @@ class Search:
             self.hinted = hint
 
     def new_round(self, at: float) -> bool:
-        """Begin again with all nodes, unless it is time to give up."""
+        """Begin again with all nodes. Return False if there is no time left for another round."""
         self.tried.clear()
         self.hints = 0
         return at + ROUND_PAUSE_SECONDS < self.give_up_at
 
     def to_blame(self) -> str:
-        """Return the node to blame: the first presumed leader that was silent, else any silent node, else the last presumed leader."""
+        """Return the node that the error of a failed search names as its likely cause.
+
+        This is a node that never answered, preferably a presumed leader. If all answered, it is the last presumed
+        leader, or else the first node.
+        """
         silent = [node for node in (*self.believed, *self.nodes) if node not in self.answered]
         return next(iter(silent), None) or next(reversed(self.believed), self.nodes[0])

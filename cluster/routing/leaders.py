@@ -99,7 +99,10 @@ class Leaders:
     async def ask_node(
         self, node: str, partition: Partition, request: ItemRequest | SplitRequest, patience: float
     ) -> Answered:
-        """Ask one node; raises NotAsked or PartitionSplit (certainly not done) or StoreError (perhaps done)."""
+        """Send the request to one node, and wait up to ``patience`` seconds for its response.
+
+        Raises NotAsked or PartitionSplit if the request certainly did not run, and a plain StoreError if it may have.
+        """
         via = Via(node=node, partition=partition.id)
         try:
             body = await self._hub.ask(self._name, node, request, timeout_seconds=max(patience, 0.001))

@@ -45,7 +45,7 @@ class MemDs:
         self.lookups = Counts("store_memds_lookups", "Tables looked up for routers", ("cache",))
         self.batches = Counts("store_memds_batches", "Messages that carried those lookups", ())
         self.version = -1
-        """The catalogue's LSN as of this copy, or -1 before the first successful poll."""
+        """The catalogue's log position (LSN) as of this copy, or -1 before the first successful poll."""
 
     def on_message(self, sender: str, body: Body) -> None:  # noqa: ARG002 (any replica may nudge)
         """Poll at once when a replica reports that the catalogue has changed."""
@@ -53,7 +53,10 @@ class MemDs:
             self._routes_changed.set()
 
     def _look_up(self, body: Body) -> Body | None:
-        """Answer a router's batch of lookups. Its cache hits cost as much as its misses, which keeps the load constant."""
+        """Answer a router's batch of lookups, or return None to leave the request to :meth:`on_request`.
+
+        Routers also look up the tables that they have cached (``hits``), so that cold caches do not raise the load.
+        """
         if not isinstance(body, LookUp) or self.version < 0:
             return None
         self.batches.of().value += 1
@@ -86,7 +89,10 @@ class MemDs:
         return set(self._table_of)
 
     def groups_on(self, zone_of: Mapping[str, str], zone: str) -> set[str]:
-        """Return the replication groups that should have a replica in ``zone``."""
+        """Return the groups that requests are routed to and that have a storage replica in ``zone``.
+
+        Groups that are not routed to, such as the children of an unfinished split, are left out.
+        """
         return {
             group_of(table, partition)
             for table in self._table_of.values()
@@ -117,6 +123,7 @@ class MemDs:
                     return
 
     def _update_routes(self, routes: Routes) -> None:
+        # No tables are sent if nothing has changed. An older version comes from a replica that lags behind.
         if routes.tables is None or routes.version < self.version:
             return
         before, self._table_of = self._table_of, {table.name: table for table in routes.tables}

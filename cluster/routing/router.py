@@ -111,11 +111,14 @@ class RouterBack:
     # --- tables ---------------------------------------------------------------------------------------------------------
 
     async def table(self, name: str) -> Table | None:
-        """Return the table, or None if it does not exist. Raises UNAVAILABLE if no MemDS can answer."""
+        """Return the table, or None if it does not exist or this region does not serve it to clients.
+
+        Raises UNAVAILABLE if it is not cached and no metadata store (MemDS) can answer.
+        """
         return global_tables.visible(self._config, await self._tables.find(name))
 
     async def tables(self) -> list[str]:
-        """Return all table names, sorted."""
+        """Return the sorted names of the tables that clients can see. The table of transaction records is internal."""
         return sorted(
             table.name
             for table in await self._tables.all()
@@ -124,10 +127,13 @@ class RouterBack:
 
     async def create_table(self, table: Table) -> Table:
         """Add the table to the catalogue, whose leader places its partitions, and wait until each has a leader."""
+        # ``require`` refuses a feature while some zone runs an older release that could not read its data.
         if table.indexes:
             self._hub.formats.require("secondary indexes")
         if table.deletion_protection:
             self._hub.formats.require("deletion protection")
+        # The stored status is always ACTIVE. The table shows as CREATING until the second write below, or until
+        # CREATE_SECONDS have passed, so a router that dies in between leaves no table stuck.
         wanted = catalogue.creation(msgspec.structs.replace(table, status="ACTIVE"), self._config.default_partitions)
         answer = await self.write(self._catalogue, catalogue.item_key(table.name), wanted)
         assert answer.result.new is not None
@@ -159,7 +165,7 @@ class RouterBack:
         """Return the table as the catalogue's leader has it, or from the cache if that leader does not answer.
 
         A table that is older than ``catalogue.CREATE_SECONDS`` and was never changed always comes from the cache, so
-        probing it does not depend on the catalogue.
+        a monitor's DescribeTable does not depend on the catalogue. ``at`` is the current time in UTC epoch seconds.
         """
         cached = await self.table(name)
         if cached is not None and cached.version == 0 and at - cached.created_at > catalogue.CREATE_SECONDS:
@@ -279,6 +285,7 @@ class RouterBack:
         size = 0
         via = Via()
         for partition in table.partitions[table.partitions.index(first) :]:
+            # A segment is a range of key hashes. Skip the partitions that do not overlap it.
             if not lowest.start <= partition.start <= segment_end:
                 continue
             remaining = None if limit is None else limit - len(found)
@@ -363,6 +370,7 @@ class RouterBack:
             except StoreError as failed:
                 error = failed
                 continue
+            # Throttling is final. After any other refusal, the next replica may be able to serve the read.
             if isinstance(answer.body, Refused) and answer.body.kind != ErrorKind.THROTTLED:
                 error = StoreError(answer.body.kind, answer.body.message, via=answer.via)
                 continue

@@ -14,8 +14,10 @@ from cluster.control.catalogue import group_of
 from cluster.transport.hub import Hub, NoAnswer, Unreachable
 
 WAIT_SECONDS = 0.1
+"""How long a request waits for a new count before it gets the previous one."""
 ASK_SECONDS = 1.0
 SLICE_SECONDS = 0.01
+"""The pause between two slices of a partition's count, which leaves the node time for other requests."""
 REMEMBERED_TABLES = 4096
 
 
@@ -41,7 +43,7 @@ class TableSizes:
         self._counts: dict[str, _Count] = {}
 
     async def of(self, table: Table) -> Sizes:
-        """Return the latest complete count. One that is due starts now, and goes on in the background if it is slow."""
+        """Return the latest complete count, if any. Start a recount if one is due, but wait for it only briefly."""
         # Reinsert the entry, so that the least recently used table comes first and is evicted.
         count = self._counts[table.id] = self._counts.pop(table.id, _Count())
         if len(self._counts) > REMEMBERED_TABLES:
@@ -64,6 +66,7 @@ class TableSizes:
         count.due_at = self._hub.time() + reuse_seconds(items, size)
 
     async def _add_partition(self, sizes: Sizes, table: Table, partition: Partition) -> None:
+        """Add a partition to ``sizes``, slice by slice. If a replica fails, the next one continues the count."""
         after, nodes = None, list(partition.replicas)
         while nodes:
             request, answer = CountItems(group_of(table, partition), after), None

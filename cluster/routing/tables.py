@@ -1,7 +1,8 @@
 """A router's cache of table definitions, refreshed from MemDS, the metadata store (shell).
 
-Constant work: every request is one lookup at MemDS. Hits and misses travel in the same batches, and differ only in that a miss
-waits for the answer. So MemDS has the same load whether caches are warm or cold. A ``bimodal`` cache sends only its misses.
+In the ``constant`` mode, every request causes a lookup at MemDS, even if its table is cached. Hits and misses travel in
+the same batches, and only a miss waits for the answer. So MemDS has the same load whether caches are warm or cold.
+In the ``bimodal`` mode only misses are sent, so the load on MemDS jumps when the caches are emptied.
 """
 
 import asyncio
@@ -67,7 +68,7 @@ class TableCache:
         return self._cached.get(name)
 
     def hit(self, name: str) -> None:
-        """Look the table up in the background."""
+        """Look a cached table up in the background, if the mode is ``constant``. An injected fault may set the mode."""
         mode_fault = None if self._faults.quiet else self._faults.newest(FaultKind.METADATA_CACHE)
         if (mode_fault.mode if mode_fault else self._mode) == "constant":
             self._hits.append(name)
@@ -75,7 +76,7 @@ class TableCache:
                 self._schedule_batch()
 
     async def find(self, name: str) -> Table | None:
-        """Return the table, or None; raises UNAVAILABLE."""
+        """Return the table, or None if it does not exist. Raises UNAVAILABLE after a miss that no MemDS answers."""
         if not self._faults.quiet:
             self._flush_if_due()
         if (cached := self.known(name)) is not None:

@@ -19,6 +19,7 @@ class Finding:
     differ: tuple[str, ...]
     """The replicas that disagree with the majority, or all of them if there is no majority."""
     damaged: int
+    """The number of damaged rows in the bucket, summed over the replicas."""
 
 
 def compare(digests: Mapping[str, DigestIs]) -> tuple[Finding, ...]:

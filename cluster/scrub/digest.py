@@ -22,7 +22,7 @@ _HEAD = struct.Struct(">QIIqqI")
 
 
 def bucket_of(position: int) -> int:
-    """Return the bucket of a ring position."""
+    """Return the bucket of a key hash."""
     return position >> BUCKET_SHIFT
 
 
@@ -32,7 +32,7 @@ def before(bucket: int) -> Position | None:
 
 
 def is_sound(row: Row) -> bool:
-    """Return True if a row matches its checksum, and is where its key belongs."""
+    """Return True if a row matches its checksum, and is stored under the hash that its key should have."""
     expected = item_checksum(row.partition_key, row.sort_key, row.body, row.lsn)
     return expected == row.checksum and position_of(row.partition_key, row.sort_key) == row.hash
 

@@ -44,7 +44,9 @@ LOOK_SECONDS = 0.02
 ANSWER_SECONDS = 0.5
 """If a digest is not finished this long before the request's deadline, the reply says so."""
 ROW_ANSWER_SECONDS = 0.2
+"""A lagging replica stops waiting to catch up this long before the deadline, so that its row arrives in time."""
 PRINTS_BYTES = 256 * 1024
+"""The size of the rows that are read for one page of fingerprints."""
 
 
 @dataclass(slots=True)
@@ -100,6 +102,7 @@ class Digests:
         self._node, self._items, self._log, self._groups, self._condemn = node, items, log, groups, condemn
         self._newest: dict[str, _DigestJob] = {}
         self._readings: dict[_Reading, None] = {}
+        """The open snapshots. The dict serves as an ordered set."""
         self._closed = False
 
     # --- digests --------------------------------------------------------------------------------------------------------
@@ -152,6 +155,7 @@ class Digests:
         """Return the digest at the requested marker. ``until`` is the deadline, on the event loop's clock."""
         if not await self._wait_until_applied(question.group, question.lsn, until):
             return self._refused(question.group)
+        # ``anew`` means that the leader reuses an old marker. Read the rows again: they may have been damaged since.
         if question.anew and self._items.applied(question.group) == question.lsn:
             self.marked(question.group, question.lsn)
         job = self._newest.get(question.group)
@@ -197,6 +201,7 @@ class Digests:
             self._condemn(found.reason)
             return self._refused(question.group)
         rows, following = found
+        # The read may have run on into later buckets, in which case this bucket has no more pages.
         inside = [row for row in rows if bucket_of(row.hash) == question.bucket]
         return PrintsAre(tuple(map(print_of, inside)), more=following is not None and len(inside) == len(rows))
 

@@ -48,9 +48,11 @@ class IndexUpkeep:
             try:
                 self._rows.backfill(build)
             except CorruptItem as error:
+                # Report the damaged item for repair, and work on another build meanwhile.
                 self._node.scrub.met(build.group, error)
             else:
                 return PAUSE_SECONDS
+        # No backfill can advance, so delete a slice of the rows of dropped indexes.
         if self._rows.sweep():
             return PAUSE_SECONDS
         return RETRY_SECONDS if unfinished else None

@@ -49,7 +49,11 @@ FindReference = Callable[[HostedGroup, int], Awaitable[Reference | None]]
 
 
 class Repairer:
-    """Repairs rows for one node. It calls ``reference`` only if neither the replicas nor the log in memory decide."""
+    """Repairs rows for one node.
+
+    The constructor's ``reference`` is a function that builds a reference. That needs a download, so it is called only
+    if neither the replicas nor the log in memory decide. The methods' ``reference`` is one that the caller already has.
+    """
 
     def __init__(self, node: Host, replicas: Replicas, metrics: ScrubMetrics, reference: FindReference) -> None:
         self._node, self._replicas, self._metrics, self._reference = node, replicas, metrics, reference
@@ -80,9 +84,12 @@ class Repairer:
         replies = await self._replicas.rows(group, WhatRow(group.name, place, upto), ROW_SECONDS)
         current = {name: vote_of(reply.row) for name, reply in replies.items() if reply.applied >= upto}
         lagging = {name: vote_of(reply.row) for name, reply in replies.items() if reply.applied < upto}
+        # A lagging copy may be outdated. It counts only if it is intact, and has the LSN and checksum of a current but
+        # damaged copy. That shows that both come from the same write.
         votes = with_corroboration(current, lagging)
         settlement = settle(_with_archive(votes, group, place, reference, upto))
-        # Without a majority, let the leader's log vote in place of the archive, and only then download the archive.
+        # Without a majority, the leader's log votes in place of the archive, which is built from the same entries. The
+        # log is kept apart from the item table, so this does not count the leader's copy twice.
         if settlement.verdict is Verdict.UNDECIDED and (from_log := logged(group, place, upto)) is not None:
             settlement = settle({**votes, ARCHIVE: from_log})
         if settlement.verdict is Verdict.UNDECIDED and reference is None:
@@ -111,6 +118,7 @@ class Repairer:
     async def _rewrite(self, group: HostedGroup, place: Position, settlement: Settlement) -> RepairResult:
         if self._node.log.full or self._node.sheds_writes():
             return RepairResult.NOT_DONE
+        # ``must_serve=False`` allows the repair even while a split keeps the partition closed to clients.
         decision = await group.propose(self._payload(group, place, settlement.row), must_serve=False)
         if not isinstance(decision, Accepted):
             return RepairResult.NOT_DONE
@@ -163,11 +171,11 @@ def _with_archive(
 def _advance(group: HostedGroup, reference: Reference, upto: int) -> bool:
     """Apply the local log to the reference, and return whether it has reached ``upto``.
 
-    It may be further ahead. That does no harm, because only other keys can have changed since.
+    A concurrent repair may have advanced it further. That does no harm: this key is locked, so only others changed.
     """
     if reference.lsn < upto:
         try:
             reference.fold(group.replica.entries(reference.lsn + 1, upto))
-        except Damage:  # the log here begins later
+        except Damage:  # the local log no longer reaches back to the reference
             return False
     return reference.lsn >= upto

@@ -53,7 +53,7 @@ class Rounds:
         self.repairer = Repairer(node, replicas, metrics, self._reference_or_none)
 
     async def scrub(self, group: HostedGroup, *, with_archive: bool) -> GroupScrub | None:
-        """Compare, and repair what differs; None when this node cannot write the marker, or a repair, to the log."""
+        """Compare the replicas and repair what differs. Return None if the marker or a repair cannot be written."""
         started = self._clock()
         question = await self._mark(group)
         if question is None:
@@ -74,6 +74,7 @@ class Rounds:
             replicas=tuple(node for node in members if node in compared),
             complete=compared.issuperset(members) and len(members) > 1,
             reference=archive_status,
+            # A damaged archive counts as one more mismatch.
             mismatches=len(wrong) + archive_status.startswith("damaged"),
             repaired=wrong.count(RepairResult.REPAIRED),
             undecided=wrong.count(RepairResult.UNDECIDED),
@@ -86,9 +87,10 @@ class Rounds:
         return found
 
     async def _mark(self, group: HostedGroup) -> WhatDigest | None:
-        """Return the log position at which to take digests.
+        """Write a marker, and return the request for the digests at it, or None if this node cannot write to the log.
 
-        A marker at the log's end is reused, so idle groups do not grow.
+        A marker at the log's end is reused, so that an idle group's log does not grow. ``anew`` then makes the replicas
+        read their rows again.
         """
         if not group.leads() or self._node.log.full or self._node.sheds_writes():
             return None
@@ -102,6 +104,7 @@ class Rounds:
     # --- the archive ----------------------------------------------------------------------------------------------------
 
     async def _reference(self, group: HostedGroup, lsn: int) -> tuple[Reference | None, str]:
+        """Return the archive's rows as of ``lsn``, or None, and the status to report in ``GroupScrub.reference``."""
         if self._archive is None:
             return None, "unavailable: nothing is archived"
         try:

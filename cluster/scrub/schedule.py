@@ -14,13 +14,15 @@ class ScrubSettings:
     every_seconds: float = 60.0
     reference_every: int = 10
     pages_every_seconds: float = 300.0
+    """The time between two checks of the node's own database pages and secondary indexes."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class GroupScrub:
-    """The result of one scrub of a group. ``mismatches``, ``repaired`` and ``undecided`` count rows."""
+    """The result of one scrub of a group."""
 
     lsn: int
+    """The log position at which the replicas were compared."""
     at: float
     """When it ended, in UTC seconds."""
     seconds: float
@@ -31,8 +33,10 @@ class GroupScrub:
     reference: str
     """The comparison with the archive: ``not asked``, ``compared``, ``unavailable: …`` or ``damaged: …``."""
     mismatches: int = 0
+    """The rows that were damaged or differed, plus one if the archive is damaged."""
     repaired: int = 0
     undecided: int = 0
+    """The rows that were left unrepaired because no copy had a majority."""
 
     @property
     def clean(self) -> bool:

@@ -29,6 +29,7 @@ from cluster.transport.hub import Hub
 logger = logging.getLogger("cluster")
 
 LOOK_SECONDS = 0.5
+"""The longest pause between two checks for a due scrub, and the pause between attempts at a scrub on demand."""
 ATTEMPTS = 4
 """The attempts at a scrub on demand, which may coincide with a change of membership or leader."""
 MAX_CONCURRENT_REPAIRS = 64
@@ -36,6 +37,7 @@ MAX_CONCURRENT_REPAIRS = 64
 PIECE_PAGES = 256
 """The pages verified at once: a megabyte, which takes the worker a millisecond once it is read."""
 PAUSE_SECONDS = 0.02
+"""The pause after every ``PIECE_PAGES`` pages."""
 
 
 class Scrub:
@@ -74,7 +76,7 @@ class Scrub:
         return await self._replicas.answer(question, deadline)
 
     def met(self, group: str, error: CorruptItem) -> None:
-        """Report a damaged row, which this node does not serve, to the group's leader for repair."""
+        """Have the group's leader repair a row that this node found damaged when reading it."""
         hosted = self._groups.get(group)
         if hosted is None:
             return
@@ -92,6 +94,7 @@ class Scrub:
             self._start_repair(hosted, body.place)
 
     def _start_repair(self, group: HostedGroup, place: Position) -> asyncio.Task[RepairResult] | None:
+        """Return the task that repairs the row, starting one if needed, or None if too many repairs are running."""
         self._schedule.hurry(group.name, self._clock())
         known = self._repairs.get((group.name, place))
         if known is not None or len(self._repairs) >= MAX_CONCURRENT_REPAIRS:

@@ -1,8 +1,8 @@
 """Decide which copy of a row is right when the replicas and the archive disagree (pure).
 
-Each votes with its copy. The winner needs a majority of the valid votes, and at least two: with a single vote, a lost
-write looks like an item that never existed. The archive breaks a tie. It is built from the log alone, so a row that it
-shares exactly with a replica was really written.
+Each votes with its copy. The winner needs a majority of the valid votes, and at least two: a lone voter may have lost a
+write, and its vote would then erase the item everywhere. The archive breaks a tie. It is built from the log alone, so a
+row that it shares exactly with a replica was really written.
 
 A damaged copy votes for an intact one with the same log sequence number (LSN) and checksum. Both were set when the row
 was written, so only the body has changed since. Any other damaged copy has no valid vote.
@@ -46,8 +46,11 @@ class Verdict(StrEnum):
     ARCHIVE_DIFFERS = "archive_differs"
     """Write nothing: the replicas agree, but the archive has a different row."""
     REWRITE = "rewrite"
+    """Write the winning copy to all replicas."""
     ERASE = "erase"
+    """Delete the row: the winning vote is that it does not exist."""
     UNDECIDED = "undecided"
+    """Write nothing: no copy has enough votes."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -100,6 +103,7 @@ def _valid_votes(votes: Mapping[str, Vote]) -> dict[str, Vote]:
 
 
 def _all_alike(votes: Mapping[str, Vote], replicas: set[Vote]) -> Settlement:
+    """Decide when the replicas agree. ``replicas`` holds their common vote, or is empty if none voted."""
     if ARCHIVE in votes and replicas and votes[ARCHIVE] not in replicas:
         return Settlement(Verdict.ARCHIVE_DIFFERS, None, (ARCHIVE,))
     return Settlement(Verdict.AGREED)

@@ -32,7 +32,11 @@ _DATABASE_HEADER_BYTES = 100
 
 
 class DatabaseFiles:
-    """The state that the open files of one database share: its log's progress, and the disk's faults."""
+    """The state that the open files of one database share: its log's progress, and the disk's faults.
+
+    ``blank`` is the contents of an empty database, of which only the header is used. ``refuse_if_full`` and
+    ``slow_down`` apply the injected faults; ``slow_down`` takes the seconds that an fsync really took.
+    """
 
     def __init__(
         self, path: Path, blank: bytes, *, refuse_if_full: Callable[[], None], slow_down: Callable[[float], None]
@@ -46,7 +50,8 @@ class DatabaseFiles:
         mark = _read(self._mark)
         progress = inspect(_read(self.log) or b"", mark)
         if progress is None:
-            # The log is obsolete. Remove the mark first, because a mark without a log would look like damage.
+            # The log is obsolete, because all of it was copied into the database file. Remove the mark first, because a
+            # mark without a log would look like damage.
             for unneeded in (self._mark, self.log):
                 unneeded.unlink()
                 fsync_directory(path.parent)
@@ -55,7 +60,10 @@ class DatabaseFiles:
             self._repair_torn_writes(torn_mark(mark))
 
     def _repair_torn_writes(self, is_mark_torn: bool) -> None:
-        """Truncate the log's torn tail and rewrite a torn mark, so that neither can combine with a later fault."""
+        """Clean up the writes that a crash left half done (*torn*): cut off the log's tail, and rewrite the mark.
+
+        The database is usable without this, but might not be if a later fault added to the damage.
+        """
         if self.log.exists() and self.log.stat().st_size > self.progress.end:
             os.truncate(self.log, self.progress.end)
             fsync_file(self.log)
@@ -84,7 +92,7 @@ class DatabaseFiles:
             fsync_directory(self._mark.parent)
 
     def damaged_pages(self, first: int, count: int) -> tuple[set[int], bool]:
-        """See ``cluster.storage.disk.Disk``."""
+        """Return the damaged pages among ``count`` from ``first`` (counting from 1), and whether more pages follow."""
         log = _read(self.log) or b""
         with self.path.open("rb") as file:
             file.seek((first - 1) * PAGE_BYTES)
@@ -125,6 +133,7 @@ class _PageFile(PageLayer, apsw.VFSFile):
         apsw.VFSFile.xWrite(self, data, offset)
 
     def xFileControl(self, op: int, ptr: int) -> bool:  # noqa: N802 (SQLite's name)
+        # SQLite announces a checkpoint through this call, and the mark must be written before it copies any page.
         self.about_to_copy(op)
         return super().xFileControl(op, ptr)
 
@@ -156,6 +165,7 @@ class _LogFile(LogLayer, apsw.VFSFile):
         apsw.VFSFile.xWrite(self, data, offset)
 
     def xSync(self, flags: int) -> None:  # noqa: N802 (SQLite's name)
+        # Note the log's generation (its salts) and length first: what is written during the fsync may not be durable.
         salts, frames = self.progress.salts, self.progress.frames
         super().xSync(flags)
         self.progress.synced(salts, frames)

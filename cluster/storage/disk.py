@@ -105,12 +105,13 @@ class Disk(Protocol):
 
 
 class RealDisk:
-    """Files below one directory of the operating system."""
+    """The real files below one directory. ``component`` is the name under which ``faults`` knows this node."""
 
     def __init__(self, directory: Path, component: str, faults: DiskFaults | None = None) -> None:
         self._directory, self._component, self._faults = directory, component, faults
         self._descriptors: dict[str, int] = {}
         self._unsynced_names: set[str] = set()
+        """The new files whose directory entries have not been fsynced yet."""
         self._databases: dict[str, tuple[DatabaseFiles, Vfs]] = {}
         directory.mkdir(parents=True, exist_ok=True)
 
@@ -210,12 +211,15 @@ class RealDisk:
     def database(self, name: str, blank: bytes) -> apsw.Connection:
         """See :class:`Disk`."""
         if not (self._directory / name).exists():
+            # An earlier database may have left SQLite's log, or our mark file, which records how much of that log is
+            # durable. Neither must be applied to the new database.
             self.remove(f"{name}-wal")
             self.remove(f"{name}-mark")
             self.replace(name, blank)
         files = DatabaseFiles(
             self._directory / name, blank, refuse_if_full=self._refuse_if_full, slow_down=self._slow_down
         )
+        # SQLite registers virtual file systems by name for the whole process, so each needs a name of its own.
         vfs = f"disk-{next(_vfs_numbers)}"
         self._databases[name] = files, Vfs(vfs, files)
         return self._connect(name, apsw.SQLITE_OPEN_READWRITE)
