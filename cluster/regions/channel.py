@@ -1,6 +1,6 @@
 """A *channel* connects the leader of one partition of a global table to one other region (shell).
 
-Replication and the scrub across regions use it to read local items, and to send *steps*: requests about one item each.
+``shipping`` and ``scrub`` use it to read local items, and to send *steps*: requests about one item each.
 """
 
 from collections.abc import Iterator, Sequence
@@ -44,17 +44,17 @@ class Channel:
             yield self.node.items
         except (CorruptItem, TableDamaged, apsw.Error) as error:
             if isinstance(error, CorruptItem):
-                self.node.scrub.met(self.group.name, error)
+                self.node.scrub.met(self.group.name, error)  # have the row repaired from the other replicas
             elif isinstance(error, TableDamaged):
-                self.node.condemn(str(error))
+                self.node.condemn(str(error))  # have the whole item table replaced
             raise StoreError(ErrorKind.CORRUPT, str(error)) from error
 
     def get(self, position: int, key: ItemKey) -> bytes | None:
-        """Return the body of one row. Call it inside :meth:`reading`."""
+        """Return the body of one row, given its position on the hash ring. Call it inside :meth:`reading`."""
         return self.node.items.get(self.group.name, position, key)
 
     def batch(self, keys: Sequence[ItemKey]) -> dict[ItemKey, State]:
-        """Load the states of as many of the first keys as fit into one message."""
+        """Load each item with its replication state, in the order of ``keys``, until there is enough for a message."""
         states, size = {}, 0
         with self.reading():
             for key in keys[:BATCH_ITEMS]:

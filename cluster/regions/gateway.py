@@ -18,14 +18,17 @@ from cluster.routing.redirects import PartitionSplit
 from cluster.transport.hub import Hub, NoAnswer, Unreachable
 
 TRAVEL_SECONDS = 0.5
-"""Added to the remote gateway's own timeout, so that a reply for only some of the partitions still arrives."""
+"""How much longer to wait for a remote gateway than it waits for its partitions.
+
+If one partition times out there, the results of the others then still arrive.
+"""
 
 
 class Gateway:
     """Implements :class:`cluster.contract.regions.Regions`.
 
     ``outer`` is the network between gateways. ``inner`` is the region's own, on which the gateway sends under the name
-    of its zone's metadata service, MemDS.
+    of its zone's metadata service, MemDS. On ``outer``, a gateway's name is ``region/zone``.
     """
 
     def __init__(self, config: ClusterConfig, *, inner: Hub, outer: Hub, memds: MemDs) -> None:
@@ -34,7 +37,8 @@ class Gateway:
         self._leaders = Leaders(memds.name, hub=inner, patience=self._timeout_seconds)
         zones = sorted(config.zones, key=lambda zone: zone != inner.zone)
         self._peers = {region: [f"{region}/{zone}" for zone in zones] for region in config.regions}
-        """Each region's gateways, in order of preference. One that fails moves to the end."""
+        """Each region's gateways, in order of preference. The zone with the same name as ours starts out first."""
+        # An ordered set of the background tasks. The event loop itself keeps only weak references to them.
         self._tasks: dict[asyncio.Task[None], None] = {}
 
     async def run(self) -> None:
@@ -73,6 +77,7 @@ class Gateway:
             if isinstance(answer, GlobalResults):
                 results = answer.results
         if None in results:
+            # The fault may lie with that gateway or its zone, so prefer another one next time.
             peers.remove(peer)
             peers.append(peer)
         return results
@@ -87,14 +92,16 @@ class Gateway:
         return GlobalResults(await self._ask_local_leaders(self._table(body.table), body.steps))
 
     def _table(self, name: str) -> Table | None:
+        """Return the table, or None unless it exists and is replicated as the configuration says."""
         table = self._memds.table(name)
         return table if global_tables.is_replicated(self._config, table) else None
 
     async def _ask_local_leaders(self, table: Table | None, steps: Sequence[Step]) -> Results:
+        """Send each step to its partition's leader in this region, and return the results in the order of ``steps``."""
         results: list[Result | None] = [None] * len(steps)
         if table is None:
             return tuple(results)
-        by_partition: dict[Partition, list[int]] = {}
+        by_partition: dict[Partition, list[int]] = {}  # each partition's indexes into ``steps``
         for number, step in enumerate(steps):
             by_partition.setdefault(catalogue.locate(table, step.key.partition_key), []).append(number)
 
@@ -103,6 +110,7 @@ class Gateway:
             try:
                 answer = (await self._leaders.ask(table, partition, question)).body
             except PartitionSplit as split:
+                # The routes were out of date. Divide these steps among the partitions that replaced this one.
                 answer = GlobalResults(await self._ask_local_leaders(split.routes(table), question.steps))
             except StoreError:
                 return

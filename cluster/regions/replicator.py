@@ -21,10 +21,11 @@ from cluster.regions.shipping import Shipping
 logger = logging.getLogger("cluster")
 
 LOOK_SECONDS = 0.25
+"""How often to check which partitions the node leads."""
 
 
 class Replicator(Collector):
-    """Runs the channels of one storage node."""
+    """Runs the channels of one storage node. ``scrub_seconds`` is the pause between two scrubs of them all."""
 
     def __init__(self, node: StorageNode, regions: Regions, scrub_seconds: float) -> None:
         self._node, self._regions, self._scrub_seconds = node, regions, scrub_seconds
@@ -61,6 +62,7 @@ class Replicator(Collector):
                         kept.pop(channel, None)
                 for channel in [channel for channel in channels if channel not in running]:
                     self._shipping[channel] = Shipping(channel)
+                    # Until the first complete scrub, its age counts from when the channel started.
                     self._fully_scrubbed_at[channel] = self._node.wall_clock()
                     running[channel] = tasks.create_task(self._shipping[channel].run())
                     # Export the counters at zero from the start.
@@ -85,7 +87,7 @@ class Replicator(Collector):
                 "%s: %d items of %s differ from %s; %d were repaired there",
                 self._node.name, found.mismatches, channel.group.name, channel.destination, found.repaired,
             )  # fmt: skip
-        if channel in self._shipping:
+        if channel in self._shipping:  # leadership may have been lost during the scrub
             self._scrubs[channel] = found
             if found.problem is None:
                 self._fully_scrubbed_at[channel] = found.at

@@ -22,7 +22,10 @@ PAUSE_SECONDS = 0.05
 
 @dataclass(slots=True)
 class Comparison:
-    """The result of one channel's scrub, which began at ``at`` (UTC seconds). It counts items and tombstones."""
+    """The result of one channel's scrub, which began at ``at`` (UTC seconds).
+
+    The counts are of items and of tombstones, which mark deleted items.
+    """
 
     table: str
     partition: str
@@ -30,7 +33,9 @@ class Comparison:
     at: float
     compared: int = 0
     in_flight: int = 0
+    """Those whose versions differ in a way that a write still on its way can explain."""
     mismatches: int = 0
+    """Those that are damaged in either region, or that lack a write which the destination should have by now."""
     repaired: int = 0
     problem: str | None = None
     """Why the scrub stopped early, if it did."""
@@ -71,7 +76,7 @@ def _keys(channel: Channel, after: Position | None) -> tuple[list[ItemKey], Posi
         piece, more = items.rows(channel.group.name, after)
         for row in piece:
             key = ItemKey(row.partition_key, row.sort_key)
-            if row.partition_key:
+            if row.partition_key:  # an item: system rows have an empty partition key
                 _, _, stamp_sort_key = beside(rows.STAMP, key)
                 if channel.get(row.hash, ItemKey(b"", stamp_sort_key)) is None:
                     keys.append(key)
@@ -83,8 +88,8 @@ def _keys(channel: Channel, after: Position | None) -> tuple[list[ItemKey], Posi
 async def _compare(channel: Channel, batch: dict[ItemKey, State], found: Comparison) -> None:
     """Compare a batch with the destination, send it the copies that it lacks, and add the counts to ``found``.
 
-    The batch was read first, and versions only rise. So the destination must have every write that it had confirmed by
-    then.
+    An item's ``outbox`` names the regions that have not confirmed its latest local write. The batch is read before the
+    destination is asked, and versions only rise. So a write that the batch shows as confirmed must be there.
     """
     repairs, relayed = [], []
     replies = await channel.ask([Compare(key) for key in batch])
@@ -92,7 +97,7 @@ async def _compare(channel: Channel, batch: dict[ItemKey, State], found: Compari
         if theirs is None:
             raise StoreError(ErrorKind.UNREACHABLE, f"{channel.destination} does not answer")
         found.compared += 1
-        if not state.copy.sound:
+        if not state.copy.sound:  # our own copy fails its checksum, so it must not be sent
             found.mismatches += 1
         elif _is_wrong(channel, state, theirs):
             found.mismatches += 1
@@ -108,8 +113,10 @@ async def _compare(channel: Channel, batch: dict[ItemKey, State], found: Compari
 def _is_wrong(channel: Channel, state: State, theirs: Result) -> bool:
     """Return whether the destination's copy is damaged, or lacks a write that cannot be in flight."""
     version = state.copy.version
+    # ``theirs.ok`` says whether their copy matches its checksum. Ours can repair it only if it is not older.
     if theirs.version >= version:
         return theirs.version == version and not theirs.ok
     is_in_outbox = channel.destination in state.outbox
+    # A third region sends its writes itself, and we cannot see whether it has sent this one yet.
     is_from_third_region = version.region not in (channel.replication.region, channel.destination)
     return not is_in_outbox and not is_from_third_region

@@ -15,6 +15,7 @@ from cluster.regions.channel import BATCH_ITEMS, Channel
 from cluster.storage.system_rows import item_beside
 
 LOOK_SECONDS = 0.1
+"""The pause between two checks of the outbox, and after a batch that was not shipped completely."""
 RETRY_SECONDS = 0.5
 """Sending pauses this long after a batch that failed entirely. The outbox is still counted meanwhile."""
 
@@ -23,9 +24,12 @@ class Shipping:
     """Ships one partition's outbox to one region. It keeps no state that a new leader would need."""
 
     def __init__(self, channel: Channel) -> None:
+        # ``_kind`` is the prefix that the sort keys of this outbox's rows share.
         self._channel, self._kind = channel, rows.outbox_kind(channel.replication, channel.destination)
         self.backlog = 0
         """Items that the destination has not confirmed, as of the latest pass."""
+        # ``_oldest`` is the UTC time of the oldest unconfirmed write, or infinity if there is none. Nothing is sent
+        # before ``_retry_at``, which is on the event loop's clock.
         self._oldest, self._retry_at = math.inf, -math.inf
 
     def lag_seconds(self) -> float:
@@ -37,6 +41,7 @@ class Shipping:
         applied_at_last_pass = None
         while True:
             applied = self._channel.group.replica.applied_lsn
+            # An empty outbox stays empty until the replica applies another log entry.
             if applied != applied_at_last_pass or self.backlog:
                 try:
                     await self._pass()
@@ -54,8 +59,9 @@ class Shipping:
         while True:
             with channel.reading() as items:
                 places = items.system_places(channel.group.name, self._kind, after, BATCH_ITEMS)
+                # Map the key of each row's item to the time of its oldest unconfirmed write.
                 pending = {item_beside(place): rows.value_at(channel.get, place, float) or 0.0 for place in places}
-            # During a pass the metrics only rise. They are set exactly at its end.
+            # Only part of the outbox has been seen, so the metrics may rise now, but fall only at the end of the pass.
             self.backlog = max(self.backlog, left + len(pending))
             self._oldest = min([self._oldest, *pending.values()])
             for key in await self._ship(list(pending)):
@@ -70,7 +76,7 @@ class Shipping:
                 await asyncio.sleep(LOOK_SECONDS)
 
     async def _ship(self, keys: Sequence[ItemKey]) -> list[ItemKey]:
-        """Send items, record the destination's confirmations in the outbox, and return the keys for which both worked."""
+        """Send items, record their confirmations in the outbox, and return the keys for which both worked."""
         channel, loop = self._channel, asyncio.get_running_loop()
         done: list[ItemKey] = []
         while keys and loop.time() >= self._retry_at:
@@ -81,6 +87,7 @@ class Shipping:
                 for merge, result in zip(merges, await channel.ask(merges), strict=True)
                 if result is not None and result.ok
             ]
+            # The receipts go to our own region. Each removes its outbox row, unless the item was written again since.
             noted = await channel.ask(receipts, here=True)
             done += [receipt.key for receipt, result in zip(receipts, noted, strict=True) if result is not None]
             keys = keys[len(merges) :]

@@ -1,7 +1,9 @@
 """Token buckets that limit a partition's reads and writes per second (pure).
 
-Units are DynamoDB's: a write unit is 1 KB, a read unit 4 KB read strongly, or 8 KB eventually. A request is admitted while
-there is anything in the bucket and then takes what it cost, which for a read is known only afterwards: so a bucket may be in debt.
+Units are DynamoDB's: a write unit pays for 1 KB, and a read unit for 4 KB. An eventually consistent read costs half.
+
+The cost of a read is known only afterwards. So a request is admitted if there is anything in the bucket, and is charged
+later, which may leave the bucket in debt.
 """
 
 import math
@@ -10,7 +12,10 @@ from dataclasses import dataclass
 WRITE_UNIT_BYTES = 1024
 READ_UNIT_BYTES = 4096
 RESERVE_SECONDS = 8.0
-"""With the bucket's own second, enough for the largest transaction: 4 MB at double units."""
+"""The size of a :class:`ReserveBucket`'s reserve, in seconds of its rate.
+
+At 1,000 write units a second, the bucket and its reserve together cover the largest transaction: 4 MB at double cost.
+"""
 
 
 @dataclass(slots=True)
@@ -45,8 +50,9 @@ class Bucket:
 class ReserveBucket:
     """A bucket of one second, and a reserve of ``RESERVE_SECONDS`` for short bursts. Both start full.
 
-    The reserve gains what overflows the bucket, and shrinks twice as fast while the bucket is refilling. So a mostly idle
-    partition absorbs a burst. One large bucket would also hide a slight, lasting overload, and delay the split that it needs.
+    The reserve gains the units that overflow the bucket, and loses two for each unit that refills the bucket. So only a
+    mostly idle partition keeps a reserve. One large bucket would absorb bursts too, but it would hide a slight, lasting
+    overload, and so delay the split that the partition needs.
     """
 
     rate: float
@@ -56,6 +62,7 @@ class ReserveBucket:
 
     def admits(self, at: float) -> bool:
         """Return True if a request may begin now."""
+        # The first request finds both the bucket and the reserve full.
         gained = math.inf if self.at is None else (at - self.at) * self.rate
         refill = min(gained, self.rate - self.level)
         shrunk_reserve = max(0.0, self.reserve - 2 * refill)

@@ -39,9 +39,12 @@ class Cutover:
     def __init__(self, group: Group, node: Host) -> None:
         self._group, self._node = group, node
         self.clear = False
-        """True if it is known to be serving, so that requests can skip the check. A new role or new routes reset it."""
+        """True if the partition is known to be serving with no split planned, so that requests can skip :meth:`stage`.
+
+        It is reset when the replica's role or the table's routes change.
+        """
         self.sealing = False
-        """The seal is proposed, and not decided yet."""
+        """True while the seal is proposed, but not decided. ``cluster.node.splitter`` sets it."""
 
     def stage(self) -> Stage:
         """Return the current stage, and update ``clear``.
@@ -52,6 +55,7 @@ class Cutover:
         if self.clear:
             return Stage.SERVING
         group = self._group
+        # Routes point to the children only after the seal, even if this replica has not applied it yet.
         if lineage.successors(group.table, group.partition.id):
             return Stage.SEALED
         try:
@@ -59,7 +63,8 @@ class Cutover:
         except TableDamaged as error:
             self._node.condemn(str(error))
             return Stage.UNKNOWN
-        # A new leader may still have to apply its predecessor's seal.
+        # Cache the result only if the rows can be trusted. A replica without items has no rows, and a new leader may
+        # still have to apply its predecessor's seal.
         settled = group.kept is ITEMS and (group.replica.role != "leader" or group.leads())
         self.clear = stage is Stage.SERVING and settled and not lineage.planned(group.table, group.partition.id)
         return stage
@@ -86,12 +91,12 @@ class Cutover:
         """Return the redirect or refusal to send instead of serving a request, or None if the request may pass.
 
         While the partition is filling or sealing, wait for that to finish, at most to ``until`` on the event loop's
-        clock.
+        clock. ``strong`` is True if only the leader may serve the request: it is a write or a strong read.
         """
         group, loop = self._group, asyncio.get_running_loop()
         while (stage := self.stage()) in (Stage.FILLING, Stage.SEALING) and loop.time() < until:
             if group.kept is not ITEMS or (strong and not group.leads()):
-                break
+                break  # this replica could not serve the request after the wait either
             await asyncio.sleep(POLL_SECONDS)
         if stage is Stage.SERVING:
             return None
@@ -103,4 +108,5 @@ class Cutover:
                 return NotLeader(None, "split", children)
         if not strong:
             return Refused(ErrorKind.UNAVAILABLE, "the replica holds no current items")
+        # Name the likely leader, but never redirect the router back to this node.
         return NotLeader(None if leader == self._node.name else leader, "splitting")

@@ -70,7 +70,7 @@ class GlobalRequests:
         return isinstance(body, GlobalSteps) or (self._replication.strong and not eventual)
 
     async def answer(self, body: ItemRequest, until: float) -> Body:
-        """Return the response, or raise ``NotLogged`` or :class:`StoreError`. ``until`` is on the event loop's clock."""
+        """Return the response, or raise ``NotLogged`` or :class:`StoreError`. ``until`` is in event loop time."""
         if isinstance(body, GlobalSteps):
             return await self._apply_steps(body)
         if not isinstance(body, ReadItem | WriteItem | Overwrite):
@@ -90,7 +90,7 @@ class GlobalRequests:
         """Apply the steps to the local items, and commit all their changes as one log entry."""
         participant, replication = self._participant, self._replication
         written_keys = {step.key for step in body.steps if not isinstance(step, Peek | Compare)}
-        async with participant.holding((), written_keys):
+        async with participant.holding((), written_keys):  # only the items: their locks cover their state too
             participant.must_lead([key_hash(step.key.partition_key) for step in body.steps])
             at = self._node.wall_clock()
             results: list[Result | None] = []
@@ -124,14 +124,16 @@ class GlobalRequests:
             self._reads.take(read_units(len(found or b""), strong=True))
             return ItemIs(found)
 
+        # The proposer may call this more than once. It agrees on the new item, and returns the pair that goes with it.
         def write(old: bytes | None) -> tuple[bytes | None, tuple[Body, int]]:
             new, answer = self._evaluate_write(body, old)
             charged_bytes = max(len(old or b""), len(new or b""))
             return new, (answer, charged_bytes)
 
         async with self._write_locks.held(body.key):
-            self._participant.must_lead(())
+            self._participant.must_lead(())  # leadership may have been lost during the wait for the lock
             stored = rows.load(self._get, body.key, self._replication).copy
+            # The proposer's ballot must exceed the stored version, so it starts above that.
             answer, size = await proposer.change(write, stored.version)
         self._writes.take(write_units(size))
         return answer
@@ -147,5 +149,6 @@ class GlobalRequests:
         except InvalidWrite as invalid:
             return old, WriteInvalid(str(invalid))
         new = None if result.new is None else encode(result.new)
+        # ``shows`` asks for the old and the new item in the response.
         answer = Written(old, new, result.updated) if body.request.shows else Written(None, None, ())
         return new, answer

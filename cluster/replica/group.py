@@ -52,7 +52,10 @@ WARMING_SECONDS = 5.0
 
 
 class HostedGroup:
-    """This node's replica of one replication group, with its pending proposals and its request handler."""
+    """This node's replica of one replication group, with its pending proposals and its request handler.
+
+    ``evaluate`` computes what a customer's write makes of an item. ``watch``, if given, observes every step.
+    """
 
     def __init__(
         self,
@@ -74,6 +77,7 @@ class HostedGroup:
         self._warm = False
         self.stopped = False
         self._heard_committed: int | None = None
+        """The commit position that a leader last announced, or None if none has been heard."""
         self._proposal_numbers: Iterator[int] = itertools.count(1)
         self._proposals: dict[int, Callable[[Decision], None]] = {}
         self._gathered: list[Propose] = []
@@ -117,7 +121,7 @@ class HostedGroup:
             self.close()
 
     def close(self) -> None:
-        """Take no more inputs; what was proposed has an unknown outcome."""
+        """Stop taking inputs. Pending proposals end as ``outcome_unknown``: the other replicas may yet commit them."""
         self.stopped = True
         for number in list(self._proposals):
             self._decided(Rejected(number, "outcome_unknown"))
@@ -132,6 +136,7 @@ class HostedGroup:
         except TableDamaged as error:
             self._node.condemn(str(error))
             return
+        # Report a membership change if these entries contain one. ``config_lsn`` is where the latest took effect.
         if self.replica.config_lsn >= effect.entries[0].lsn and any(entry.members for entry in effect.entries):
             self._node.members_changed(self.name, self.replica.members)
         self._node.applied(self.name)
@@ -139,8 +144,8 @@ class HostedGroup:
     def _apply_to_table(self, entries: tuple[Entry, ...]) -> None:
         """Apply committed entries to the item table.
 
-        A *marker* is an entry at which the scrub compares the replicas' items, so the scrub must see them exactly
-        there.
+        The *scrub* compares the replicas' items as of a special entry, a *marker*. So the entries are applied in parts
+        that end at the markers, and the scrub is told of each marker before the items change again.
         """
         if self.kept is ITEMS:
             for part in split_at_markers(entries):
@@ -149,7 +154,7 @@ class HostedGroup:
                 if is_marker(part[-1].payload) and self._node.items.applied(self.name) == part[-1].lsn:
                     self._node.scrub.marked(self.name, part[-1].lsn)
         elif self.kept is LOG:
-            self._node.items.follow(self.name, entries)
+            self._node.items.follow(self.name, entries)  # records the log position and the members, but no items
 
     def has_items(self) -> None:
         """Start keeping items now that a copy has arrived, and apply the entries committed since that copy was made."""
@@ -168,7 +173,7 @@ class HostedGroup:
 
     def _role_changed(self, effect: RoleChanged) -> None:
         logger.info("%s %s is %s: %s", self._node.name, self.name, effect.role, effect.reason)
-        self.requests.forget()
+        self.requests.forget()  # what it has cached about splits and transactions may no longer hold
         if effect.role == "leader":
             self._node.metrics.elections.inc()
 
@@ -208,7 +213,7 @@ class HostedGroup:
         return not self.stopped and self.replica.may_serve_strong_read(self._clock())
 
     def serves(self) -> bool:
-        """Return True if it leads a partition that takes requests: neither a split's child that still copies, nor its sealed parent."""
+        """Return True if it :meth:`leads`, and no split keeps the partition from taking requests (see ``cutover``)."""
         return self.leads() and self.cutover.is_open()
 
     def holds_lease(self) -> bool:
@@ -235,14 +240,16 @@ class HostedGroup:
     def propose_then(self, payload: bytes, then: Callable[[Decision], None], *, must_serve: bool = True) -> None:
         """Propose ``payload`` like :meth:`propose`, and call ``then`` with the decision.
 
-        Proposals are batched for one iteration of the event loop, or for as long as the log's group commit says.
+        Proposals are batched for one iteration of the event loop, or, if the node writes its log at fixed intervals,
+        until shortly before the next write.
         """
         number = next(self._proposal_numbers)
+        # ``clear`` is a cached result of ``is_open()``. Testing it first saves the call when no split is planned.
         if not self.cutover.clear and must_serve and not self.cutover.is_open():
             then(Rejected(number, "splitting"))
             return
         self._proposals[number] = then
-        if not self._gathered:
+        if not self._gathered:  # the first proposal of a batch schedules the batch
             loop = asyncio.get_running_loop()
             if wait := self._node.log.proposing_in(loop.time()):
                 loop.call_later(wait, self._propose_gathered)

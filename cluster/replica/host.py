@@ -44,6 +44,7 @@ class Host(Protocol):
     log: GroupCommit
     metrics: NodeMetrics
     regions: Regions | None
+    """Sends the requests of global tables to any region. None if the cluster has no other regions."""
     capacity: NodeCapacity
 
     @property
@@ -88,7 +89,9 @@ class Group(Protocol):
     partition: Partition
     replica: Replica
     kept: Kept
+    """Whether it stores the items, only the log, or no items until they are fetched again."""
     stopped: bool
+    """True once the replica was closed or has failed. It then takes no more inputs."""
 
     def leads(self) -> bool:
         """Return True if it is the leader, and may serve writes and strong reads now."""
@@ -99,7 +102,7 @@ class Group(Protocol):
         ...
 
     async def propose(self, payload: bytes) -> Accepted | Rejected:
-        """Put ``payload`` in the log, if it leads."""
+        """Propose ``payload`` for the log, and wait for the decision. Only a leader accepts proposals."""
         ...
 
     def propose_then(self, payload: bytes, then: Callable[[Accepted | Rejected], None]) -> None:

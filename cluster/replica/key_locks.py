@@ -7,7 +7,7 @@ from contextlib import asynccontextmanager
 
 
 class KeyLocks:
-    """One holder per key at a time, or several that share it; first come, first served."""
+    """A lock for each key, with one exclusive holder or several that share it. Waiters are served in order."""
 
     def __init__(self) -> None:
         self._waiting: dict[Hashable, deque[asyncio.Future[None]] | None] = {}
@@ -51,14 +51,14 @@ class KeyLocks:
 
     def release(self, key: Hashable) -> None:
         """Release the lock. Once its last holder has done so, it passes to the first waiter."""
-        others = self._sharers.pop(key, 1) - 1
+        others = self._sharers.pop(key, 1) - 1  # an exclusive lock has no entry there, and one holder
         if others:
             self._sharers[key] = others
             return
         waiting = self._waiting[key]
         while waiting:
             turn = waiting.popleft()
-            if not turn.done():
+            if not turn.done():  # skip waiters that were cancelled
                 turn.set_result(None)
                 return
         del self._waiting[key]

@@ -1,4 +1,4 @@
-"""The metrics of a storage node. Their names are defined only here (shell).
+"""A storage node's metrics for its replicas, requests, log and archive (shell).
 
 Gauges are read from the groups when the metrics are scraped, so that an idle node spends nothing on them.
 """
@@ -24,6 +24,8 @@ class GroupView:
 
     * ``committed``, ``applied`` and ``last`` are positions in its log.
     * ``lag`` counts the entries that the leader has reported as committed, but that are not applied here.
+    * ``serving`` is True if it leads under a valid lease, and has applied all that earlier leaders committed.
+    * ``votes`` is True if it is a member of its group, and has not lost its saved state.
     * ``kept`` is ``items``, ``log`` (a log replica) or ``nothing`` (the items are being fetched).
     * ``members`` is the latest membership committed here.
     """
@@ -112,15 +114,15 @@ class ArchiveCounts:
         )
 
     def segment_archived(self) -> None:
-        """See :class:`cluster.archive.agent.Counts`."""
+        """Count a segment of the log that this node has archived."""
         self._segments.inc()
 
     def mismatch(self) -> None:
-        """See :class:`cluster.archive.agent.Counts`."""
+        """Count an archived object that is damaged, or differs from the local log."""
         self._mismatches.inc()
 
     def gap(self) -> None:
-        """See :class:`cluster.archive.agent.Counts`."""
+        """Count a hole in the archive that no replica can fill any more."""
         self._gaps.inc()
 
 
@@ -141,7 +143,7 @@ class NodeMetrics:
         self.corrupt = Counter("store_corrupt_items", "items found damaged when read", registry=self.registry)
         fsyncs = Durations("store_wal_fsync_seconds", "time of one WAL fsync", (), _FSYNC_BUCKETS)
         self.registry.register(fsyncs)
-        self.fsync = fsyncs.of()
+        self.fsync = fsyncs.of()  # the histogram's only series, since it has no labels
         self.splits = Counter("store_splits", "partitions sealed for a split", ["table"], registry=self.registry)
         self.split_decisions = Counter(
             "store_split_decisions",

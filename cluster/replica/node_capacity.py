@@ -14,24 +14,29 @@ from cluster.replica.buckets import Bucket, ReserveBucket
 from cluster.transactions import records
 
 ON_DEMAND_PART = 0.1
-"""An on-demand partition's allocation, as a part of its ceiling."""
+"""A partition's allocation as a fraction of its ceiling, if its table is on demand (has no provisioned throughput)."""
 
 
 def is_reserved(table: Table, configured: Collection[str]) -> bool:
-    """Return True if a table is allocated its partitions' full limits, as the store's own and the configured tables are."""
+    """Return True if each partition of the table is allocated its whole ceiling.
+
+    That holds for the store's internal tables, and for those named in the configuration (``configured``).
+    """
     return table.name in configured or table.name in (catalogue.NAME, records.TABLE.name)
 
 
 class PartitionBuckets:
     """Admission control for either the reads or the writes of one replica.
 
-    ``allocation`` returns its current allocation. If it is None, the whole ceiling is allocated.
+    ``allocation`` is a function that returns the current allocation, or is None if the whole ceiling is allocated.
+    ``node`` is the bucket that all partitions on the node share.
     """
 
     def __init__(self, ceiling: float, allocation: Callable[[], float] | None, node: Bucket) -> None:
         self._ceiling, self._allocated = ReserveBucket(ceiling), Bucket(ceiling)
         self._allocation, self._node = allocation, node
         self._is_bursting = True
+        """Whether :meth:`admits` last found the allocation used up. :meth:`take` then does not charge it."""
 
     def admits(self, at: float) -> bool:
         """Return True if a request may begin now."""

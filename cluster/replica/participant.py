@@ -56,7 +56,7 @@ class NotLogged(Exception):
 
     def __init__(self, decision: Rejected | None = None) -> None:
         super().__init__()
-        self.decision = decision or Rejected(0, "not_leader")
+        self.decision = decision or Rejected(0, "not_leader")  # nothing was proposed, so 0 is only a placeholder
 
 
 class Participant:
@@ -88,6 +88,8 @@ class Participant:
             return await self._finish(body)
         if isinstance(body, DecideTransaction):
             return await self._decide(body)
+        # Only Begin and Prepare remain. They are refused when the log is short of space, but Decide and Finish are not,
+        # so that running transactions can still release their locks.
         self.must_lead(())
         if self._node.sheds_writes():
             raise StoreError(ErrorKind.UNAVAILABLE, SPENT_REASON)
@@ -137,7 +139,7 @@ class Participant:
             place = beside(intents.KIND, key)
             held = self.rows.read(place, Intent)
             if held is not None and held.attempt.token == body.attempt.token:
-                raise StoreError(ErrorKind.IN_PROGRESS)
+                raise StoreError(ErrorKind.IN_PROGRESS)  # this same transaction has already locked the item
             if held is not None and self.rows.conflicts(key):
                 results.append(Evaluated(CONFLICT))
                 continue
@@ -162,6 +164,7 @@ class Participant:
         return IntentsPrepared(stamp, tuple(result.size for result in results), tuple(shown))
 
     async def _finish(self, body: FinishIntents) -> Body:
+        """Delete an attempt's intents at the given ring positions, and apply the writes of those that committed."""
         self.must_lead(body.positions)
         places = []
         for place in self.rows.places():
@@ -192,7 +195,8 @@ class Participant:
         """Serve one round of a read transaction.
 
         The first round returns the items and the log position. A second round passes that position as
-        ``unchanged_since``, and only checks that the items have not changed.
+        ``unchanged_since``, and only checks that the items have not changed. If that holds in every partition, the
+        items all had those values at one moment between the two rounds.
         """
         positions = [key_hash(key.partition_key) for key in body.keys]
         self.must_lead(positions)
@@ -223,7 +227,7 @@ class Participant:
         if since is None or since == replica.applied_lsn:
             return set()
         if since + 1 < replica.first_lsn:
-            return set(body.keys)
+            return set(body.keys)  # the entries are truncated, so assume that every item has changed
         entries = replica.entries(since + 1, replica.applied_lsn)
         return {
             ItemKey(change.partition_key, change.sort_key) for entry in entries for change in changes_of(entry.payload)
@@ -232,14 +236,14 @@ class Participant:
     # --- the log --------------------------------------------------------------------------------------------------------
 
     def _stamp(self) -> str:
-        """Return an identifier for a write. It is only compared, never used to find the group.
+        """Return an identifier that tells this Begin or Prepare from a repeated one. It is compared, never parsed.
 
         It differs between any two writes of one row, because each holds the row's lock until it is applied.
         """
         return f"{self._group.name}@{self._group.replica.applied_lsn}"
 
     def must_lead(self, positions: Iterable[int]) -> None:
-        """Raise unless this replica is the leader, and its partition holds all these ring positions."""
+        """Raise unless this replica is the leader, and its partition holds all these ring positions, if any."""
         group = self._group
         if not group.leads():
             raise NotLogged
@@ -268,8 +272,8 @@ class Participant:
 
         def decided(decision: Decision) -> None:
             if isinstance(decision, Accepted):
-                self.rows.applied(changes)  # before any other request can look
-            if not future.done():
+                self.rows.applied(changes)  # here, because other requests may run before the ``await`` returns
+            if not future.done():  # the request may have been cancelled
                 future.set_result(decision)
 
         self._group.propose_then(encode_changes(changes), decided)

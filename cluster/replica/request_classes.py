@@ -26,6 +26,7 @@ from cluster.contract.transactions import THROTTLED
 UNCOUNTED = BeginTransaction | DecideTransaction | FinishIntents | GlobalSteps
 """The internal requests of transactions and global tables, which the metrics leave out."""
 WRITING = WriteItem | Overwrite | PrepareIntents | UNCOUNTED
+"""The requests that may write to the log."""
 
 
 def operation_of(body: ItemRequest) -> str:

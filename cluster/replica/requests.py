@@ -100,7 +100,10 @@ class Requests:
         """Track throttling and the keys in use, to decide whether and where to split the partition."""
 
     def forget(self, *, split: bool = False) -> None:
-        """Drop what is cached of the system rows, because the role has changed or a ``split`` moves them."""
+        """Drop the cached stage of the split, and the index of the transactions' rows.
+
+        Call it when the replica's role changes, or with ``split`` when a split moves the rows.
+        """
         self.cutover.clear = False
         self._intents.forget(split=split)
 
@@ -109,13 +112,15 @@ class Requests:
         answer = None if self.cutover.clear else await self._redirect(body, deadline)
         if answer is None:
             answer = await self._answer(body, deadline)
-            # A split may have ended this partition's service meanwhile, so that what the request read is stale.
+            # A split may have ended this partition's service meanwhile, so that what the request read is stale. A
+            # request that may have written is not redirected, because the write could then happen twice.
             if not self.cutover.clear and _wrote_nothing(body, answer):
                 answer = await self._redirect(body, deadline) or answer
         self._record(body, answer)
         return answer
 
     async def _redirect(self, body: ItemRequest, deadline: float) -> Body | None:
+        # Only plain reads have a ``strong`` field. All other requests need the leader, as a strong read does.
         return await self.cutover.redirect(deadline - ANSWER_SECONDS, strong=getattr(body, "strong", True))
 
     async def _answer(self, body: ItemRequest, deadline: float) -> Body:
@@ -159,6 +164,7 @@ class Requests:
             answer = self._read(body)
         except (CorruptItem, TableDamaged):
             return None
+        # This is a shortcut for ``_record``. Keys are sampled only while the partition is *hot*, that is, throttling.
         if type(answer) is ItemIs and not self.read_heat.hot:
             self._count("strong_read" if body.strong else "eventual_read", "success")
         else:
@@ -193,6 +199,7 @@ class Requests:
         return refused
 
     def _not_leader(self, reason: str = "not_leader") -> NotLeader:
+        """Return a redirect to the likely leader. It never names this node, which has just declined the request."""
         leader = self._group.replica.leader_hint
         return NotLeader(None if leader == self._node.name else leader, reason)
 
@@ -225,6 +232,7 @@ class Requests:
                 self._node.scrub.met(group.name, error)
                 return refused
             row_limit = 1 if isinstance(body, ReadItem) else REPAIR_BATCH_ROWS
+            # A place is a row's position on the hash ring, with its key.
             places = items.damaged_from(group.name, error.place, row_limit)
             until = deadline - ANSWER_SECONDS
             if (
@@ -274,6 +282,7 @@ class Requests:
         )
         if not may_write or self._global is not None or not self.cutover.clear:
             return False
+        # Overwrites of one key may share its lock, because none of them depends on the stored item.
         if not self.locks.share_now(body.key):
             return False
         try:
@@ -348,7 +357,7 @@ class Requests:
         try:
             result = self._evaluate(request, self._group.table, None if request.blind else _decode(stored))
         except ConditionFailed as failed:
-            self._writes.take(write_units(len(stored or b"")))
+            self._writes.take(write_units(len(stored or b"")))  # as in DynamoDB, a failed condition is charged too
             return ConditionFalse(None if failed.item is None else _encode(failed.item))
         except InvalidWrite as invalid:
             return WriteInvalid(str(invalid))

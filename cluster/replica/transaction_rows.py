@@ -38,7 +38,9 @@ class TransactionRows:
         self._gone: dict[Position, asyncio.Event] = {}
         """For each row that a read waits for, the event that is set when the row is deleted."""
         self._role_changes = 0
+        """How often the index was dropped, also for a split. It tells a waiting read why it was woken."""
         self._inherited_age = intents.OVERDUE_SECONDS
+        """The age given to the intents that already exist when the index is loaded."""
 
     def forget(self, *, split: bool = False) -> None:
         """Drop the index and wake all waiting reads, because the role has changed or a ``split`` moves the rows."""
@@ -53,7 +55,8 @@ class TransactionRows:
         """Return each row's place and the time from which its age counts, oldest first."""
         if self._since is None:
             listed, now = self._node.items.system_places, self._clock()
-            # An intent that has outlived its leader is overdue at once. One that a split has moved is not.
+            # An earlier leader's intent is overdue at once, so that its outcome is looked up without further delay.
+            # One that a split has moved starts at age 0.
             inherited = dict.fromkeys(listed(self._group, intents.KIND), now - self._inherited_age)
             self._since = inherited | dict.fromkeys(listed(self._group, records.KIND), now)
             self.empty = not self._since
@@ -67,7 +70,7 @@ class TransactionRows:
             if change.partition_key or not change.sort_key.startswith((intents.KIND, records.KIND)):
                 continue
             place = (change.hash, b"", change.sort_key)
-            self._since.pop(place, None)
+            self._since.pop(place, None)  # a rewritten row moves to the end, so that the oldest stay first
             if change.body is not None:
                 self._since[place] = self._clock()
             elif place in self._gone:
@@ -75,7 +78,7 @@ class TransactionRows:
         self.empty = not self._since
 
     def postpone(self, place: Position) -> None:
-        """Count the row's age from now."""
+        """Count the row's age from now, so that a cleanup that has failed is tried again only later."""
         if self._since is not None and self._since.pop(place, None) is not None:
             self._since[place] = self._clock()
 
@@ -101,7 +104,10 @@ class TransactionRows:
         return beside(intents.KIND, key) in self.places()
 
     def conflicts(self, key: ItemKey) -> bool:
-        """Return True if the item has an intent. Raise :class:`StoreError` if it is overdue: that is the store's fault."""
+        """Return True if the item has an intent, or raise :class:`StoreError` if that intent is overdue.
+
+        A conflict counts as the customer's fault, but an overdue intent is one that the store has failed to finish.
+        """
         if self.age(beside(intents.KIND, key)) >= intents.OVERDUE_SECONDS:
             raise StoreError(ErrorKind.UNAVAILABLE, _UNRESOLVED)
         return self.locks(key)
@@ -116,8 +122,9 @@ class TransactionRows:
         if isinstance(read, ReadItem):
             return [beside(intents.KIND, read.key)]
         places = [place for place in self.places() if place[_SORT_KEY].startswith(intents.KIND)]
-        if isinstance(read, ReadPage):
+        if isinstance(read, ReadPage):  # a scan may reach any item
             return places
+        # A read of an index may name no partition key (None). Every intent then counts.
         wanted = read.partition_key if isinstance(read, ReadRange) else read.wanted.partition_key
         return [place for place in places if wanted in (None, item_beside(place).partition_key)]
 

@@ -28,13 +28,16 @@ class Campaign:
     """A candidate's state. ``ballot`` is None while it waits for the lease that it granted to expire."""
 
     reason: str
+    """Why the replica became a candidate (see ``roles.TRANSITIONS``)."""
     begins_at: float
+    """When it may choose a ballot and ask for votes."""
     ends_at: float
+    """When it gives up, unless it has a quorum."""
     founding: bool = False
     """True in a new group, where no member has ever stored an entry. Replicas without saved state may then vote."""
     ballot: Ballot | None = None
     token: int = 0
-    """The token of the Append that writes the candidate's own promise to disk."""
+    """The serial number of the disk write that stores the candidate's own promise."""
     voted: bool = False
     """True once that promise is on disk, and so counts as a vote."""
     promises: dict[str, Promise] = field(default_factory=dict)
@@ -44,6 +47,8 @@ class Campaign:
 
 def choose(own: tuple[Entry, ...], promises: list[Promise], ballot: Ballot, committed: int) -> tuple[Entry, ...]:
     """Return the entries above ``committed`` that a new leader must propose again, under its own ``ballot``.
+
+    ``own`` are the leader's uncommitted entries, and ``promises`` carry those of the other voters.
 
     For each LSN, take the value that any voter accepted under the highest ballot. If a value was chosen there, it is
     that one, because the quorum that stored it shares a member with the voters. A hole is filled with an empty entry

@@ -7,6 +7,8 @@
 4. With promises from a quorum it leads, and proposes again every entry that may have been chosen.
 
 A *founding* election is that of a new group. Only there may replicas without saved state vote.
+
+The leaders of all ballots up to ``state.released`` have given up their leases, so nobody need wait for those to expire.
 """
 
 from cluster.replication.campaign_state import Campaign, Canvass, choose
@@ -47,8 +49,8 @@ def _campaign_or_poll(state: State, at: float) -> None:
         return
     if (
         state.canvass is not None
-        and state.past is SOUND
-        and len(state.canvass.unhealthy) + 1 >= majority(len(state.members))
+        and state.past is SOUND  # its saved state is intact
+        and len(state.canvass.unhealthy) + 1 >= majority(len(state.members))  # + 1 for this replica
     ):
         _start_campaign(state, "leader_resigned" if state.ballot <= state.released else "leader_silent", at)
         return
@@ -94,6 +96,7 @@ def _start_campaign(state: State, reason: str, at: float, *, founding: bool = Fa
     # The candidate votes for itself, so it must respect its grant like any voter: the old leader may still serve reads.
     begins_at = at + state.grant.remaining(at, state.released)
     if begins_at > at:
+        # The followers' grants expire at about the same time. They campaign one after another, so as not to compete.
         begins_at += state.timing.stagger_seconds * state.rank
     ends_at = begins_at + CAMPAIGN_HEARTBEATS * state.timing.heartbeat_seconds
     state.campaign = Campaign(reason, begins_at, ends_at, founding)
@@ -105,6 +108,7 @@ def tick_candidate(state: State, at: float) -> None:
     campaign = state.campaign
     assert campaign is not None
     if at >= campaign.ends_at:
+        # Count once more: at its deadline, a founding election settles for a majority.
         _count_votes(state, campaign, at)
         if state.campaign is campaign:
             stand_down(state, "no_quorum", at, 0.0)
@@ -132,6 +136,7 @@ def tick_candidate(state: State, at: float) -> None:
 
 
 def _raise_ballot(state: State, campaign: Campaign) -> None:
+    """Choose a ballot above all that this replica has seen, and start writing its own promise to disk."""
     campaign.ballot = Ballot(max(state.number, state.promised.number) + 1, state.node)
     state.leader = None
     state.enter(campaign.ballot)
@@ -146,7 +151,7 @@ def stand_down(state: State, reason: str, at: float, delay: float) -> None:
 
 
 def after_own_vote(state: State, token: int, at: float) -> None:
-    """Count the candidate's own vote, if its promise is now on disk."""
+    """Count the candidate's own vote, if its promise is among the disk writes up to ``token``, which are done."""
     campaign = state.campaign
     if campaign is not None and campaign.ballot is not None and campaign.token <= token:
         campaign.voted = True
@@ -179,6 +184,7 @@ def on_refusal(state: State, sender: str, message: Refusal, at: float) -> None:
         # if it has them, and the others may vote meanwhile.
         campaign.ask_at[sender] = at + state.timing.retry_seconds
     elif message.reason == "behind":
+        # The voter has more of the log, and will campaign itself. Leave it time to win.
         stand_down(state, "behind", at, 2 * state.timing.silence_seconds)
     else:
         stand_down(state, "higher_ballot", at, state.timing.heartbeat_seconds)
@@ -210,9 +216,9 @@ def _count_votes(state: State, campaign: Campaign, at: float) -> None:
 def _up_to_a_change(entries: tuple[Entry, ...]) -> tuple[tuple[Entry, ...], bool]:
     """Return the entries up to and including the first membership change, and whether there is one.
 
-    The rest can be dropped. A leader that proposes beyond a change also tells its followers that the change is
-    committed. If any of these voters had accepted such a proposal, the candidate would just have learned of that
-    commit.
+    The rest can be dropped. A leader proposes entries after a change only once the change is committed, and says so
+    when it sends them. A voter with such an entry would have reported the change as committed in its promise, and the
+    change would then not be among these uncommitted ``entries``.
     """
     for index, entry in enumerate(entries):
         if entry.members is not None:

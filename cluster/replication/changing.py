@@ -24,13 +24,15 @@ def teach(state: State, request: Teach, at: float) -> None:
     if lead is None or node in state.members or node in lead.learners:
         return
     lead.learners[node] = request.member
+    # Start from the first entry. If that is truncated, the learner is offered a snapshot. ``born`` tells its replies
+    # from those of an earlier replica on the same node.
     progress = lead.progress[node] = Progress(next=1, acked=0, heard_at=at, born=request.born)
     leading.send_heartbeat(state, node, at)
     leading.send_entries(state, lead, node, progress, at)
 
 
 def stop_teaching(state: State, request: StopTeaching) -> None:
-    """Forget a learner."""
+    """Stop sending the log to a learner, unless it has become a member."""
     if (
         state.lead is not None
         and state.lead.learners.pop(request.node, None) is not None
@@ -46,7 +48,7 @@ def change(state: State, request: ChangeMembers, at: float) -> None:
     if lead is None or reason:
         state.effects.append(Rejected(request.proposal, reason, state.leader))
         return
-    lsn = lead.change_lsn = state.log.last + 1
+    lsn = lead.change_lsn = state.log.last + 1  # later proposals wait until this entry is committed
     leading.add(state, lead, request.proposal, Entry(lsn, state.ballot, b"", request.members))
     leading.flush(state, lead, at)
 

@@ -34,15 +34,15 @@ from cluster.replication.roles import FOLLOWER, LEADER, LOST, NO_PAST, SOUND
 from cluster.replication.state import State
 
 BEHIND_ENTRIES = 64
-"""A voter sends at most so many committed entries in a promise; a candidate that lacks more is refused as ``behind``."""
+"""A voter refuses a candidate that lacks more committed entries than this, because its promise must carry them all."""
 SNAPSHOT_PATIENCE_SECONDS = 10.0
-"""A snapshot that has not been installed by then is asked for again."""
+"""A snapshot that is not installed this long after it was requested is requested again."""
 
 
 def on_prepare(state: State, sender: str, message: Prepare, at: float) -> None:
     """Handle phase 1 of Paxos: promise the candidate's ballot, or refuse with a reason."""
     state.number = max(state.number, message.ballot.number)
-    state.released = max(state.released, message.released)
+    state.released = max(state.released, message.released)  # the leases up to this ballot were given up
     if message.ballot == state.ballot and state.leader == sender:
         return  # a late message from an election that the sender has already won
     # Only members vote. A candidate with a newer membership knows better whether this replica is one.
@@ -54,7 +54,7 @@ def on_prepare(state: State, sender: str, message: Prepare, at: float) -> None:
         state.send(sender, Lost(message.ballot))
         return
     remaining = state.grant.remaining(at, state.released)
-    healthy = state.hears_leader(at) and state.ballot > state.released
+    healthy = state.hears_leader(at) and state.ballot > state.released  # if True, a refusal ends the campaign
     if remaining > 0 and state.grant.ballot != message.ballot:
         # The old leader may still serve strong reads. A new leader's writes would make those reads stale.
         state.send(sender, Refusal(message.ballot, state.promised, "lease", remaining, healthy))
@@ -66,7 +66,7 @@ def on_prepare(state: State, sender: str, message: Prepare, at: float) -> None:
         if not state.may_lead:
             _send_chosen(state, sender, message)
         elif state.role is FOLLOWER:
-            state.suspect_at = at  # this replica is the better candidate
+            state.suspect_at = at  # this replica is the better candidate, so its election timer fires now
     else:
         _promise(state, sender, message, at)
 
@@ -79,6 +79,7 @@ def _send_chosen(state: State, sender: str, message: Prepare) -> None:
 
 
 def _promise(state: State, sender: str, message: Prepare, at: float) -> None:
+    """Vote for the candidate, stop following the old leader, and leave the candidate time to win."""
     chosen = state.chosen
     if state.role is not FOLLOWER:
         state.become(FOLLOWER, "voted_for_another")
@@ -100,13 +101,14 @@ def _accept_leader(state: State, sender: str, ballot: Ballot, at: float) -> bool
     This replica need not have voted for it, and its grant to an earlier leader is no obstacle: the sender's quorum of
     promises proves that no earlier lease is still valid.
     """
-    if state.past is not SOUND:
+    if state.past is not SOUND:  # its saved state is missing or damaged
         state.send(sender, Lost(ballot))
         return False
     if ballot < state.promised:
         # The candidate that has our promise relies on us to accept nothing more under lower ballots.
         state.send(sender, Outdated(ballot, state.promised))
         return False
+    # A released ballot means a late message from a leader that has resigned since.
     if ballot <= state.released or sender == state.node:
         return False
     state.leader = sender
@@ -170,7 +172,10 @@ def on_accept(state: State, sender: str, message: Accept, at: float) -> None:
 
 
 def _not_held(state: State, entries: tuple[Entry, ...]) -> tuple[Entry, ...]:
-    """Return ``entries`` without the prefix that is committed here, or held under the same ballot and so equal."""
+    """Return ``entries`` from the first one that this replica lacks.
+
+    It already has an entry if that LSN is committed here, or is in its log under the same ballot.
+    """
     for index, entry in enumerate(entries):
         if entry.lsn > state.committed:
             held = state.log.get(entry.lsn)
@@ -212,6 +217,7 @@ def on_resign(state: State, _sender: str, message: Resign, at: float) -> None:
             delay = state.timing.silence_seconds  # give the successor time to win
         state.reset_election_timer(at, delay)
     elif state.campaign is not None and state.campaign.ballot is None:
+        # This candidate was waiting for the lease to expire. Now it waits only for its turn among the candidates.
         state.campaign.begins_at = at + state.timing.stagger_seconds * state.rank
 
 
@@ -223,8 +229,9 @@ def on_log_gone(state: State, sender: str, message: LogGone, at: float) -> None:
     if message.ballot != state.ballot or message.committed <= state.committed:
         return
     # No snapshot is needed if this replica holds the entry just before the leader's log, under the same ballot. It is
-    # then the same entry, and all earlier ones match too, because a ballot's entries are stored in order. The archive
-    # may need these copies: a leader can apply what its followers stored, and lose power before its own disk has it.
+    # then the same entry, and all earlier ones match too, because a ballot's entries are stored in order.
+    # A snapshot would discard these entries, and the archive may still need them. The leader's own log can lack them if
+    # it applied what its followers had stored, and lost power before its own write finished.
     held = state.log.get(message.first - 1)
     if held is not None and held.ballot == message.below:
         state.received = max(state.received, held.lsn)
@@ -234,6 +241,7 @@ def on_log_gone(state: State, sender: str, message: LogGone, at: float) -> None:
         return
     state.snapshot_asked_at, state.snapshot_source = at, sender
     if state.log_only:
+        # A replica without items only needs the members, and continues where the leader's log begins.
         state.effects.append(NeedSnapshot(sender, message.first - 1, message.members))
     else:
         state.effects.append(NeedSnapshot(sender, message.committed))
@@ -274,7 +282,7 @@ def on_snapshot(state: State, message: SnapshotInstalled) -> None:
     state.applied = message.lsn
     state.committed = max(state.committed, message.lsn)
     state.received = max(state.received, message.lsn)
-    state.commit(state.committed)
+    state.commit(state.committed)  # apply any committed entries above the snapshot
 
 
 def on_query(state: State, sender: str, message: PeerQuery, at: float) -> None:

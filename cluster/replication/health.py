@@ -8,7 +8,7 @@ from cluster.replication.membership import Members
 
 @dataclass(frozen=True, slots=True)
 class PeerHealth:
-    """One other replica."""
+    """The health of one follower or learner."""
 
     silent_seconds: float
     """The time since its last reply, or since the election if it has not replied."""
@@ -17,7 +17,7 @@ class PeerHealth:
     holds_items: bool
     """True if it could lead: it is not a log replica, and its items are not being rebuilt."""
     lag: int
-    """Committed entries that are not known to be stored there."""
+    """The number of committed entries that it has not reported as on its disk."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -12,12 +12,13 @@ from cluster.replication.messages import Propose
 
 BATCH_ENTRIES = 128
 BATCH_BYTES = 256 * 1024
+"""This and ``BATCH_ENTRIES`` limit the entries in one message to a follower."""
 WINDOW_ENTRIES = 512
 """The leader stops sending to a follower that has this many entries not yet acknowledged as on disk."""
 APPENDS_IN_FLIGHT = 4
 """The limit on the leader's unfinished disk writes. Further proposals are batched into the next (group commit)."""
 UNCOMMITTED_ENTRIES = 4096
-"""Uncommitted entries at the leader; more proposals are refused as ``overloaded``."""
+"""The limit on the leader's uncommitted entries. Further proposals are refused as ``overloaded``."""
 
 
 @dataclass(slots=True)
@@ -27,13 +28,14 @@ class Progress:
     next: int
     """The LSN of the next entry to send."""
     acked: int
-    """Where the flow-control window starts."""
+    """The LSN after which sent entries count against ``WINDOW_ENTRIES``. Unlike ``match``, it may not be on disk."""
     match: int = 0
     """The highest LSN that it has reported as on disk under this ballot."""
     heard_at: float = NEVER
     sent_at: float = NEVER
     """When the last Accept was sent."""
     rewound_at: float = NEVER
+    """When :meth:`rewind` was last called."""
     offered_at: float = NEVER
     """When it was last told to fetch a snapshot."""
     holds_items: bool = False
@@ -47,7 +49,7 @@ class Progress:
     """True if it reports that it has lost its saved state, and so does not vote."""
 
     def rewind(self, received: int, at: float) -> None:
-        """Send again from after ``received``."""
+        """Continue sending after ``received``, the last LSN that the follower reports having."""
         self.next = received + 1
         self.acked = received
         self.rewound_at = at
@@ -55,7 +57,7 @@ class Progress:
 
 @dataclass(slots=True)
 class Handover:
-    """A planned change of leader that waits until everything is stored at ``successor``."""
+    """A planned change of leader that waits, at most until ``deadline``, for ``successor`` to store the whole log."""
 
     successor: str
     deadline: float
@@ -88,7 +90,7 @@ class Leadership:
     provisional: bool = False
     """True if it leads only to commit an inherited membership change. The new members then hold another election."""
     preferred_since: float | None = None
-    """Since when the preferred leader has been healthy and caught up."""
+    """Since when the preferred leader (see ``membership``) has been healthy and caught up, or None if it is not."""
 
     def zones(self, members: Members) -> dict[str, str]:
         """Return the zone of each voter and learner."""
@@ -96,7 +98,7 @@ class Leadership:
 
     @property
     def deadline(self) -> float:
-        """At this time the leader steps down unless the lease is renewed (or won at all)."""
+        """When the leader must step down: when its lease ends or, without one, a lease period after its election."""
         if self.lease.until == NEVER:
             return self.elected_at + self.lease.timing.lease_seconds
         return self.lease.until

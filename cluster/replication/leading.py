@@ -41,7 +41,7 @@ from cluster.replication.roles import CANDIDATE, FOLLOWER
 from cluster.replication.state import State
 
 COPIES = 2
-"""Fewer copies are never a quorum, except in a group of one. Testing this first usually avoids the full count."""
+"""The fewest copies that can commit an entry, except in a group of one. :func:`advance` uses it to return early."""
 
 
 def begin(
@@ -59,6 +59,8 @@ def begin(
     state.received = state.log.last
     state.leader = state.node
     state.grant = Grant(state.ballot, at + state.timing.grant_seconds)
+    # Only a follower's committed entries are sure to match this log, so sending starts after them. A peer that did not
+    # vote is assumed to be up to date, and its replies correct that.
     starts = {peer: min(committed.get(peer, state.committed), state.committed) for peer in state.peers}
     followers = {peer: Progress(next=start + 1, acked=start) for peer, start in starts.items()}
     lease = Lease(state.timing, state.peers)
@@ -138,6 +140,7 @@ def on_heartbeat_reply(state: State, sender: str, message: HeartbeatReply, at: f
     # Messages mostly arrive in order, so an Accept that was sent before this heartbeat and has not arrived is probably
     # lost.
     accept_was_lost = message.received < progress.next - 1 and progress.sent_at < message.sent_at
+    # A follower can also be ahead of what was sent, as after a snapshot. ``rewind`` then skips forward.
     if accept_was_lost or message.received >= progress.next:
         progress.rewind(message.received, at)
     _on_follower_stored(state, sender, progress, message.stored, at)
@@ -263,6 +266,7 @@ def on_accept_reply(state: State, sender: str, message: AcceptReply, at: float) 
 
 
 def _on_follower_stored(state: State, peer: str, progress: Progress, stored: int, at: float) -> None:
+    """Record that ``peer`` has the log on disk up to ``stored``, and commit, send or hand over as that allows."""
     lead = state.lead
     assert lead is not None
     progress.acked = max(progress.acked, min(stored, progress.next - 1))
@@ -300,7 +304,7 @@ def advance(state: State, lead: Leadership, at: float) -> None:
     committed.
     """
     stored = {state.node: state.stored}
-    copies = int(stored[state.node] > state.committed)
+    copies = int(stored[state.node] > state.committed)  # counts the disks that have the first uncommitted entry
     for peer, progress in lead.progress.items():
         stored[peer] = progress.match
         copies += progress.match > state.committed
@@ -327,9 +331,10 @@ def advance(state: State, lead: Leadership, at: float) -> None:
 
 
 def _chosen(state: State, lead: Leadership, stored: dict[str, int]) -> int:
-    """Return the committed position.
+    """Return the highest LSN that may be committed, given each node's last LSN on disk.
 
-    A removal also needs a quorum of the remaining members, or acknowledged writes could be lost.
+    An entry that removes a member must also be stored by a quorum of those that remain. Otherwise the member could
+    leave with a copy that an acknowledged write depends on.
     """
     upto = chosen(stored, state.membership, lead.zones(state.membership))
     change = state.log.get(lead.change_lsn) if state.committed < lead.change_lsn <= upto else None
@@ -348,7 +353,7 @@ def resign(state: State, reason: str, successor: str | None, at: float) -> None:
     state.leader = successor
     state.last_heard = NEVER
     state.become(FOLLOWER, reason)
-    state.enter(state.ballot)
+    state.enter(state.ballot)  # as a follower, it relies only on the committed part of its log
     for peer in state.peers:
         state.send(peer, Resign(state.ballot, successor))
     # A delay of NEVER (minus infinity) starts the new campaign in this same step.
@@ -368,7 +373,7 @@ def hand_over_when_ready(state: State, lead: Leadership, at: float) -> None:
     """Complete the handover if everything is committed, and the successor is up to date and responsive."""
     if lead.handover is None or lead.pending or lead.deferred or state.committed < state.log.last:
         return
-    if lead.handover.successor == state.node:
+    if lead.handover.successor == state.node:  # it seeks re-election (see ``on_outdated``)
         resign(state, "ballot_outdated", state.node, at)
         return
     progress = lead.progress.get(lead.handover.successor)
@@ -387,7 +392,7 @@ def _return_to_preferred_leader(state: State, lead: Leadership, at: float) -> No
     if (
         not progress.holds_items
         or at - progress.heard_at > 2 * state.timing.heartbeat_seconds
-        or progress.match + BATCH_ENTRIES < state.committed
+        or progress.match + BATCH_ENTRIES < state.committed  # under load, a healthy follower may be a batch behind
     ):
         lead.preferred_since = None
     elif lead.preferred_since is None:

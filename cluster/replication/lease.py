@@ -45,13 +45,14 @@ class Grant(msgspec.Struct, frozen=True, gc=False):
 
 @dataclass(slots=True)
 class Lease:
-    """A leader's lease: for each peer the send time of the last renewal that it acknowledged."""
+    """A leader's lease, which lasts to ``until``. Every heartbeat asks the peers to renew it."""
 
     timing: Timing
     peers: tuple[str, ...]
     """The other voters. Grants from learners are recorded too, but count only once they become voters."""
     until: float = NEVER
     renewed: dict[str, float] = field(default_factory=dict)
+    """For each peer, when the leader sent the latest heartbeat that the peer has acknowledged."""
 
     def acknowledged(self, peer: str, sent_at: float) -> None:
         """Record that ``peer`` has granted the renewal sent at ``sent_at``."""
@@ -68,6 +69,7 @@ class Lease:
         """Return the time at which the lease would end if these were the other voters."""
         # FOREVER stands for the leader's own grant, which is always the newest.
         grants = [FOREVER, *(self.renewed.get(peer, NEVER) for peer in peers)]
+        # The lease counts from the latest send time that a majority has acknowledged.
         return reached(grants, len(grants)) + self.timing.leader_lease_seconds
 
     def _granted(self) -> float:

@@ -8,7 +8,8 @@ from cluster.replication.messages import NO_BALLOT, Ballot, Entry
 class Log:
     """The entries with the log sequence numbers (LSNs) ``first`` to ``last``, without holes. Access by LSN is O(1).
 
-    ``below`` is the ballot of the entry before ``first``, or ``NO_BALLOT`` if that is unknown.
+    ``below`` is the ballot of the entry before ``first``, or ``NO_BALLOT`` if that is unknown. With it, a follower
+    can tell that its log joins up with the leader's, and that it needs no snapshot (``following.on_log_gone``).
     """
 
     __slots__ = ("_entries", "below", "first", "last")
@@ -49,7 +50,7 @@ class Log:
         self.last += 1
 
     def replace(self, entries: Sequence[Entry]) -> None:
-        """Put consecutive ``entries`` in the place of everything from the first of them on."""
+        """Drop everything from the LSN of ``entries[0]`` on, and append ``entries``, which must be consecutive."""
         start = entries[0].lsn - self.first
         assert 0 <= start <= len(self._entries), (entries[0].lsn, self.first, self.last)
         self._entries[start:] = entries

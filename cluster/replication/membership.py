@@ -1,7 +1,7 @@
 """The members of a replication group, and what a quorum of them has stored (pure).
 
 A membership change is an entry in the group's own log. It takes effect when it is committed, and the leader proposes
-nothing after it until then (Lamport, "Paxos Made Simple", §3 and "Reconfiguring a State Machine", with alpha = 1). One
+nothing after it until then (Lamport, "Paxos Made Simple", §3 and "Reconfiguring a State Machine"). One
 member is added or removed at a time, so that the quorums before and after share a member.
 
 A *storage replica* has the log and the items. A *log replica* votes, but has only the recent log (DynamoDB: Elhemali et
@@ -22,7 +22,7 @@ A majority alone is not enough: it may lie in one zone while a log replica stand
 
 
 class Member(msgspec.Struct, frozen=True, array_like=True):
-    """A voter. ``log_only``: a log replica, which stores the recent log and votes, never campaigns and holds no items."""
+    """A voter. With ``log_only`` it is a log replica, which has no items and so never leads."""
 
     node: str
     zone: str
@@ -30,7 +30,7 @@ class Member(msgspec.Struct, frozen=True, array_like=True):
 
 
 Members = tuple[Member, ...]
-"""In order of preference: the first that is no log replica is the preferred leader."""
+"""A group's members, in order of preference. Leadership returns to the first storage replica when it is healthy."""
 
 
 class Config(msgspec.Struct, frozen=True, array_like=True):
@@ -62,6 +62,7 @@ def differ_by_one(before: Members, after: Members) -> bool:
     back. Whether a member has the items makes no difference to quorums.
     """
     old, new = set(before), set(after)
+    # A changed member appears twice in the difference: in its old form, and in its new one.
     one_changed_kind = len(old ^ new) == 2 and set(names(before)) == set(names(after))
     if not (one_changed_kind or len(old ^ new) == 1):
         return False
@@ -77,7 +78,7 @@ def chosen(stored: Mapping[str, int], members: Members, zone_of: Mapping[str, st
     """
     by_majority = reached([stored.get(member.node, 0) for member in members], len(members))
     spanned = len({member.zone for member in members})
-    # With one member in each zone, every majority spans two zones.
+    # A group within one zone cannot meet the rule on zones. With one member in each zone, every majority meets it.
     if spanned < ZONES_OF_A_COMMIT or spanned == len(members):
         return by_majority
     highest_by_zone: dict[str, int] = {}
@@ -96,7 +97,7 @@ def with_member(members: Members, member: Member, zones: Sequence[str]) -> Membe
 
 
 def without_member(members: Members, node: str) -> Members:
-    """``members`` without the one on ``node``."""
+    """Return ``members`` without the one on ``node``."""
     return tuple(member for member in members if member.node != node)
 
 
