@@ -18,6 +18,7 @@ from cluster.transport.failover import ask_in_turn
 from cluster.transport.hub import Hub
 
 ASK_SECONDS = 0.3
+"""How long to wait for one server before asking the next."""
 
 
 class Admitter:
@@ -30,7 +31,7 @@ class Admitter:
         self._swept_at = hub.time()
 
     def meter(self, table: Table, access: Access, index: str = "") -> Meter:
-        """Return the meter for this version of the table's definition."""
+        """Return the meter for this version of the table. ``index`` names the global index that is read, if any."""
         key = (table.id, table.version, access, index)
         if (meter := self._meters.get(key)) is None:
             self._sweep()
@@ -40,6 +41,7 @@ class Admitter:
     def _allowances_of(self, table: Table, access: Access, read_index: str) -> dict[str, Allowance]:
         """Return the allowances that a request spends, by index. A write also spends those of every global index."""
         config, found = self._config, {}
+        # None stands for the table itself. Local indexes have no limit of their own.
         for index in (None, *(each for each in table.indexes if not each.local)):
             limit = limit_of(table, index, access, config)
             if limit is not None and (access == "Write" or limit.index == read_index):
@@ -48,14 +50,14 @@ class Admitter:
         return found
 
     def _sweep(self) -> None:
-        """Forget deleted tables and old limits. Meters are made again on demand."""
+        """Forget idle allowances, such as those of deleted tables, and all meters, which are made again on demand."""
         since = self._hub.time() - self._config.admission.burst_seconds
         if self._swept_at < since:
             self._allowances = {limit: each for limit, each in self._allowances.items() if each.used_at > since}
             self._meters, self._swept_at = {}, self._hub.time()
 
     def refusal(self, meter: Meter) -> Throttled | None:
-        """Return the reason to reject a request, or None if it may begin."""
+        """Return the reason to reject a request, or None if it may begin. Also ask for grants that are due."""
         for index, allowance in meter.allowances.items():
             now = self._hub.time()
             admitted = allowance.admits(now)

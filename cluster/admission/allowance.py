@@ -4,8 +4,8 @@ A token is a capacity unit. About once a second, the router reports its use to g
 *grant*: its ``share`` of the tokens in the table's bucket (``level``) and of their refill per second (``rate``).
 
 No request waits for admission control. Without a valid grant, a router keeps its last share of a table that was at its
-limit, and gives any other table the whole rate. So the loss of admission control throttles no table that was within its
-limit.
+limit, and allows itself the whole rate of any other table. So the loss of admission control throttles no table that was
+within its limit.
 """
 
 import math
@@ -23,7 +23,7 @@ SHARE_GROWTH = 1.5
 Growth is capped because a new server offers everything to the first router that asks.
 """
 HOLD_SECONDS = 60.0
-"""A last share is kept for this long. After that it says too little about where the traffic goes."""
+"""Without a new grant, a router keeps its share this long. Then it takes the whole rate, as traffic may have moved."""
 
 
 class Allowance:
@@ -31,6 +31,7 @@ class Allowance:
 
     def __init__(self, limit: Limit, routers: int, at: float) -> None:
         self.limit, self._routers = limit, routers
+        # Until a server answers, assume that the bucket is full and that this router is its only user.
         self._grant = Grant(1.0, limit.initial, limit.initial * limit.burst_seconds)
         self._tokens, self._share = self._grant.level, 1.0
         self.used_at = self._refilled_at = self._granted_at = at
@@ -38,16 +39,19 @@ class Allowance:
         self._asked_at = -math.inf
         self._asking = False
         self._used = self._refused = self._reported = 0.0
-        """Units used and refused since the last report, and units reported since the last grant."""
+        """Units used and requests refused since the last report, and units reported since the last grant."""
 
     @property
     def cause(self) -> Cause:
-        """The cause of a throttle. An on-demand table below its maximum rate reports a partition's limit."""
+        """The cause to report for a throttle: a partition's limit while an on-demand table's rate can still grow."""
         return self.limit.cause if self._grant.rate >= self.limit.most else Cause.KEY_RANGE
 
     @property
     def _exhausted(self) -> bool:
-        """True if the table was at its limit. Its level includes up to a second of use that is not reported yet."""
+        """True if the table was at its limit at the last grant.
+
+        The threshold is above zero, because the level still includes tokens that routers have spent but not reported.
+        """
         return self._grant.level < 2 * RENEW_SECONDS * self._grant.rate
 
     def admits(self, at: float) -> bool:
@@ -80,13 +84,17 @@ class Allowance:
         if self._asking:
             return None
         used = self._used
+        # Demand is in units a second, with one unit for each refused request. It is never zero, because the server
+        # divides by the total. Capping the interval keeps a long idle time from hiding new traffic.
         demand = max(1.0, used + self._refused) / min(waited, GRANT_SECONDS)
-        # Estimate the table's bucket, for a server that has lost its state.
+        # Estimate the table's bucket, for a server that has lost its state. Dividing by the share scales this router's
+        # use up to that of all routers.
         level = grant.level + (at - self._granted_at) * grant.rate - self._reported / self._share
         self._reported += used
         self._used = self._refused = 0.0
         self._asked_at = at
         self._asking = True
+        # The level is only an estimate, so claim no more debt than the last grant showed.
         return WantTokens(self.limit, at, used, demand, grant.rate, max(level, min(grant.level, 0.0)))
 
     def renew(self, grant: Grant | None, at: float) -> None:
@@ -95,6 +103,7 @@ class Allowance:
         if grant is not None:
             self._grant, self._reported = grant, 0.0
             self._share = min(grant.share, SHARE_GROWTH * self._share) if self._exhausted else grant.share
+            # The grant's level does not include what this router has spent since it sent the report.
             self._tokens = self._share * grant.level - self._used
             self._refilled_at = self._granted_at = at
             self._expires_at = at + GRANT_SECONDS
@@ -102,12 +111,14 @@ class Allowance:
             self._expire(at)
 
     def _expire(self, at: float) -> None:
-        """Continue without a grant. Keep only as much of the burst as all routers could spend together."""
+        """Continue without a grant. Unless the table was at its limit, this router may now use the whole rate."""
         self._refill(at)
         self._expires_at = math.inf
         if not self._exhausted:
             left = self._grant.level - self._reported - self._used
             self._share = 1.0
+            # Every router may be doing the same, so keep only an equal part of the remaining tokens, or one second's
+            # worth if that is more.
             self._tokens = min(left, max(left / self._routers, self._grant.rate))
 
     def _refill(self, at: float) -> None:

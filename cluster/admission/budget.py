@@ -15,7 +15,7 @@ GRANT_SECONDS = 2.0
 EVEN_PART = 0.2
 """The fraction of the bucket that routers share evenly, so that a quiet one can speed up. The rest follows demand."""
 PEAK_SECONDS = 10.0
-"""A peak is the mean over this long."""
+"""Traffic is averaged over this long to measure a peak."""
 
 
 class _Received(NamedTuple):
@@ -43,12 +43,15 @@ class Budget:
     def grant(self, router: str, report: WantTokens, at: float) -> Grant:
         """Charge the report, once even if the network repeats it, and renew the router's share."""
         self._grow(at)
+        # A router repeats the rate of its last grant. Servers keep nothing on disk, so this is how one learns, after a
+        # restart or a failover, that an on-demand table's rate had grown.
         self._rate = max(self._rate, report.rate)
         self._level += (at - self._refilled_at) * self._rate
         self._level = min(self._level, self._rate * self._limit.burst_seconds)
         self._refilled_at = at
         self._reports = {name: last for name, last in self._reports.items() if at - last.at < GRANT_SECONDS}
-        if not self._reports:  # this server is new, or the routers may have gone on without it
+        if not self._reports:
+            # This server is new, or the routers may have spent tokens without it, so believe a lower estimate.
             self._level = min(self._level, report.level)
         if router not in self._reports or report.sent_at > self._reports[router].report.sent_at:
             self._reports[router] = _Received(at, report)
@@ -65,6 +68,7 @@ class Budget:
     def is_as_new(self, at: float) -> bool:
         """Return True if the budget equals a new one, so that it can be forgotten."""
         self._grow(at)
+        # Routers can go on spending until the last grant expires, so do not count the refill during that time.
         full = (
             self._level + (at - self._refilled_at - GRANT_SECONDS) * self._rate
             >= self._rate * self._limit.burst_seconds
@@ -78,6 +82,8 @@ class Budget:
             doubled = min(2 * peak, self._limit.most)
             planned_rate = self._increases[-1].rate if self._increases else self._rate
             if doubled > planned_rate:
+                # Count the delay from the last report (``_refilled_at``), when the traffic was seen. If the table has
+                # been idle since, ``at`` is much later.
                 self._increases.append(_RateIncrease(self._refilled_at + self._peak_after, doubled))
             self._used, self._used_since = 0.0, at
         while self._increases and self._increases[0].due_at <= at:

@@ -11,7 +11,9 @@ from cluster.replica.node_capacity import is_reserved
 NEW_ON_DEMAND_UNITS = (12_000.0, 4_000.0)
 """The read and write units with which an on-demand table starts."""
 ACCOUNT_UNITS = 40_000.0
+"""The account's quota for one on-demand table or index, in read or write units a second."""
 ON_DEMAND_BURST_SECONDS = 5.0
+"""An on-demand table can save up this many seconds of unused capacity."""
 
 
 def limit_of(table: Table, index: Index | None, access: Access, config: ClusterConfig) -> Limit | None:
@@ -23,6 +25,7 @@ def limit_of(table: Table, index: Index | None, access: Access, config: ClusterC
     options = index or table.options
     if table.billing_mode == "PROVISIONED" and (units := _units_for(access, (owner.read_units, owner.write_units))):
         return Limit(table.id, name, access, Cause.PROVISIONED, units, units, config.admission.burst_seconds)
+    # The table is on demand. DynamoDB's WarmThroughput raises its starting rate, and OnDemandThroughput caps the rate.
     initial = max(_units_for(access, NEW_ON_DEMAND_UNITS), _units_for(access, options.warm_units))
     most = _units_for(access, options.on_demand_limits)
     if most > 0:

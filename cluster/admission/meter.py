@@ -34,12 +34,12 @@ class Meter:
             allowance.take(units)
 
     def read(self, items: Sequence[Item], *, strong: bool, times: int = 1) -> None:
-        """Charge items that were read together."""
+        """Charge items that were read together by their total size. ``times`` is 2 in a transaction."""
         if self.allowances:
             self.take(times * read_units(self._size(items), strong=strong))
 
     def wrote(self, old: Item | None, new: Item | None, *, times: int = 1) -> None:
-        """Charge a write, multiplied by ``times``, and its index entries once."""
+        """Charge a write ``times`` times (2 in a transaction). An exact meter also charges its index entries, once."""
         if self.allowances:
             old_size = self._size([old]) if old else 0
             new_size = self._size([new]) if new else 0

@@ -39,7 +39,7 @@ _Put = Via | StoreError | None
 DEPOSIT = 0.5
 """The units held while a request is in flight, since its cost is known only afterwards. No request costs less."""
 TRANSACTION = 2
-"""A transaction reads or writes each item twice."""
+"""The factor by which an item costs more in a transaction, which reads or writes it twice."""
 
 
 class AdmittingRouter(RouterBack):
@@ -64,6 +64,8 @@ class AdmittingRouter(RouterBack):
                 raise Throttled(meters[0].table.name, meters[0].access, index=meters[0].index, via=error.via) from error
             raise
         except TransactionCancelled as cancelled:
+            # A cancelled transaction still costs units, unless it was throttled. The items' sizes are not known here,
+            # so each is charged as the smallest.
             if THROTTLED not in cancelled.reasons:
                 for meter in meters:
                     meter.take(TRANSACTION)
@@ -107,6 +109,7 @@ class AdmittingRouter(RouterBack):
             RouterBack.begin_put(self, table, key, item, then=charged)
 
     def _try_admit(self, meter: Meter, refuse: Callable[[StoreError], None]) -> bool:
+        """Take the deposit and return True, or call ``refuse`` with the throttle and return False."""
         if (refusal := self._admitter.refusal(meter)) is not None:
             # A throttled request still counts as a hit in the table cache, which may refresh its entry.
             self._tables.hit(meter.table.name)
@@ -132,7 +135,7 @@ class AdmittingRouter(RouterBack):
         return answer
 
     async def scan(self, table: Table, *, strong: bool, **page: Any) -> RangeAnswer:
-        """Read items in ring order."""
+        """Read a page of the table, in the order of the hashes of its partition keys."""
         with self._admitted(meter := self._admitter.meter(table, "Read")):
             answer = await super().scan(table, strong=strong, **page)
         meter.read(answer.items, strong=strong)
@@ -159,8 +162,8 @@ class AdmittingRouter(RouterBack):
     async def transact_write(self, actions: Sequence[Action], token: str, fingerprint: bytes) -> TransactionAnswer:
         """Write several items atomically.
 
-        A table's throttle is not reported as a cancellation, because an earlier request with the same token may have
-        committed.
+        ``token`` is the ClientRequestToken, which makes a retry safe. Exceeding a table's limit raises Throttled, not
+        TransactionCancelled: an earlier attempt with this token may have committed, so "cancelled" could be untrue.
         """
         meters = [self._admitter.meter(action.table, "Write") for action in actions]
         actions = [
@@ -169,6 +172,7 @@ class AdmittingRouter(RouterBack):
         ]
         with self._admitted(*meters):
             answer = await super().transact_write(actions, token, fingerprint)
+        # The retry of a transaction that had already committed has no results, and is not charged again.
         for meter, size, result in zip(meters, answer.sizes, answer.results or (), strict=False):
             if meter.exact:
                 meter.wrote(result.old, result.new, times=TRANSACTION)

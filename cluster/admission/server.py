@@ -13,7 +13,10 @@ SWEEP_SECONDS = 60.0
 
 
 class AdmissionServer:
-    """Grants request routers their shares of each table's token bucket. :class:`Budget` explains ``peak_after``."""
+    """Grants request routers their shares of each table's token bucket.
+
+    A peak in traffic raises an on-demand table's rate ``peak_after`` seconds later.
+    """
 
     def __init__(self, name: str, *, hub: Hub, faults: FaultSet, peak_after: float) -> None:
         self._hub, self._faults, self._peak_after = hub, faults, peak_after
@@ -30,6 +33,7 @@ class AdmissionServer:
         if not isinstance(body, WantTokens):
             return Refused(ErrorKind.INTERNAL, "not a request for admission control")
         if self._faults.newest(FaultKind.ADMISSION_DOWN):
+            # The injected fault imitates a crash, which loses all buckets.
             self._budgets.clear()
             return Refused(ErrorKind.UNAVAILABLE, "admission control is down")
         now = self._hub.time()

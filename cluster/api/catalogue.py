@@ -13,7 +13,7 @@ from cluster.model.shapes import EXPRESSION_FIELDS, Shape
 TARGET_PREFIX = "DynamoDB_20120810."
 MAX_BODY_BYTES = 16 * 1024 * 1024
 SMALL_BODY_BYTES = 4 * 1024 * 1024
-"""Enough for a 400 KB item in the longest JSON escapes; only batches and transactions may be larger."""
+"""Enough for a 400 KB item with every character escaped in JSON. Only batches and transactions may be larger."""
 
 Run = Callable[[Call, dict[str, Any]], Awaitable[dict[str, Any]]]
 
@@ -28,7 +28,7 @@ class Operation:
     kind: str
     """The class of operations under which metrics count it, such as "query" or "control"."""
     side: str
-    """Either "read" or "write"."""
+    """Either "read" or "write". Injected faults select requests by it, and throttling errors name it."""
     get: bool = False
     """True for GetItem and BatchGetItem, whose class depends on the request's ConsistentRead."""
     max_body_bytes: int = SMALL_BODY_BYTES
@@ -41,6 +41,7 @@ class Operation:
 
 
 def _is_strong(parameters: dict[str, Any]) -> bool:
+    """Return True if the request asks for consistent reads. A batch must ask for them on every table."""
     by_table = parameters.get("RequestItems")
     if type(by_table) is dict:
         return bool(by_table) and all(

@@ -49,11 +49,11 @@ class Paths:
         return self.directory / "ca.pem"
 
     def chain(self, endpoint: str, problem: str | None = None) -> Path:
-        """Return the endpoint's certificate, good or with a problem."""
+        """Return the path of the endpoint's valid certificate, or of the one with ``problem``."""
         return self.directory / f"{endpoint}{f'-{problem}' if problem else ''}.pem"
 
     def key(self, endpoint: str, problem: str | None = None) -> Path:
-        """Return the key of :meth:`chain`."""
+        """Return the path of the private key for the certificate at :meth:`chain`."""
         return self.chain(endpoint, problem).with_suffix(".key")
 
 
@@ -71,7 +71,9 @@ def ensure(config: ClusterConfig, topology: Topology, *, at: datetime | None = N
     paths = Paths(config.certificates_dir)
     paths.directory.mkdir(parents=True, exist_ok=True, mode=0o700)
     with (paths.directory / ".lock").open("w") as lock:
-        fcntl.flock(lock, fcntl.LOCK_EX)  # zones that start by hand at the same moment must not mix their pairs
+        # Zones that are started separately may get here together. Without the lock, one zone's key could end up beside
+        # another's certificate.
+        fcntl.flock(lock, fcntl.LOCK_EX)
         _ensure_all(paths, topology, now)
     return paths
 
@@ -104,6 +106,7 @@ def _names(endpoint: str, host: str, topology: Topology) -> list[x509.GeneralNam
 def _ensure_authority(path: Path, common_name: str, now: datetime) -> Authority:
     try:
         certificate, key = _load(path, path.with_suffix(".key"))
+        # Keep the authority only if it will outlast a certificate that it signs today.
         if _same_key(certificate, key) and certificate.not_valid_after_utc > now + timedelta(days=_LEAF_DAYS):
             return Authority(certificate, key)
     except (OSError, ValueError, TypeError):
@@ -124,6 +127,7 @@ def _make_leaf(
     chain: Path, key_path: Path, signer: Authority, names: list[x509.GeneralName], validity: tuple[datetime, datetime]
 ) -> None:
     key = ec.generate_private_key(ec.SECP256R1())
+    # X.509 limits a common name to 64 characters. Clients check the alternative names, which are complete.
     subject = x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, str(names[0].value)[:64])])
     issuer_id = x509.AuthorityKeyIdentifier.from_issuer_public_key(signer.key.public_key())
     certificate = (

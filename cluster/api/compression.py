@@ -9,9 +9,11 @@ from cluster.model.errors import ApiError, Unreadable
 SMALLEST_BYTES = 4096
 """Shorter answers are not compressed."""
 _GZIP_WBITS = 16 + zlib.MAX_WBITS
+"""Adding 16 makes zlib use the gzip format instead of its own."""
 _MAX_MEMBERS = 64
 """A gzip body may consist of several compressed streams in a row, called members."""
 _ZERO_WEIGHT = re.compile(r"\s*q=0(\.0*)?\s*")
+"""In Accept-Encoding, a weight of zero forbids a coding, as in ``gzip;q=0``."""
 
 
 def inflated(body: bytes, coding: str, max_bytes: int) -> bytes:
@@ -25,6 +27,7 @@ def inflated(body: bytes, coding: str, max_bytes: int) -> bytes:
     for _ in range(_MAX_MEMBERS):
         member = zlib.decompressobj(_GZIP_WBITS)
         try:
+            # One byte beyond the limit shows that the body is too large, without inflating the rest.
             plain += member.decompress(body, max_bytes + 1 - len(plain))
         except zlib.error:
             break

@@ -27,6 +27,7 @@ _SWEEP_SECONDS = 1.0
 _DRAIN_SECONDS = 3.0
 _MAX_PIPELINED = 16
 _SMALL_BODY_BYTES = 64 * 1024
+"""A larger body must reserve memory before it is read."""
 _HEADER_NAMES = {
     spelt.encode("latin-1"): name
     for name in (
@@ -40,7 +41,11 @@ _HEADER_NAMES = {
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Limits:
-    """The limits that apply to a client."""
+    """The limits of one site.
+
+    ``connections`` and ``large_bodies_bytes`` are totals over all clients. The three times limit the wait for a request
+    to begin, for the rest of it to arrive, and for its response.
+    """
 
     connections: int = 1024
     header_bytes: int = 32 * 1024
@@ -52,7 +57,7 @@ class Limits:
 
 
 class Request(msgspec.Struct, gc=False):
-    """A complete request, with lower-case header names. ``endpoint`` is the store's endpoint, by port or SNI."""
+    """A complete request, with lower-case header names. ``endpoint`` is the store's endpoint that it reached."""
 
     method: str
     target: str
@@ -135,7 +140,7 @@ class Connections:
                 connection.overdue()
 
     async def close(self, patience_seconds: float) -> None:
-        """Let requests in progress finish, for a while, then close everything."""
+        """Let requests in progress finish for up to ``patience_seconds``, then close everything."""
         for connection in list(self.open):
             connection.finish()
         until = self.loop.time() + patience_seconds
@@ -165,7 +170,7 @@ class Connection(asyncio.Protocol):
         """An earlier request's head (request line and headers). A request that matches it skips the parser."""
         self._closing = False
         self._in_head = True  # False only while a request's body is being read
-        self._received = 0
+        self._received = 0  # counts bytes to catch an endless header, which the parser would never report
         self.deadline = 0.0
         self._reset()
 
@@ -176,7 +181,7 @@ class Connection(asyncio.Protocol):
         self._body: list[bytes] = []
         self._body_bytes = 0
         self._max_body_bytes = 0
-        self._reading = False
+        self._reading = False  # True while a request has arrived only in part
 
     @property
     def busy(self) -> bool:
@@ -189,6 +194,7 @@ class Connection(asyncio.Protocol):
         """Admit the connection, or say that there are too many."""
         self._transport = cast("asyncio.Transport", transport)  # uvloop's TLS transport is not a subclass
         tls = transport.get_extra_info("ssl_object")
+        # The TLS handshake has stored the endpoint whose host name the client asked for (SNI).
         self._endpoint = getattr(tls, "endpoint", self._endpoint)
         self._set_deadline(self._limits.idle_seconds)
         self._owner.open.add(self)
@@ -196,7 +202,7 @@ class Connection(asyncio.Protocol):
             self._refuse("too_many_connections")
 
     def connection_lost(self, exc: Exception | None) -> None:  # noqa: ARG002  # why it was lost does not matter
-        """Forget the connection. A write in progress goes on: its outcome matters to others."""
+        """Forget the connection. A request in progress is not cancelled, so that a write is not left half done."""
         self._owner.open.discard(self)
         self._owner.release(self)
         self._closing = True
@@ -242,6 +248,7 @@ class Connection(asyncio.Protocol):
             # The request arrived in one piece, so it may serve as the pattern for the next.
             self._known_head = self._owner.heads.learn(data, self._headers)
         elif not self.busy:
+            # Only a request's first piece sets the deadline, so a client cannot extend it by sending slowly.
             self._set_deadline(self._limits.receive_seconds)
 
     # --- the parser's calls ---------------------------------------------------------------------------------------------

@@ -5,7 +5,7 @@ from collections.abc import Mapping
 _ANY_ORIGIN = "Access-Control-Allow-Origin: *"
 ANSWER_HEADERS = (
     _ANY_ORIGIN,
-    # Not x-amz-crc32: a browser inflates the body before an SDK could check it.
+    # x-amz-crc32 stays hidden. It covers the compressed body, which a browser inflates before an SDK can check it.
     "Access-Control-Expose-Headers: x-amzn-RequestId,x-amzn-ErrorType,x-amzn-ErrorMessage,Date",
 )
 
@@ -15,6 +15,7 @@ def preflight(headers: Mapping[str, str]) -> list[str]:
     lines = [_ANY_ORIGIN, "Access-Control-Max-Age: 172800"]
     for asked, allowed in (("method", "Methods"), ("headers", "Headers")):
         value = headers.get(f"access-control-request-{asked}", "")
+        # The value is copied into the response, so it must not contain line breaks or other control characters.
         if value and value.isascii() and value.isprintable():
             lines.append(f"Access-Control-Allow-{allowed}: {value}")
     return lines

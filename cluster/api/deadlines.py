@@ -37,6 +37,7 @@ class Deadlines:
 
     def ran_out(self, task: "asyncio.Task[object]") -> bool:
         """Return True, and withdraw the cancellation, if this deadline alone cancelled ``task``."""
+        # ``uncancel`` returns how many cancellations remain, such as one from a shutdown.
         return task in self._cancelled and task.uncancel() <= 0
 
     def _cancel_overdue(self, loop: asyncio.AbstractEventLoop) -> None:

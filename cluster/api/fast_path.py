@@ -2,7 +2,7 @@
 
 Nearly all requests are of this kind. They get the same response as from the *general path*,
 :meth:`cluster.api.front.Front.answer`. A request falls back to that path if it has an unusual field, a key that is not
-a string or a bad signature, if a fault is injected, or if the partition's leader is unknown.
+a string or a bad signature, if a fault is injected, or if the table or the partition's leader is not cached.
 """
 
 import random
@@ -27,7 +27,7 @@ from cluster.model.errors import ApiError
 Then = Callable[[bytes | None], None]
 """A callback that takes the response's bytes, or None to fall back to the general path."""
 _JSON = "application/x-amz-json-1.0"
-_ID_BITS = 208
+_ID_BITS = 208  # a request id has 52 hexadecimal digits
 _StringAttributes = dict[str, dict[str, str]]
 
 
@@ -53,8 +53,9 @@ _encode = msgspec.json.Encoder().encode
 class FastPath:
     """The fast path of one request router.
 
-    ``verify`` checks a signature, or is None if signatures are not verified. ``refusal`` turns an error of the store
-    into the API error and its response.
+    ``verify`` checks a signature, or is None if signatures are not verified. ``refusal`` takes a request, its table,
+    the store's error and the request's id, and returns the API error and its response. ``seen`` records recent requests
+    so that their outcomes can be looked up.
     """
 
     def __init__(
@@ -97,7 +98,7 @@ class FastPath:
             decode is None
             or not usual
             or len(body) > MAX_BODY_BYTES
-            or "origin" in headers
+            or "origin" in headers  # only the general path adds CORS headers
             or "content-encoding" in headers
         ):
             return None
@@ -106,7 +107,7 @@ class FastPath:
             if self._verify is not None:
                 self._verify(headers, body, now)
         except (ApiError, msgspec.MsgspecError, UnicodeDecodeError):
-            return None
+            return None  # the general path serves the request, or reports its error
         return parsed
 
     def _begin_get(self, request: Request, table: Table, parsed: _Get, now: float, then: Then) -> None:
@@ -139,7 +140,7 @@ class FastPath:
         self._store.begin_put(table, key, item, then=in_flight.written)
 
     def answered(self, in_flight: "_InFlight", outcome: str, status: int, error: str) -> None:
-        """Count a request."""
+        """Record a finished request in the metrics and among the recent requests. ``error`` is "" on success."""
         took = time.perf_counter() - in_flight.started
         host = in_flight.request.headers.get("host", "").partition(":")[0]
         endpoint = self._endpoint_by_host.get(host, in_flight.request.endpoint)
@@ -186,7 +187,7 @@ class FastPath:
 
 
 class _InFlight(msgspec.Struct):
-    """A request that waits for the store."""
+    """A request that waits for the store. ``kind`` is its class in the metrics. A result of None makes it fall back."""
 
     _fast_path: FastPath
     request: Request

@@ -1,7 +1,10 @@
 """The request router's front end: check an HTTP request, run its operation, and build the response (shell).
 
 The checks run in DynamoDB's order: size, method and content type, JSON, operation, signature, field types, and then the
-operation's own. A ``Via`` names the storage node and partition that served a request, and is empty if none did.
+operation's own. The exception is a request with a Content-Encoding, whose signature is checked before its body is
+decompressed and parsed.
+
+A ``Via`` names the storage node and partition that served a request, and is empty if none did.
 """
 
 import asyncio
@@ -42,8 +45,10 @@ logger = logging.getLogger("cluster")
 _JSON = "application/x-amz-json-1.0"
 _CONTENT_TYPES = (_JSON, "application/json")
 _BATCH_REQUESTS_AT_ONCE = 64
+"""The most reads and writes that a router runs concurrently for all batch requests together."""
 _DATA_SECONDS = 10.0
 _CONTROL_SECONDS = 30.0
+"""The time limits of an operation on items (data) and of one on tables (control)."""
 _REQUEST_ID_BITS = 208  # 52 hexadecimal digits
 _UNKNOWN = b"<UnknownOperationException/>\n"
 _REFUSAL_ERRORS = {
@@ -69,7 +74,10 @@ _decode = msgspec.json.Decoder().decode
 
 
 class Front:
-    """Answers the requests of one router."""
+    """Answers the requests of one router.
+
+    ``hosts`` maps each endpoint to its host name, and ``secrets`` maps each access key id to its secret key.
+    """
 
     def __init__(
         self,
@@ -120,7 +128,7 @@ class Front:
 
     async def answer(self, request: Request) -> Response:
         """Return the response to any request."""
-        # Without signatures, CORS would open the store to every page that its user visits.
+        # Allow CORS only if signatures are verified. Otherwise any web page could use the store through a browser.
         cross_origin = "origin" in request.headers and self._config.signatures == "verify"
         if request.method == "POST" and request.target[:2] in ("/", "/?"):
             if request.headers.get("content-type", "").partition(";")[0] in _CONTENT_TYPES:
@@ -150,7 +158,11 @@ class Front:
         return self._response(200, generate_latest(self.metrics.registry), Via(), kind=CONTENT_TYPE_LATEST)
 
     def _seen_page(self, ids: list[str]) -> Response:
-        """Report the outcomes of requests. Only a caller that knows their ids can ask, and ids cannot be guessed."""
+        """Report the outcomes of the recent requests with these ids.
+
+        The page needs no signature, and ids are not cryptographically random. It shows only a request's arrival time,
+        status, error name and duration, never its table, key or item.
+        """
         now = self._now()
         if len(ids) > IDS_MAX or not self._seen.admits(now):
             self.metrics.refused("requests_asked_too_much")
@@ -172,7 +184,7 @@ class Front:
         answer: dict[str, Any] = {}
         try:
             parameters = self._parse(request, operation, call)
-            assert operation is not None
+            assert operation is not None  # _parse has refused an unknown operation
             kind = operation.kind_of(parameters)
             self._raise_injected_error(endpoint, operation, parameters, call)
             answer = await self._run(
@@ -183,6 +195,7 @@ class Front:
         except Exception as exception:  # noqa: BLE001  # whatever happens, the customer gets an answer
             error = self._to_api_error(exception, call, operation)
         except asyncio.CancelledError:
+            # No response is sent, but the request must not stay recorded as in flight.
             self._seen.answered(request_id, 500, "cut_off", time.perf_counter() - started)
             raise
         outcome = Outcome.SUCCESS if error is None else error.meaning.outcome
@@ -257,6 +270,7 @@ class Front:
         return legacy.rewrite(parameters, operation.shape)
 
     def _authenticate(self, request: Request) -> None:
+        """Check the signature, in the headers or the query string. The setting "parse" checks only its form."""
         query = request.target[2:]  # after "/?"
         if self._config.signatures == "parse":
             query_signature.read(request.headers, query)
@@ -281,11 +295,14 @@ class Front:
         if isinstance(exception, StoreError):
             call.via = exception.via
             if exception.kind is ErrorKind.THROTTLED and operation is not None:
+                # A partition's throttle does not name the table or the kind of access, which the response needs.
                 if not isinstance(exception, Throttled):
                     exception = Throttled(call.table, "Read" if operation.side == "read" else "Write")
                 self.metrics.throttled([exception])
                 return throttle_error(exception, call.arn(exception.table))
             name = KINDS[exception.kind]
+            # Hide the store's internal messages. Clients see only their own mistakes, and that a zone has yet to be
+            # started or upgraded.
             shows_message = MEANINGS[name].outcome is Outcome.CUSTOMER_FAULT or isinstance(exception, ZoneBehind)
             message = str(exception) if shows_message else ""
             # An error without a message of its own gets the API's default message.
@@ -297,6 +314,7 @@ class Front:
         return ApiError("InternalServerError")
 
     def _now(self) -> float:
+        """Return this router's wall-clock time, which an injected fault may skew."""
         return self._faults.wall_clock(self._router)
 
     def _version(self) -> str:

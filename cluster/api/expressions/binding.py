@@ -72,7 +72,8 @@ _parse_cached = lru_cache(maxsize=_CACHE_SIZE)(_parse)
 def parse(kind: str, text: str, *, limited: bool = True) -> Parsed:
     """Parse an expression. Long ones are not cached, so that nobody can fill the memory with them.
 
-    ``limited`` enforces the limits on size, operators and IN, which is needless once :func:`bind` has passed.
+    ``limited`` enforces DynamoDB's limits on the length, the number of operators and the number of choices of an IN.
+    Pass False for an expression that :func:`bind` has accepted: one made from legacy parameters may exceed them.
     """
     if len(text) <= _MAX_CACHED_LENGTH:
         return _parse_cached(kind, text, limited)
@@ -102,6 +103,7 @@ class Bound(msgspec.Struct, frozen=True):
 
 
 UNBOUND = Bound(EMPTY_SCOPE, {})
+"""The result of :func:`bind` for a request without expressions."""
 
 
 def scope_of(parameters: dict[str, Any]) -> Scope:
@@ -137,6 +139,7 @@ def bind(parameters: dict[str, Any], *kinds: str) -> Bound:
 
 
 def _refuse_without_expressions(has_names: bool, kinds: tuple[str, ...]) -> None:
+    """Raise DynamoDB's error for a request that defines placeholders but has no expression."""
     if has_names:
         raise Invalid(f"{NAMES} can only be specified when using expressions")
     with_values = " and ".join(kind for kind in kinds if kind != PROJECTION)
@@ -190,6 +193,7 @@ def _check_defined(kind: str, expression: Parsed, scope: Scope) -> None:
 
 
 def _check_meaning(kind: str, tree: Any, scope: Scope) -> None:
+    """Refuse invalid operands and overlapping paths, which show only once the placeholders are resolved."""
     if kind == PROJECTION:
         refuse_overlaps(kind, [path.resolved(scope) for path in tree])
         return

@@ -9,7 +9,8 @@
                | operand BETWEEN operand AND operand | operand IN '(' operand, … ')' | function '(' operand, … ')'
     operand   := path | :value | size '(' path ')' | '(' operand ')'
 
-An operand and a condition may both begin with a parenthesis, so ``primary`` reads either and looks at what it got.
+An operand and a condition may both begin with a parenthesis, so the parser reads either as a ``Node``. Where only one
+of them is valid, ``_as_operand`` or ``_as_condition`` refuses the other.
 """
 
 from dataclasses import dataclass, field
@@ -74,7 +75,7 @@ class ConditionParser(Parser):
     """Reads one condition."""
 
     max_nesting = 32
-    """Only operands are read by recursion, and no valid operand is nearly so deep."""
+    """Limits only the nesting within an operand. Parentheses around conditions need no recursion and do not count."""
 
     def __init__(self, kind: str, text: str, *, limited: bool) -> None:
         super().__init__(kind, text, limited=limited)
@@ -105,7 +106,8 @@ class ConditionParser(Parser):
     def _or(self) -> Node:
         """Parse the rules ``or``, ``and`` and ``not``.
 
-        Open parentheses are kept on an explicit stack: 300 operators can nest deeper than Python's recursion allows.
+        Open parentheses are kept on an explicit stack: with the 300 operators that DynamoDB allows, recursion could
+        overflow Python's stack.
         """
         groups = [_Group(self.position)]
         node = self._next_atom(groups)
@@ -192,6 +194,7 @@ class ConditionParser(Parser):
         return node
 
     def _close(self, opened: int) -> None:
+        """Read the ")" that matches the "(" at token position ``opened``, and refuse ``((...))``."""
         closed = self.position
         self.expect(")")
         if (opened + 1, closed - 1) in self._parentheses:
@@ -226,5 +229,5 @@ class ConditionParser(Parser):
         if name == "size":
             if isinstance(first, Size):
                 raise self.wrong("The function is not allowed to be used this way in an expression; function: size")
-            return Size(first)  # type: ignore[arg-type]  # an operand that is no Size is one of the other two
+            return Size(first)  # type: ignore[arg-type]  # only Attribute and Given remain
         return Call(name, first, arguments[1])

@@ -15,6 +15,7 @@ from cluster.contract.store import Item
 
 _TYPES = ("S", "N", "B", "NULL", "SS", "BOOL", "L", "BS", "NS", "M")
 _TYPE_NAMES = "{B,NULL,SS,BOOL,L,BS,N,NS,S,M}"
+"""The same types, as DynamoDB's error message lists them."""
 
 
 class Misuse(ValueError):
@@ -162,7 +163,7 @@ class Between(msgspec.Struct, frozen=True):
 
     def check(self, scope: Scope) -> None:
         """If the request gives both bounds, require them to be of one type and in order."""
-        self.operand.known(scope)
+        self.operand.known(scope)  # called only to raise Misuse for an invalid operand
         lower, upper = self.lower.known(scope), self.upper.known(scope)
         if lower is None or upper is None:
             return
@@ -246,6 +247,7 @@ class Call(msgspec.Struct, frozen=True):
         _refuse_same_path(self.function, self.subject, self.argument, scope)
 
     def _check_type(self, named: Value | None) -> None:
+        """Require the second operand of ``attribute_type`` to be a ``:value`` that holds a type's name."""
         if named is None:
             raise Misuse(
                 "Incorrect operand type for operator or function; operator or function: attribute_type, "

@@ -1,4 +1,4 @@
-"""Apply a write to an item on the leader: its condition, its update and the limits (pure)."""
+"""Apply a write to an item on the partition's leader: test its condition, make the change, and check limits (pure)."""
 
 from cluster.api.expressions import binding
 from cluster.api.expressions.updates import Update
@@ -29,6 +29,7 @@ def _apply_write(request: WriteRequest, table: Table, old: Item | None) -> Write
     parameters = request.parameters
     condition = parameters.get(binding.CONDITION)
     if condition is not None:
+        # The router has already enforced the limits on an expression's size, where they apply.
         tree = binding.parse(binding.CONDITION, condition, limited=False).tree
         if not tree.holds(old or {}, binding.scope_of(parameters)):
             raise ConditionFailed(old)
@@ -50,9 +51,11 @@ def _apply_update(request: WriteRequest, table: Table, old: Item | None) -> Writ
         return WriteResult(old=old, new=before)
     scope = binding.scope_of(parameters)
     update: Update = binding.parse(binding.UPDATE, text, limited=False).tree
-    if old is None and update.only_removes:  # "Nothing happens" (API reference, AttributeValueUpdate)
+    if old is None and update.only_removes:
+        # Removing from a missing item does not create it (DynamoDB's API reference, AttributeValueUpdate).
         return WriteResult(old=None, new=None)
     new = update.apply(before, scope)
+    # These are the top-level attributes that the update writes, in order and without duplicates.
     touched = dict.fromkeys(str(steps[0]) for steps in update.paths(scope))
     for name in touched:
         check_depth(new.get(name, {}))

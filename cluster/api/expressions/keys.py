@@ -40,8 +40,9 @@ def query_of(condition: Condition, scope: Scope, table: Table) -> tuple[bytes, B
 def index_query_of(condition: Condition, scope: Scope, table: Table, index: Index) -> IndexRange:
     """Return the keys of the index that the condition selects; raise Invalid.
 
-    Every attribute of the partition key needs a value. Those of the sort key count from the left, without a gap, and only the last
-    condition may be an inequality (developer guide, "Multi-attribute key schema").
+    An index's partition key and sort key may each have several attributes. Each one of the partition key needs an
+    equality. Conditions on the sort key must start at its first attribute and skip none, and only the last may be an
+    inequality (DynamoDB's developer guide, "Multi-attribute key schema").
     """
     by_name = _conditions_by_name(condition, scope)
     values = {key.name: _take_equal(by_name, scope, key) for key in index.hash_keys}
@@ -73,6 +74,7 @@ def _index_bounds(prefix: bytes, operator: str, given: list[dict[str, Any]], key
     """Return the range ``[lower, upper)`` of the index keys with ``prefix`` whose next attribute meets the condition."""
     if operator == "begins_with" and key.type == "N":
         raise Invalid(_UNSUPPORTED)
+    # ``encoded`` ends a value with a terminator. ``beginning`` omits it, so that longer values match too.
     encode = beginning if operator == "begins_with" else encoded
     # ``first`` is the start of the keys that match the first value, and ``beyond`` is just past those that match the
     # last. Only BETWEEN has two values. The range between them is the result for =, BETWEEN and begins_with.
@@ -88,6 +90,7 @@ def _index_bounds(prefix: bytes, operator: str, given: list[dict[str, Any]], key
 
 
 def _prefix_end(prefix: bytes) -> bytes:
+    """Return the exclusive upper bound of the index keys that begin with ``prefix``."""
     above = after_prefix(prefix)
     assert above is not None, "an index's keys begin with a zero byte"
     return above
@@ -183,6 +186,6 @@ def _bounds(operator: str, given: list[dict[str, Any]], attribute: KeyAttribute)
 
 
 def after_prefix(prefix: bytes) -> bytes | None:
-    """Return the least bytes above everything that begins with ``prefix``; None when there are none."""
+    """Return the first byte string that sorts after all that begin with ``prefix``; None if it has only 0xFF bytes."""
     kept = prefix.rstrip(b"\xff")
     return kept[:-1] + bytes([kept[-1] + 1]) if kept else None

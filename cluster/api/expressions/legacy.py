@@ -2,7 +2,7 @@
 
 The rules are those of the API reference's types Condition, ExpectedAttributeValue and AttributeValueUpdate. "Observed" marks
 behaviour of AWS that only ScyllaDB's compatibility tests record (https://github.com/scylladb/scylladb, test/alternator).
-Every name and value becomes a placeholder, so dots and reserved words in names mean nothing.
+Every name and value becomes a placeholder, so a dot or a reserved word in a name is taken literally.
 """
 
 import re
@@ -25,7 +25,10 @@ from cluster.model.errors import Invalid, Unreadable
 from cluster.model.shapes import Shape, check_shape, choice, constraint, required
 
 MAX_PLACEHOLDERS = 10_000
-"""Names and values of one request. DynamoDB documents no limit; parsing many more would delay the zone's heartbeats."""
+"""The most names and values in one request's legacy parameters.
+
+DynamoDB documents no limit, but parsing many more would block the event loop, which also sends the zone's heartbeats.
+"""
 
 # Each legacy parameter, with the expression field that replaces it.
 _SUCCESSORS = {
@@ -38,6 +41,7 @@ _SUCCESSORS = {
 }
 _JOINER = "ConditionalOperator"
 _JOINED = ("Expected", "QueryFilter", "ScanFilter")
+"""The parameters whose conditions ConditionalOperator joins with AND or OR."""
 _LEGACY = frozenset({*_SUCCESSORS, _JOINER})
 _INVALID = "One or more parameter values were invalid: "
 _PLACEHOLDER = re.compile(r"[#:]\w+", re.ASCII)
@@ -69,7 +73,11 @@ _UPDATE: Shape = {"Action": str, "Value": dict}
 
 
 class _Placeholders:
-    """Makes placeholders that differ from all that the request defines or uses."""
+    """Makes placeholders that differ from all that the request defines or uses.
+
+    ``expressions`` names the request's own expression fields. ``fields`` collects the ExpressionAttributeNames and
+    ExpressionAttributeValues of the rewritten request.
+    """
 
     def __init__(self, parameters: dict[str, Any], expressions: list[str]) -> None:
         self.fields: dict[str, dict[str, Any]] = {}
@@ -107,14 +115,15 @@ class _Placeholders:
 def rewrite(parameters: dict[str, Any], shape: Shape) -> dict[str, Any]:
     """Return the request with its legacy parameters replaced by expressions.
 
-    ``parameters`` must already match ``shape``, and keeps its own fields.
+    ``parameters`` must already match ``shape``, the operation's field types. No field is added to it or removed.
     """
     if _LEGACY.isdisjoint(parameters):
         return parameters
     given = [field for field in shape if parameters.get(field) is not None]
     legacy_fields = [field for field in given if field in _LEGACY]
     expression_fields = [field for field in given if field in _SUCCESSORS.values()]
-    # KeyConditionExpression came after the other expressions, so KeyConditions may stand beside those.
+    # The two styles cannot be mixed, with one exception. DynamoDB added KeyConditionExpression later than the other
+    # expressions, so it allows KeyConditions together with those.
     if (
         legacy_fields
         and expression_fields
@@ -178,7 +187,8 @@ def _expectation(name: str, entry: Any) -> Any:
     _check_entry(entry, _EXPECTED)
     value, exists, operator = entry.get("Value"), entry.get("Exists"), entry.get("ComparisonOperator")
     if operator is not None and value is not None and exists is None and entry.get("AttributeValueList") is None:
-        # The reference forbids Value as an operator's operand, but dynalite takes it, and it can mean only one thing.
+        # The API reference forbids Value together with an operator. It is accepted here because it is unambiguous, and
+        # dynalite, a DynamoDB emulator, accepts it too.
         return {"ComparisonOperator": operator, "AttributeValueList": [value]}
     if operator is not None or entry.get("AttributeValueList") is not None:
         if value is not None or exists is not None:

@@ -73,7 +73,7 @@ class Parser:
         return self.expression.wrong(complaint)
 
     def deeper(self) -> None:
-        """Enter parentheses or a function's arguments by recursion."""
+        """Count one more level of parentheses or function arguments, and raise Invalid beyond ``max_nesting``."""
         self._nesting += 1
         if self._nesting > self.max_nesting:
             raise self.wrong(f"The expression has exceeded the maximum nesting depth of {self.max_nesting}")
@@ -107,6 +107,7 @@ class Parser:
             if self.accept("."):
                 steps.append(self._name())
             elif self.accept("["):
+                # Nine digits are more than a position in any item needs, and keep huge numbers away from ``int``.
                 if self.next.kind is not TokenKind.INDEX or len(self.next.text) > 9:
                     raise self.syntax_error()
                 steps.append(int(self.take().text))
@@ -129,6 +130,7 @@ class Parser:
         return token.text
 
 
+# DynamoDB's reserved words. An attribute with such a name must be written as a ``#name`` placeholder.
 _WORDS = """
 ABORT ABSOLUTE ACTION ADD AFTER AGENT AGGREGATE ALL ALLOCATE ALTER ANALYZE AND ANY ARCHIVE ARE ARRAY AS ASC ASCII
 ASENSITIVE ASSERTION ASYMMETRIC AT ATOMIC ATTACH ATTRIBUTE AUTH AUTHORIZATION AUTHORIZE AUTO AVG BACK BACKUP BASE

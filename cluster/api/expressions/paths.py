@@ -9,7 +9,7 @@ from cluster.contract.store import Item
 from cluster.model.errors import Invalid
 
 Steps = tuple[str | int, ...]
-"""A path whose placeholders are replaced: attribute names and list positions."""
+"""The attribute names and list positions of a path: ``a.b[0]`` is ``("a", "b", 0)``."""
 
 
 class Scope(msgspec.Struct, frozen=True):
@@ -33,6 +33,7 @@ class Path(msgspec.Struct, frozen=True):
 
     def read(self, item: Item, scope: Scope) -> Value | None:
         """Return the value at this path, or None."""
+        # Resolve the first step alone, which saves building a tuple for a top-level attribute.
         first = self.steps[0]
         assert type(first) is str
         if first[0] == "#":
@@ -66,7 +67,7 @@ def shown(steps: Steps) -> str:
 def refuse_overlaps(kind: str, paths: list[Steps]) -> None:
     """Raise Invalid if one path equals or contains another, or two use the same value as a list and as a map.
 
-    After sorting, it is enough to compare neighbours rather than all pairs.
+    ``kind`` names the expression in the error. After sorting, it is enough to compare neighbours rather than all pairs.
     """
     # The key sorts names before list positions, and never compares a string with an integer.
     ordered = sorted(

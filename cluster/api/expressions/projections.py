@@ -24,7 +24,7 @@ class ProjectionParser(Parser):
 
 
 def project(item: Item, paths: list[Steps]) -> Item:
-    """Return only the parts at ``paths``. Maps keep their nesting, and list members their order, without gaps."""
+    """Return only the parts at ``paths``. Nesting is kept, and the chosen members of a list close up in order."""
     chosen: Item = {}
     nested_paths: dict[str, list[Steps]] = {}
     for steps in paths:

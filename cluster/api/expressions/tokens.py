@@ -12,11 +12,11 @@ MAX_BYTES = 4096
 class TokenKind(Enum):
     """The kind of a token."""
 
-    NAME = auto()
-    NAME_REFERENCE = auto()
-    VALUE_REFERENCE = auto()
-    INDEX = auto()
-    SIGN = auto()
+    NAME = auto()  # an attribute name, a keyword or a function name
+    NAME_REFERENCE = auto()  # "#name"
+    VALUE_REFERENCE = auto()  # ":value"
+    INDEX = auto()  # a position in a list
+    SIGN = auto()  # an operator or punctuation
     END = auto()
 
 
@@ -43,7 +43,10 @@ _BLANK = re.compile(r"\s*\Z")
 
 
 class Expression:
-    """The tokens of one expression. Every error names its ``kind``, such as ``ConditionExpression``."""
+    """The tokens of one expression. Every error names its ``kind``, such as ``ConditionExpression``.
+
+    ``limited`` enforces DynamoDB's limit on the length of the text, ``MAX_BYTES``.
+    """
 
     def __init__(self, kind: str, text: str, *, limited: bool) -> None:
         self.kind = kind

@@ -142,7 +142,7 @@ class Assignment(msgspec.Struct, frozen=True):
 
 
 class SetChange(msgspec.Struct, frozen=True):
-    """``ADD path :value`` or ``DELETE path :value``."""
+    """``ADD path :value`` on a set or a number, or ``DELETE path :value`` on a set. ``value`` is the placeholder."""
 
     path: Path
     value: str
@@ -172,6 +172,7 @@ class SetChange(msgspec.Struct, frozen=True):
         kept = [member for member in existing if self.add or member not in change]
         if self.add:
             kept += [member for member in members if member not in set(kept)]
+        # DynamoDB has no empty sets, so deleting the last member removes the attribute.
         return {kind: kept} if kept else None
 
 
@@ -242,10 +243,11 @@ def _sort_key(steps: Steps) -> list[tuple[int, int, str]]:
 
 
 def _container(item: Item, steps: Steps) -> dict[str, Any] | list[Any] | None:
-    """Return the container of the path's last step: a map's fields or a list's members."""
+    """Return the container of the path's last step: a map's fields or a list's members. None if it is missing."""
     container: Any = item
     for step, following in pairwise(steps):
         is_position = isinstance(step, int)
+        # A name needs a map, and a position needs a list that is long enough.
         if isinstance(container, list) is not is_position or (is_position and step >= len(container)):  # type: ignore[operator]
             return None
         value = container[step] if is_position else container.get(step)

@@ -1,4 +1,8 @@
-"""Equality and order of attribute values (pure). Values are in their normal form (:mod:`cluster.model.attributes`)."""
+"""Equality and order of attribute values (pure).
+
+Values are normalised by :mod:`cluster.model.attributes`, so equal numbers have the same text. The types S, N and B
+are string, number and binary, SS, NS and BS are sets of them, L is a list and M is a map.
+"""
 
 from decimal import Decimal
 from typing import Any
@@ -6,7 +10,7 @@ from typing import Any
 from cluster.model.attributes import decode_binary
 
 Value = dict[str, Any]
-"""One key, the type, and what it holds: ``{"S": "text"}``."""
+"""A dictionary with one entry, from the type to the content: ``{"S": "text"}``."""
 _SETS = frozenset({"SS", "NS", "BS"})
 ORDERED = frozenset({"S", "N", "B"})
 """Types that have an order."""
@@ -43,7 +47,7 @@ def compare(left: Value, right: Value) -> int | None:
 
 
 def size(value: Value) -> int | None:
-    """Return ``size(path)``: the UTF-16 units of a text, its bytes or its members, or None for types without a size."""
+    """Return ``size(path)``: a string's UTF-16 units, a binary's bytes, a collection's members, or else None."""
     ((kind, inner),) = value.items()
     if kind == "B":
         return len(decode_binary(inner))
