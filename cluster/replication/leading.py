@@ -49,10 +49,12 @@ def begin(
 ) -> None:
     """Start leading: propose the inherited ``entries`` again, and request a lease.
 
-    ``committed`` is each voter's commit position. ``provisional`` means that the last entry is a membership change. The
-    leader then only commits it and resigns, so that the new members hold an election. It gets no lease meanwhile,
-    because a quorum of the old members may not overlap a quorum of later ones. The exception is a leader without peers:
-    its lease never ends, but it too serves nothing while it is provisional.
+    ``committed`` is each voter's commit position.
+
+    ``provisional`` means that the last entry is a membership change. An earlier leader may have committed that change
+    and made further ones, so the votes of the old members do not rule out another leader among the later members. A
+    provisional leader therefore serves nothing. It only commits the change and resigns, and the new members hold an
+    election.
     """
     if entries:
         state.log.replace(entries)
@@ -103,8 +105,8 @@ def tick_leader(state: State, at: float) -> None:
         _return_to_preferred_leader(state, lead, at)
     if lead.handover is not None and at >= lead.handover.deadline:
         if lead.handover.successor == state.node:
-            # Stop waiting for the pending entries (see ``on_outdated``). Without the followers that promised a
-            # higher ballot, they may never be stored in the two zones that a commit needs.
+            # This leader seeks re-election, because followers have promised a higher ballot (see ``on_outdated``).
+            # Stop waiting for the pending entries: without those followers, they may never be committed.
             resign(state, "ballot_outdated", state.node, at)
         else:
             lead.handover = None
@@ -256,7 +258,8 @@ def on_accept_reply(state: State, sender: str, message: AcceptReply, at: float) 
         return  # from an earlier incarnation of the replica, whose data is gone
     progress.heard_at, progress.lost = at, False
     if message.gap and message.received < progress.next - 1:
-        # Every Accept in flight behind a lost one reports the same gap. Do not resend for each of them.
+        # Every Accept in flight behind a lost one reports the same gap. So resend from one position at most five times
+        # in a heartbeat interval.
         just_resent = (
             progress.acked == message.received and at < progress.rewound_at + 0.2 * state.timing.heartbeat_seconds
         )
@@ -269,6 +272,7 @@ def _on_follower_stored(state: State, peer: str, progress: Progress, stored: int
     """Record that ``peer`` has the log on disk up to ``stored``, and commit, send or hand over as that allows."""
     lead = state.lead
     assert lead is not None
+    # ``acked`` only limits how many entries are in flight. ``match`` is what counts towards a commit.
     progress.acked = max(progress.acked, min(stored, progress.next - 1))
     if stored > progress.match:
         progress.match = stored

@@ -4,7 +4,8 @@ Positions in the log are LSNs (log sequence numbers):
 
 * Up to ``received``, the log equals that of the leader of ``ballot``.
 * Up to ``stored``, it is also on disk, in the write-ahead log (WAL).
-* Up to ``committed``, the entries are chosen, and so are the same on every replica.
+* Up to ``committed``, the entries are final, and so are the same on every replica.
+* ``chosen`` may be ahead of ``committed``: it includes final entries that are still on their way to this disk.
 * Up to ``applied``, they have been passed on to the item table.
 
 Invariants: ``applied <= committed`` and ``promised >= ballot``.
@@ -39,8 +40,11 @@ from cluster.replication.timing import Timing
 class Waiting(msgspec.Struct, frozen=True, gc=False):
     """The work to do once the Append ``token`` is on disk.
 
-    ``first`` is the lowest LSN being written, or 0 if there is none. If there is a ``message``, it is sent to ``to``.
-    Otherwise ``to`` is the leader to notify of the write (possibly this node), or "" for nobody.
+    ``first`` is the lowest LSN being written, or 0 if there is none. There are three kinds of work:
+
+    * With a ``message``: send it to the node ``to``.
+    * With only ``to``: tell that leader, which may be this node, how much of the log is now on disk.
+    * With neither: tell nobody.
     """
 
     token: int
@@ -102,7 +106,7 @@ class State:
         self.config_lsn = 0
         """The LSN of the latest committed membership change."""
         self.born = recovered.born if recovered else 0
-        """The replica's incarnation (see :class:`Recovered`)."""
+        """A number that tells this replica from an earlier one of the same group on this node."""
         if recovered:
             self.adopt(recovered.members or members, recovered.config_lsn)
         else:
@@ -134,12 +138,14 @@ class State:
 
     def _restore(self, recovered: Recovered, at: float) -> None:
         """Restore the log, the promise and the timers from what was found on disk."""
+        # Entries are dropped from the log only after they were applied, so those before ``first_lsn`` count too.
         base = max(recovered.applied, recovered.first_lsn - 1)
         entries = recovered.entries
         # Everything up to ``base`` counts as applied. Keep the entries only if they connect to it without a gap.
         if not entries or entries[0].lsn > base + 1 or entries[-1].lsn < base:
             entries = ()
         first = entries[0].lsn if entries else base + 1
+        # ``below`` is the ballot of the entry before ``first_lsn``, and says nothing if the log begins elsewhere.
         self.log = Log(entries, first, recovered.below if first == recovered.first_lsn else NO_BALLOT)
         self.promised = recovered.promised
         self.ballot = recovered.promised
@@ -175,7 +181,7 @@ class State:
 
     @property
     def may_lead(self) -> bool:
-        """True if it may campaign: as a member with items and intact data, or as a founder of its group."""
+        """True if it may campaign: it is a member that stores items, and it is not known to have lost data."""
         return not self.log_only and self.past is not LOST and self.node in self.storage_nodes
 
     @property
@@ -256,7 +262,9 @@ class State:
         an old entry names it.
         """
         self.membership = members
+        """The members, each with its node, its zone and its kind."""
         self.members = names(members)
+        """Only the names of the members' nodes."""
         self.config_lsn = lsn
         self.storage_nodes = storage(members)
         self.peers = tuple(member for member in self.members if member != self.node)

@@ -54,7 +54,7 @@ class Replicas:
         return [node for node in self.of(group) if silences.get(node, 0.0) <= longest]
 
     async def digests(self, group: HostedGroup, question: WhatDigest, seconds: float) -> dict[str, DigestIs]:
-        """Fetch the digest of each replica that finishes it within ``seconds``."""
+        """Fetch the digest of each replica that finishes it within about ``seconds``."""
         until = asyncio.get_running_loop().time() + seconds
         answers = await self._ask_all(group, lambda node: self._digest(node, question, until))
         return {node: answer for node, answer in answers.items() if isinstance(answer, DigestIs)}

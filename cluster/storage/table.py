@@ -51,8 +51,8 @@ _Place = tuple[int, int, bytes, bytes]
 class ItemTable:
     """One database file. Use it only from the event loop's thread, unless a method says otherwise.
 
-    A call that finds a damaged page raises :class:`TableDamaged`, and so does every later call. The table must then be
-    closed and *set aside*: renamed, and replaced by an empty one.
+    A call that finds a damaged page raises :class:`TableDamaged`, and so does every later call that reads or writes the
+    file. The table must then be closed and *set aside*: renamed, and replaced by an empty one.
     """
 
     def __init__(self, disk: Disk, file: str = FILE) -> None:
@@ -75,6 +75,7 @@ class ItemTable:
         self._buffer: dict[_Place, tuple[int, bytes | None]] = {}
         """The LSN and body of each row's newest change that is not yet in SQLite. A body of None is a deletion."""
         self._recent: RecentItems = RecentItems()
+        """A cache of recently used items. It returns a hit as ``(body,)``."""
         self.changed_since_durable = True
         """Whether anything was committed since :meth:`make_durable` ran."""
         self.log_pages = 0
@@ -117,6 +118,7 @@ class ItemTable:
         then the node may be rolled back to a release that never sweeps.
         """
         number = self._ids[group]
+        # Rows that are left for the sweep still carry the group's number, so no new group may be given that number.
         drop_rows = RESERVE_NUMBER if lazily else "DELETE FROM items WHERE grp = ?"
         drop_group = "DELETE FROM groups WHERE id = ?"
         self._run_atomically([(drop_rows, (number,)), (drop_group, (number,)), *self.indexes.retirement(number)])

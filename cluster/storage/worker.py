@@ -1,4 +1,4 @@
-"""A thread for a storage node's blocking work, so that the event loop never waits for a disk (shell)."""
+"""A thread for a storage node's blocking work, such as fsyncs, which would stall the event loop (shell)."""
 
 import asyncio
 import contextlib
