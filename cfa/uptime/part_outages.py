@@ -6,6 +6,9 @@ if a tenth of the service's requests failed in five minutes, and a twentieth of 
 So retries and excluded windows are treated as they are for the service.
 
 A *part* is a tenant or a route. An outage whose scope has the key ``table`` is limited to that one part.
+
+An outage's ``failed`` lists its failed requests, and is empty in records of older releases. *Scattered* failures are
+those that belong to no outage.
 """
 
 from collections import defaultdict
@@ -28,7 +31,9 @@ from fivenines_core.wire.interval import INTERVAL_SECONDS
 CROWDED_PARTS = 250
 """An outage that names this many parts may have had no room for others that failed just as much."""
 TOTAL_SHARE = 0.98
+"""From this share on, everybody's requests are taken to have failed."""
 CHANCE_DEVIATIONS = 3
+"""In a total outage, a part's failures may exceed the expected number by this many standard deviations."""
 STRAY_FRACTION = 0.1
 """A part that fails less than this fraction as often as its service has scattered failures, and not the others' outage."""
 
@@ -54,12 +59,13 @@ class _OutageInterval(NamedTuple):
             return []
         share = failed / max(requests, MIN_REQUESTS)
         if is_crowded:
-            # With room it would have been named, so it is not spared for its few requests, up to the service's share.
+            # The outage may have left this part out only for lack of room. So ``MIN_REQUESTS`` does not soften its
+            # share: the true share counts, up to that of the service.
             share = max(share, min(failed / requests, self.service_share))
         factor = share / self.service_share
         stretches = []
         for start, end, of_outage in self.stretches:
-            # While everybody's requests fail, it is chance how many of a small part's fall into that time.
+            # In a total outage the part gets the full share. How many of its requests fell into that time is chance.
             is_total = bool(self.outage.failed) and of_outage >= TOTAL_SHARE
             stretches.append(Stretch(start, end, of_outage if is_total else min(1.0, factor * of_outage)))
         return stretches
@@ -150,6 +156,7 @@ def _may_include(outage: RecordedOutage, part: str) -> bool:
 def _with_downtime(
     outage: RecordedOutage, stretches: Sequence[Stretch], failed: Sequence[FailedRequests]
 ) -> RecordedOutage:
+    """Return a copy of an outage that has only one part's downtime and failed requests."""
     since = stretches[0].start
     until = stretches[-1].end
     share = sum(stretch.seconds for stretch in stretches) / max(1.0, until - since)

@@ -42,6 +42,7 @@ def split_at_excuses(
     An excuse that is limited to a zone, an address, a check or a part covers only the outages that lie within its scope.
     Where an exclusion overlaps planned work, the time is planned work.
     """
+    # Planned work has no note, so it comes first.
     excuses = sorted(evidence.excuses, key=lambda excuse: excuse.note is not None)
     pieces = []
     for outage, stretches in zip(outages, downtime, strict=True):
@@ -90,12 +91,14 @@ def _worst(simultaneous: list[Piece]) -> list[Piece]:
     """Return the worst single piece, or the pieces of the source whose failures add up to more."""
     if len(simultaneous) <= 1:
         return simultaneous
+    # A view is one measurement of this moment: all pieces that add up within a source, or else a single piece.
     views: dict[str | int, list[Piece]] = {}
     for number, piece in enumerate(simultaneous):
         views.setdefault(piece.outage.adds_to or number, []).append(piece)
     worst = max(views.values(), key=_share)
     share = min(1.0, _share(worst))
-    # A balancer has one record for several tenants' faults. The servers' records put its downtime into the right rows.
+    # A balancer has one record for all tenants. If a source that tells tenants apart saw nearly as much, its pieces are
+    # used instead, scaled to the balancer's share. Each tenant's fault then keeps its own row.
     if not worst[0].outage.knows_parts:
         by_part = [view for view in views.values() if view[0].outage.failed and view[0].outage.knows_parts]
         worst = next((view for view in by_part if SAME_FAULT_FACTOR * _share(view) >= share), worst)

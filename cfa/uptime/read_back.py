@@ -29,14 +29,14 @@ READ_BACK_SUMMARY = "estimated from requests that were read afterwards"
 LEAST_USUAL_INTERVALS = 24
 """A share is usual if half of the intervals have it, and at least this many."""
 EDGE_FRACTION = 0.1
-"""An outage begins and ends within an interval, which therefore needs only this fraction of the share."""
+"""An outage fills only some of its first and last interval, so these need only this fraction of the limit's share."""
 _WINDOWS = [window for window in WINDOWS if window.seconds >= INTERVAL_SECONDS]
 
 
 class Limit(NamedTuple):
     """One way to fail: so many ``failures`` in consecutive ``intervals``, each of which has this ``share``.
 
-    A high usual share raises that, up to ``highest_share``.
+    The share must also be ``UNUSUAL_FACTOR`` times the usual one, but that never requires more than ``highest_share``.
     """
 
     intervals: int
@@ -53,7 +53,7 @@ def limits_of_service(objective: float) -> Iterator[Limit]:
 
 
 def limits_of_part(objective: float) -> Iterator[Limit]:
-    """Yield the same for a tenant or a route."""
+    """Yield a tenant's or route's two limits for each window: a high share, and a lower one with more failures."""
     for window, limit in zip(_WINDOWS, limits_of_service(objective), strict=True):
         lower_share = max(limit.share, window.least_part_share)
         yield Limit(limit.intervals, limit.failures, DOWN_SHARE, DEAD_SHARE)
@@ -112,6 +112,7 @@ def measured_outside(outage: RecordedOutage, read_back: Sequence[Span]) -> Recor
         return tuple(Stretch(*span, each.share) for each in own for span in subtract([each.span], read_back))
 
     def failed(own: Sequence[FailedRequests]) -> tuple[FailedRequests, ...]:
+        # An entry that ``is_everything`` claims all failures of its intervals, which would include those read back.
         return tuple(each for each in own if not (each.is_everything and clip(read_back, each.start, each.end)))
 
     return structs.replace(
@@ -128,9 +129,10 @@ def outage_shares(counts: SourceCounts, read_back: Sequence[Span], limits: Seque
 
 
 def shares_of_part(own: PartRequests, of_service: Mapping[float, float]) -> SourceCounts:
-    """Return a part's failures. In an outage of its service, it is not spared for having few requests.
+    """Return a part's failed shares. ``of_service`` has the service's share in each interval of its outages.
 
-    If all requests fail for five minutes, a tenant with three of them is down for five minutes, and not for 30 s.
+    Failures are usually divided by at least ``MIN_REQUESTS``. In these intervals the true share counts, up to the
+    service's. If all requests fail for five minutes, a tenant with three of them is down for five minutes, not 30 s.
     """
     counts = own.shares()
     if not of_service:

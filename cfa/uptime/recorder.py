@@ -1,4 +1,4 @@
-"""Keep the record up to date while the alarm engine runs (pure)."""
+"""Keep the record of watched time and outages up to date while the alarm engine runs (pure)."""
 
 from collections.abc import Iterable
 from http import HTTPStatus
@@ -37,7 +37,7 @@ class UptimeRecorder:
         self.outages: dict[str, dict[str, RecordedOutage]] = {}
         self._unsaved: list[RecordedOutage] = []
         self._changed_at: dict[float, float] = {}
-        """By the start of a day, when the ledger last got old counts from that day on."""
+        """Maps the start of a day to when the ledger last received old counts that reach back into that day."""
 
     # --- Watched time ---
 
@@ -86,10 +86,14 @@ class UptimeRecorder:
             self._changed_at[times.changed_since // DAY_SECONDS * DAY_SECONDS] = at
 
     def counts_valid_until(self, read_at: float) -> float:
-        """Return the time before which no old counts have been added, since the ledger was read at ``read_at``."""
+        """Return the time up to which counts that were read from the ledger at ``read_at`` are still current."""
         return min((day for day, at in self._changed_at.items() if read_at < at + RESEAL_SECONDS), default=inf)
 
     def _note_revision(self, at: float) -> None:
+        """Set ``revised_at``, from which the present rules for downtime apply, unless it is set already.
+
+        A record that has times but no ``revised_at`` is from an older release, whose figures must stay as they were.
+        """
         watched = self.watched
         if watched.revised_at is None:
             is_upgrade = watched.running or watched.traffic or watched.estimated_until
@@ -124,7 +128,11 @@ class UptimeRecorder:
     # --- Outages ---
 
     def load(self, outages: Iterable[RecordedOutage]) -> None:
-        """Add stored outages. Those of traffic that an older release left open end there, with their downtime."""
+        """Add stored outages.
+
+        An open outage of traffic without ``failed`` requests is from an older release. It is closed with the downtime
+        that it has so far.
+        """
         for outage in outages:
             if outage.is_ongoing and outage.source != "checks" and not outage.failed:
                 self.record_outage(msgspec.structs.replace(outage, is_ongoing=False))

@@ -28,10 +28,11 @@ class EqualDays(NamedTuple):
 class RunTally(msgspec.Struct, kw_only=True):
     """A job's runs by day in ``zone``. It is stored at every ping, so equal days share an entry.
 
-    * ``counted_at``: the time of the run that was counted last. ``ended_at`` is the latest end that was no repeat.
+    * ``counted_at``: the time of the run that was counted last.
+    * ``ended_at``: when a run last ended. A ping that only repeats that end does not move it.
     * ``overdue``: the ids of runs that have counted against the job, and may still end.
     * ``late_until``: the first run that begins before this time is the one that was counted as missed.
-    * ``is_beat_counted``: a run has timed out in this period, so the missing beat is not a further run.
+    * ``is_beat_counted``: a run has timed out while this beat was awaited, so missing it is no second failure.
     """
 
     zone: str = "UTC"
@@ -44,6 +45,7 @@ class RunTally(msgspec.Struct, kw_only=True):
 
     def start(self, run_id: str, at: float) -> None:
         """Note that a run has been opened."""
+        # Without ids, the next end is taken to be this run's, so the overdue run before it is given up.
         if run_id == NO_ID and NO_ID in self.overdue:
             self.overdue.remove(NO_ID)
         if at < self.late_until:
@@ -66,7 +68,11 @@ class RunTally(msgspec.Struct, kw_only=True):
             self.is_beat_counted = True
 
     def miss(self, due_at: float, open_runs: list[str], late_until: float) -> None:
-        """Count a beat that has not come. If a run is open, it is that run's."""
+        """Count a beat that has not come as a missed run.
+
+        That run must not count again if it ends after all. It is taken to be the first open run that has not counted
+        yet, or else the next one that begins before ``late_until``.
+        """
         if self.is_beat_counted:
             return
         self._add(due_at, on_time=False)

@@ -26,7 +26,7 @@ class SameOutage:
 
     @property
     def main(self) -> RecordedOutage:
-        """The record that describes the outage best. It is a blip only if all are."""
+        """The record that describes the outage best. It is a blip (too short to page) only if all are."""
         return max(self.records, key=lambda each: (not each.is_blip, _weight(each)))
 
     @property
@@ -36,12 +36,13 @@ class SameOutage:
         return tuple(source for source in ALL_SOURCES if source in sources)
 
     def includes(self, later: RecordedOutage) -> bool:
-        """Return whether a record that began no earlier than the others is another source's view of this outage."""
+        """Return whether a record that began no earlier than the others belongs to this outage."""
         if self.incident and later.incident and self.incident != later.incident:
             return False
         if later.estimate or self.records[0].estimate:
-            return False  # an estimate has a row that says so
+            return False  # an estimate keeps a row of its own, so that it is shown as one
         of_same_source = [record for record in self.records if record.source == later.source]
+        # A source that tells tenants apart may record unrelated faults at once, so an overlap is not enough there.
         if later.failed and later.knows_parts and of_same_source:
             return any(_are_one_fault(record, later) for record in of_same_source)
         if later.failed and any(record.ended_at >= later.started_at for record in of_same_source):

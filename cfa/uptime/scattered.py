@@ -5,6 +5,8 @@ costs that share of its watched seconds. But the ledger has counted every failur
 an outage has been charged for, those of a lone client, and those that an operator has excluded.
 
 ``watched`` is always the time in which the service's servers or clients could be read.
+
+An array of ``Failures`` has a column for each interval with failures, and the rows ``START`` and ``SHARE``.
 """
 
 from collections import defaultdict
@@ -44,7 +46,11 @@ def without_explained(counted: IntervalShares, outages: Iterable[Stretch]) -> In
 
 
 def as_first_dated(outages: Sequence[RecordedOutage], repeated: Iterable[Span]) -> Iterator[Stretch]:
-    """Yield the downtime that moved with a clock that was set back, at the times at which the ledger still has it."""
+    """Yield the downtime from before the clock was set back, at its original times.
+
+    An open outage moves back with the clock, but the ledger's counts of it stay where they were. ``repeated`` has a
+    span for each such step, from the new time to the old one.
+    """
     for set_to, set_from in repeated:
         step_seconds = set_from - set_to
         open_then = [each for each in outages if each.started_at <= set_to <= each.ended_at + LATE_SECONDS]
@@ -85,7 +91,10 @@ def _take_off(failures: Failures, charged: Stretch, watched: Sequence[Span]) -> 
 def without_lone_client(
     of_clients: Failures, lone_times: Iterable[Span], watched: Sequence[Span], lone_share: float
 ) -> Failures:
-    """Return the clients' failures less the share that a lone client may have had. The ledger's sums name no client."""
+    """Return the clients' failures less ``lone_share`` around the times in which only one client failed.
+
+    The ledger's sums name no client, so that client's failures cannot be taken off exactly.
+    """
     columns = list({column for span in lone_times for column in _columns_near(of_clients, span, watched)})
     failures = of_clients.copy()
     failures[SHARE, columns] = np.maximum(0.0, failures[SHARE, columns] - lone_share)
@@ -105,7 +114,7 @@ def without_excluded(
         seen = _within_interval(watched, start)
         if not seen or _within_interval(planned, start):
             continue  # the timeline divides such an interval into planned and unexcused downtime
-        # History files have the flags, but not the times of the exclusions.
+        # History files have the flags, but not the times of the exclusions. The whole interval is excluded then.
         excluded = _within_interval(exclusions, start) or seen
         excluded_fraction = length(intersect(seen, excluded)) / length(seen)
         failures[SHARE, failures[START].searchsorted(start)] -= flagged_share * excluded_fraction

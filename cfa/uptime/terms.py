@@ -33,7 +33,7 @@ class ServiceTerms(msgspec.Struct, frozen=True, tag="service"):
 
 
 class CustomerTerms(msgspec.Struct, frozen=True, tag="customer"):
-    """A customer's contract and lines."""
+    """A customer's contract, and the services or parts that it covers."""
 
     since: float
     name: str
@@ -79,7 +79,10 @@ class TermsHistory:
                 yield of_customer
 
     def objective_at(self, service: str, end: float, present: float) -> float:
-        """Return the objective of a service or table for a period with this end."""
+        """Return the objective of a service or table for a period with this end.
+
+        ``present`` is the objective that is configured now. It applies if nothing is on record.
+        """
         if history := self._services.get(service):
             return _in_force(history, end).objective
         if not self._general:
@@ -104,12 +107,13 @@ class TermsHistory:
         return config.model_copy(update={"objectives": objectives, "inventory": inventory})
 
     def customer_at(self, customer: Customer, end: float) -> Customer:
-        """Return a customer with the contract and the lines for a period with this end."""
+        """Return a customer with the contract and the services for a period with this end."""
         history = self._customers.get(customer.name)
         if not history:
             return customer
         terms = _in_force(history, end)
-        # Somebody who starts with last month's report must be able to correct a misspelt tenant.
+        # A period from before the customer was configured uses today's list of services. Otherwise a tenant that was
+        # misspelt at first could never be corrected in the report for that period.
         was_configured = terms.since < end
         return replace(customer, sla=terms.sla, services=terms.services if was_configured else customer.services)
 

@@ -113,7 +113,7 @@ class Timeline:
             yield Piece(Stretch(max(start, since), min(end, until), share), outage, excuse)
 
     def _downtime(self, start: float, end: float) -> _Downtime:
-        """Return a period's downtime from the shares and the recorded outages together, to the millisecond."""
+        """Return a period's downtime from the ledger's counts and the recorded outages together, to the millisecond."""
         sums = [self._ledger_seconds(shares, start, end) for shares in self._charges.from_ledger]
         sums.append(_recorded_seconds(self._between(start, end)))
         return _Downtime(
@@ -178,7 +178,11 @@ class Timeline:
         return piece.outage.source != "checks" and bool(clip(self._late_time, *piece.stretch.span))
 
     def awaits_counts_from(self) -> float:
-        """Return the time after which failing traffic has not been counted yet, or infinity if none fails now."""
+        """Return the time after which failing traffic has not been counted yet, or infinity if none fails now.
+
+        Counts lag behind the checks, so a lack of downtime after this time is no recovery. An open outage that has not
+        grown for twice ``LATE_SECONDS`` is not waited for.
+        """
         now = self.watched[-1][1] if self.watched else inf
         ends = (outage.ended_at for outage in self._charges.outages if outage.is_ongoing and outage.source != "checks")
         return max((end for end in ends if now - end <= 2 * LATE_SECONDS), default=inf)
@@ -225,6 +229,7 @@ class Timeline:
         """Return the exclusions that take downtime out of a period. One for a part is listed only for that part."""
         rows = []
         for excuse in self._excuses:
+            # An excuse without a note is planned work, and the key ``table`` limits one to a part.
             if excuse.note is None or "table" in excuse.scope:
                 continue
             recorded = [piece.stretch for piece in self._between(start, end) if piece.excuse is excuse]
@@ -290,7 +295,7 @@ class Timeline:
         main = outage.main
         if main.estimate or not main.failed:
             return main.summary
-        # The row may have several tenants' records, or only a part of a balancer's.
+        # The row may have several tenants' records, or only some of a balancer's, so the share is computed anew.
         watched_seconds = length(clip(self.watched, pieces[0].stretch.start, pieces[-1].stretch.end))
         share = sum(piece.stretch.seconds for piece in pieces) / watched_seconds
         summary = f"{failed_percent(round(share, 9))} of requests failed"

@@ -26,13 +26,22 @@ from fivenines_core.wire.traffic import EvidenceSource
 ACTIVE_SECONDS = 3_600
 """A part is charged if it had requests in an outage, or in this time before it."""
 TOLERANCE = 0.5
-"""Two sources do not count quite the same requests. A share is clearly higher if it is higher by this fraction."""
+"""Two sources do not count quite the same requests, so the balancer's share must exceed the servers' by a margin.
+
+The margin is this fraction of ``share * (1 - share)``. It shrinks near 100 %, so that it can still be exceeded there.
+"""
 SAME_REQUESTS_TOLERANCE = 0.1
-"""This is enough if the ledger shows that they do count the same requests."""
+"""The smaller tolerance that applies if the ledger shows that both sources count the same requests."""
 MIN_CONFIRMED = 0.5
-"""The sums over the whole outage must confirm this fraction of the difference. Less is a matter of dating."""
+"""The sums over the whole outage must confirm this fraction of the balancer's excess.
+
+With less, the two sources have only dated the same failures differently.
+"""
 MIN_LOST = 0.1
-"""Lost requests must account for this fraction of it. Otherwise a tenant's retries have inflated a slow sample."""
+"""Requests that never reached the servers must account for this fraction of the balancer's excess.
+
+Otherwise the excess is put down to a tenant's retries, which inflate the share in a long sample.
+"""
 MIN_SECONDS = 1.0
 
 
@@ -90,6 +99,7 @@ def unexplained_outages(book: UptimeBook, service: str, period: Span) -> Iterato
 
 
 def _before_exclusions(book: UptimeBook, service: str, source: EvidenceSource) -> Timeline:
+    """Return one source's timeline with nothing excused, so that all failures that it saw are compared."""
     evidence = book.evidence(service, [source])
     requests = {number: replace(counts, flagged=NO_FAILURES) for number, counts in evidence.requests.items()}
     return Timeline(replace(evidence, excuses=(), requests=requests))
@@ -102,10 +112,16 @@ def _compare(
     compared: Span,
     lost_seconds: float | None,
 ) -> Iterator[RecordedOutage]:
+    """Yield the balancer's ``outages``, reduced to the downtime that the servers do not explain.
+
+    ``lost_seconds`` is the most downtime that requests lost between the two amount to. It is None unless both count the
+    same requests.
+    """
     explained_seconds = sum(each.seconds for each in of_servers)
     extra_seconds = sum(each.seconds for each in of_balancer) - explained_seconds
     recorded = [stretches_between(outage.stretches, *compared) for outage in outages]
-    # Behind a large tenant's failure, a balancer's own raises the share by little. Only the counts can prove it then.
+    # While a large tenant fails, a fault of the balancer itself raises the share only a little. The smaller tolerance
+    # then applies, provided that the counts show lost requests.
     if lost_seconds is not None and extra_seconds < explained_seconds:
         if lost_seconds < MIN_LOST * extra_seconds:
             return
@@ -137,7 +153,7 @@ def _worse_at_the_time(stretches: Sequence[Stretch], of_servers: Sequence[Stretc
     """Return those of an outage's stretches that are worse than what the servers saw in the same time."""
     worse = []
     for stretch in stretches:
-        # If a tenant's failure begins or ends in this time, the two sources date that differently.
+        # The servers' highest share is used, since the sources date the start and end of a failure differently.
         highest = max((each.share for each in stretches_between(of_servers, *stretch.span)), default=0.0)
         if stretch.share > highest + SAME_REQUESTS_TOLERANCE * highest * (1 - highest):
             worse.append(stretch)

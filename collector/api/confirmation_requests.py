@@ -4,7 +4,7 @@ A *cell* is one combination of endpoint, operation and connection type. A cell's
 :class:`ConfirmationRequest`. If the cell still fails ``AGAIN_SECONDS`` later, it gets another.
 
 Old failures create no request, and neither do those of tables that an untrusted host has seen. Failed
-confirmation probes create none either, so one request never triggers another. The reasons are in
+confirmation probes of tables create none either, so such a request never triggers another. The reasons are in
 ``docs/internals/decisions/0025-confirm-burst.md``.
 """
 

@@ -85,6 +85,7 @@ class Leases:
         last_epoch = 0 if held is None else held.epoch
         if not epoch and at < self._startup_wait_ends_at and held is None:
             return Grant(False, "", 0, self._startup_wait_ends_at - at)
+        # A holder keeps its epoch across a restart of the collector, unless a higher one has been granted since.
         new_epoch = epoch if epoch and epoch >= last_epoch else max(last_epoch + 1, int(wall * 1000))
         if held is not None or self._has_capacity(claim, at):
             self._held[name, claim] = _HeldLease(holder, new_epoch, at + seconds)

@@ -39,7 +39,10 @@ class SpanQuery:
 
 @dataclass(frozen=True, slots=True)
 class IntervalQuery:
-    """A query for ledger rows; ``by`` lists the dimensions to group by, and None keeps every series separate."""
+    """A query for ledger rows; ``by`` lists the dimensions to group by, and None keeps every series separate.
+
+    Each correction of an interval adds a version. ``version`` is the highest to read, and None means the newest.
+    """
 
     start: float
     end: float
@@ -50,7 +53,10 @@ class IntervalQuery:
 
 @dataclass(frozen=True, slots=True)
 class TotalsQuery:
-    """A query for totals; ``where`` holds the dimension values to filter by."""
+    """A query for totals; ``where`` holds the dimension values to filter by.
+
+    ``parts`` says in how much detail a service's tenants or routes are needed.
+    """
 
     kind: str
     start: float
@@ -159,6 +165,7 @@ def parse_points(parameters: Mapping[str, str]) -> tuple[str, range]:
 def _parse_group_by(parameters: Mapping[str, str]) -> tuple[str, ...] | None:
     if "by" not in parameters:
         return None
+    # Rows are always kept apart by vantage and operation, so naming these changes nothing.
     names = tuple(name for name in parameters["by"].split(",") if name not in ("", "vantage", "operation"))
     for name in names:
         if name not in rollup.DIMENSIONS:

@@ -49,17 +49,21 @@ _BIG_BODY_BYTES = 64 * 1024
 """A larger body waits for its turn and is decoded on another thread, so that the event loop keeps serving requests."""
 
 ARRIVING_BYTES_MAX = 128 * 1024 * 1024
+"""The limit on all request bodies together that are being received."""
 
 _QUERIES_WITHOUT_COMMIT = frozenset(
     {"/v1/feed", "/v1/targets", "/v1/failures", "/v1/asks", "/v1/exclusions", TROUBLES_PATH, "/ready", "/metrics"}
 )
-"""All other queries make the ledger commit its pending successes first, so that they see every accepted batch."""
+"""Most other queries make the ledger commit its pending results first, so that they see every accepted batch."""
 
 _DEFAULT_TROUBLE_KINDS = (
     "cannot_store,disk_nearly_full,out_of_files,backup_failed,evaluation_failed,engine_name_taken,component_failed,"
     "replicas_indistinct,data_damaged,state_lost"
 )
-"""An engine that names no kinds knows only these, and refuses a whole list that holds another. Never add one."""
+"""The kinds of trouble that are reported to an older alarm engine, which does not say which kinds it knows.
+
+Never add one: such an engine refuses the whole list if it holds an unknown kind.
+"""
 
 
 def _error_response(status: int, code: str, detail: str, **extra: Any) -> web.Response:
@@ -193,6 +197,7 @@ class CollectorApi:
         Such a POST is allowed, because an alarm engine may have no write token. :mod:`collector.api.lease` prevents
         other readers from taking that engine's lease.
         """
+        # This applies the check for writers with the read token in the place of the write token.
         return request.path == LEASE_PATH and AccessPolicy(write=self._access.read).may_write(request)
 
     def _reject(self, request: web.Request, rejection: RejectedError) -> web.Response:
@@ -236,6 +241,7 @@ class CollectorApi:
     def _report_canary_troubles(self, batch: Batch) -> None:
         now, canary = self._clock(), f"canary {batch.host}"
         self._file_shortages.record_batch(batch, now)
+        # The result is True during an overload, False when one ends, and otherwise None.
         if is_overloaded := self._overloads.step(batch, now):
             TROUBLES.report(TroubleKind.OVERLOADED, canary, "every probe of a check was lost for a minute or more")
         elif is_overloaded is not None:
@@ -278,6 +284,7 @@ class CollectorApi:
         if page[0] is not None and params.after < page[0] - 1:
             return self._gone_response(page, "older entries are not kept any more")
         _, entries = page
+        # A reader without this header gets a reading for each tenant or route, in place of the compact ``by_part``.
         if codec.BY_PART_HEADER not in request.headers:
             entries = await asyncio.to_thread(expand_entries, entries)
         return web.Response(body=b"[" + b",".join(entries) + b"]", content_type="application/json")

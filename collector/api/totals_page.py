@@ -44,7 +44,7 @@ class TotalsCollector(Collector):
         self._has_warned = False
 
     def record(self, submission: Submission, at: float) -> None:
-        """Count a submission that has been stored durably. ``at`` is its arrival time in epoch seconds."""
+        """Count a submission that the ledger has accepted. ``at`` is its arrival time in epoch seconds."""
         self._count(submission, at)
         if self.totals.overflow and not self._has_warned:
             self._has_warned = True
@@ -86,6 +86,7 @@ class TotalsCollector(Collector):
         self.totals.settle_parts()
         cells = dict(self.totals.cells)
         for (vantage, level), (counter, histogram) in NAMES.items():
+            # A cell is the level, followed by the label values, of which the vantage is the first.
             family_cells = {cell: counts for cell, counts in cells.items() if (cell[1], cell[0]) == (vantage, level)}
             if family_cells:
                 yield self._counter_family(

@@ -26,6 +26,8 @@ def audit_file(folder: Path, audit: Audit, senders: Senders) -> dict[str, str]:
     """Check the ledger's file, add its batch numbers to ``senders``, and return its manifests' digests by path.
 
     Reads only; a collector may be running. Raises ``FileNotFoundError`` when there is no ledger.
+
+    A manifest lists the Parquet files to which an hour or a day was exported.
     """
     path = database_path(folder)
     if not path.exists():
@@ -114,6 +116,7 @@ def _check_coverage(database: sqlite3.Connection, path: Path, audit: Audit) -> N
     ).fetchone()
     audit.checked["intervals"] += len(starts)
     for before, after in pairwise(starts):
+        # Gaps after the last sealed interval are no finding: they are filled only once a later one is sealed.
         if after - before > INTERVAL_SECONDS and last is not None and before < last:
             missing = f"{before + INTERVAL_SECONDS}–{min(after, last) - INTERVAL_SECONDS}"
             audit.add_finding(

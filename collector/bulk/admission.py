@@ -135,6 +135,7 @@ class Admission:
             return DuplicateFrame()
         self._check(frame, header, at)
         sender = known_sender or TrackedSender(header.host, header.boot)
+        # Each sender numbers its series itself. The log has the collector's ids instead.
         increments = tuple(Increments(i.place, sender.translate(i.numbers), i.values) for i in frame.increments)
         self._check_open_interval_limit(header.at, increments)
         sender = self.senders.touch(header.host, header.boot, header.zone, at)
@@ -172,6 +173,7 @@ class Admission:
             )
 
     def _register(self, frame: Frame, header: Names, body: bytes, at: float, *, series_max: int) -> RegisteredFrame:
+        """Map a sender's series numbers to the collector's ids. A registered number cannot change its series."""
         definitions = names.check(frame, header)
         size = len(self.dictionary)
         if size + header.count > series_max and not definitions.is_known(self.dictionary):
@@ -180,6 +182,7 @@ class Admission:
             )
         known_sender = self.senders.get(header.host, header.boot) or TrackedSender(header.host, header.boot)
         registered_ids = known_sender.lookup(frame.numbers)
+        # ``keys`` adds new table names and shapes (all other dimensions) to the dictionary. A conflict undoes that.
         table_count, shape_count = len(self.dictionary.tables.values), len(self.dictionary.shapes.values)
         keys = definitions.keys(self.dictionary)
         differs = (registered_ids != UNKNOWN) & (registered_ids != self.dictionary.find(keys))
@@ -209,6 +212,7 @@ class Admission:
         """Apply a log record again, restoring the state that it originally produced."""
         header = frame.header
         if isinstance(header, Names):
+            # These series were accepted once, so a limit that has been lowered since must not reject them.
             self._register(frame, header, body, self.received_at, series_max=2**32)
         elif isinstance(header, FeedHeader) and header.cursor > self.cursor:
             sender = self.senders.touch(header.host, header.boot, header.zone, header.received_at)

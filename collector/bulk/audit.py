@@ -25,10 +25,12 @@ from collector.bulk.sealed import COLUMN_OF
 from fivenines_core.wire.column_batch import FrameError, decode
 
 _NAME = re.compile(r"(\d+)-v(\d+)-(\d+)\.parquet")
+"""A sealed file's name: the interval's start, the version, and the number of the last log entry included."""
 TRIES = 3
 """The number of attempts to read the checkpoint, which a running collector may replace at any moment."""
 
 Senders = dict[tuple[str, str], list[tuple[int, int]]]
+"""The ranges of batch numbers that were received, by host and ``boot`` (its process run)."""
 
 
 def audit_counters(folder: Path, audit: Audit, senders: Senders) -> None:
@@ -87,7 +89,7 @@ def _load_checkpoint(folder: Path, audit: Audit) -> tuple[Admission | None, int]
             audit.add_finding("damaged_file", str(path), str(error))
             break
         else:
-            audit.checked["files"] += 2
+            audit.checked["files"] += 2  # the state and its file of names
             return admission, state.segment
     return None, 0
 

@@ -156,11 +156,14 @@ class Outgoing:
         return encode_names(self._sender, np.arange(first, last + 1, dtype=np.uint32), columns)
 
     def handle_response(self, status: int, response: dict[str, Any], *, at: float) -> None:
-        """Handle the response to the frame from the last :meth:`next`; ``status`` 0 means that there was none."""
+        """Handle the response to the frame from the last :meth:`next`; ``status`` 0 means that there was none.
+
+        A frame that is neither accepted nor a permanently rejected batch is sent again.
+        """
         self.problem = "" if status == 200 else f"{status} {response.get('error', '')}: {response.get('detail', '')}"
         if status == 200:
             self._on_accepted()
-        elif status == 409:
+        elif status == 409:  # the collector does not know these series numbers
             self._ranges_to_reregister.extend(_split_ranges(response.get("ranges", ()), len(self._series)))
         elif status in (400, 413, 422) and self._range_in_flight is None:
             self._on_rejected(at)

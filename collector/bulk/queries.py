@@ -63,6 +63,8 @@ def read_totals(storage: CounterStorage, start: float, end: float) -> Totals:
             version = 0
     used, dictionary = combined.used_ids(), storage.admission.dictionary
     tables, shapes = split_keys(dictionary.keys(0, len(dictionary))[used])
+    # A shape is all dimensions of a series but its table, and a base key is a ``TotalKey`` without its table. Series
+    # with the same table and base key are summed into one row.
     base_key_numbers: dict[TotalKey, int] = {}
     base_key_of_shape = [
         base_key_numbers.setdefault(key_of("tables", build_series(shape, "")), len(base_key_numbers))
@@ -124,6 +126,7 @@ def encode_series_page(storage: CounterStorage, first: int, limit: int) -> bytes
     columns = [(name, [shape[index] for shape in page_shapes]) for index, name in enumerate(DIMENSIONS)]
     names = [dictionary.tables.values[table] for table in tables.tolist()]
     numbers = np.arange(first, first + len(keys), dtype=np.uint32)
+    # A names frame needs a sender's host, zone and boot id, for which these are placeholders.
     return encode_names(("collector", "collector", "collector"), numbers, [("table", names), *columns])
 
 

@@ -31,6 +31,7 @@ from fivenines_core.wire.series import LATENCY_BOUNDS_MS
 
 ROW_GROUP = 32_768
 OPEN_FILES_MAX = 512
+"""The number of files whose Parquet metadata is cached. The files themselves do not stay open."""
 COLUMN_OF = dict(
     zip(
         PLACES,
@@ -76,7 +77,11 @@ class SealedIntervals:
         return {start: sealed.through for start, sealed in list(self.newest.items())}
 
     def write(self, start: int, late: IntervalCounts, through: int, dictionary: SeriesDictionary) -> SealedFile:
-        """Write the interval's next version, the previous one plus ``late``; durable on return."""
+        """Write the interval's next version, the previous one plus ``late``; durable on return.
+
+        ``late`` holds the counts that no version has yet, which for version 1 are all of them. ``through`` is the
+        cursor of the last log entry included.
+        """
         before = self.newest.get(start)
         counts = IntervalCounts()
         counts.merge(late)
@@ -100,7 +105,10 @@ class SealedIntervals:
     def read_rows(
         self, start: int, ids: NDArray[np.uint32]
     ) -> tuple[int, dict[str, NDArray[np.int64]], NDArray[np.uint32]]:
-        """Return the version, the counts by column and the ids of those ``ids`` (ascending) counted in the interval."""
+        """Return an interval's newest version, its counts by column, and the series ids that these belong to.
+
+        Only the series in ``ids``, which must ascend, are read. Those without counts are left out.
+        """
         sealed = self.newest[start]
         with pq.ParquetFile(sealed.path, metadata=self._get_metadata(sealed.path)) as file:
             groups = _find_row_groups(file.metadata, ids)

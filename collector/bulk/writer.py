@@ -32,6 +32,7 @@ GROUP_BYTES_MAX = 64 * 1024 * 1024
 WAITING_BYTES_MAX = 128 * 1024 * 1024
 ROUND_SECONDS = 2.0
 FORGET_SECONDS = 3600.0
+"""Expired files are deleted this often."""
 RESEAL_SECONDS = 60.0
 """Late counts are gathered for this long before they are sealed into a new version."""
 CHECKPOINT_BYTES = 1024 * 1024 * 1024
@@ -108,7 +109,7 @@ class CounterWriter:
             self._waiting_bytes -= len(body)
 
     async def work(self, work: Callable[[CounterStorage], T]) -> T:
-        """Run ``work`` between two groups, on the writer's thread."""
+        """Run ``work`` between two groups of frames, on the writer's thread."""
         return cast("T", await self._thread.put(_CounterJob(self._thread.loop.create_future(), work=work)))
 
     async def wait_for_entry(self, after: int) -> None:
@@ -168,6 +169,7 @@ class CounterWriter:
     # --- on the loop ----------------------------------------------------------------------------------------------------------------
 
     def _resolve(self, jobs: list[_CounterJob], results: list[Any], seconds: float | None, newest: int) -> None:
+        """Hand the results to their callers. ``seconds`` is the duration of a successful write of frames, else None."""
         self._thread.resolve(jobs, results, lambda _error: True)
         failed = [
             r
@@ -233,6 +235,7 @@ class CounterWriter:
         self.status.on_sealed(sealed.version)
 
     async def _checkpoint(self, at: float) -> None:
+        # A sender is remembered for longer than any batch that it resends could still be accepted.
         pending = await self.work(
             lambda storage: storage.begin_checkpoint(forget_before=at - 2 * self._settings.late_seconds)
         )

@@ -37,6 +37,7 @@ SERIES_MAX = 20_000
 RECEIVER = "csm"
 """The host name under which this server reports the events that it lost."""
 
+# This Linux socket option returns nine counters. The one at index ``_DROPS`` counts dropped datagrams.
 _SO_MEMINFO = 55
 _MEMINFO = struct.Struct("9I")
 _DROPS = 8
@@ -53,6 +54,7 @@ class CsmListener:
         self._submitter = submitter
         self._previous_run = before or LastActivity()
         self._downtime = DowntimeReporter(LastActivity(), 0.0, late_seconds=0.0)
+        """Reports the time in which the collector was down as unobserved. :meth:`run` replaces this empty one."""
         self._services = frozenset(self._config.csm_services)
         self._buffer = CountBuffer()
         self._series_cache: dict[tuple[str, OperationClass, Level, str], Series] = {}
@@ -103,6 +105,7 @@ class CsmListener:
         now = self._context.clock()
         for _ in range(DATAGRAMS_PER_READ):
             try:
+                # The extra byte reveals an oversized datagram, which would otherwise be cut off unnoticed.
                 datagram = sock.recv(csm.DATAGRAM_BYTES_MAX + 1)
             except (BlockingIOError, InterruptedError):
                 return

@@ -64,6 +64,7 @@ class CustomerDirectory:
         customer = self._cache.get(key)
         if customer is None:
             customer = self._find(identity, table, zone)
+            # An identity beyond the limits is not cached, so that ``overflowed`` counts each use.
             if OTHER not in (customer.name, customer.table) and len(self._cache) < 100_000:
                 self._cache[key] = customer
         return customer

@@ -15,7 +15,7 @@ METRICS = (STABLE_METRIC, OLDER_METRIC)
 
 
 def called_service(attributes: Mapping[str, object], services_by_host: Mapping[str, str]) -> str | None:
-    """Return the service at the host that was called, or None. A host that is listed with its port comes first."""
+    """Return the service at the host that was called, or None. An entry with the port wins over one without."""
     host, port = _host_and_port(attributes)
     if not port:
         port = "80" if _scheme(attributes) == "http" else "443"
@@ -87,6 +87,7 @@ def _host_and_port(attributes: Mapping[str, object]) -> tuple[str, str]:
     """Return the host as it is written in a URL, and the port, which is empty if it was not reported."""
     host = _first(attributes, "server.address", "net.peer.name", "http.host").lower()
     port = _first(attributes, "server.port", "net.peer.port")
+    # The host may include its port, as in ``shop:80`` or ``[::1]:80``. Other colons mean an IPv6 address alone.
     if host.count(":") == 1 or "]:" in host:
         host, _, port = host.rpartition(":")
     elif ":" in host:

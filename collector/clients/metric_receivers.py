@@ -77,6 +77,7 @@ class MetricReceivers:
             body, encoding = await self._read_body(request), request.headers.get("Content-Encoding", "identity").lower()
             async with self._request_slots:
                 metrics = await asyncio.to_thread(payloads.read_otlp, body, content_type, encoding)
+                # The shield keeps a cancelled request from interrupting the work between counting and storing.
                 rejected = await asyncio.shield(asyncio.create_task(self._ingest_otlp(metrics)))
         except RequestRejectedError as error:
             return self._reject(request, "otlp", error)
@@ -90,6 +91,7 @@ class MetricReceivers:
 
     async def _ingest_otlp(self, metrics: list[otlp.OtlpMetric]) -> int:
         """Count and store all points, and return the number rejected. Unrelated metrics are not rejections."""
+        # Below, the first flush refuses the request if earlier counts still cannot be written.
         duplicates = {id(metric) for metric in otlp.duplicate_metrics(metrics)}
         async with self._lock:
             await self._flush()
@@ -110,7 +112,7 @@ class MetricReceivers:
         if not point.values:
             return "stale"
         if dimensions.is_of_service:
-            dimensions = self._services.sort(dimensions, metric, point)
+            dimensions = self._services.sort(dimensions, metric, point)  # finds the part, and applies ``excluded``
         return self._count(
             dimensions,
             otlp.to_stream_point(metric, point, dimensions.part_attribute),

@@ -113,7 +113,10 @@ class OtlpMetric:
 
     @cached_property
     def replica_number(self) -> int:
-        """A number for the sending process, so that other replicas' successes seldom speak for one that fails."""
+        """A number for the sending process, by which a server's replicas are counted apart.
+
+        Two may get the same number, but only then can the successes of one hide the failures of the other.
+        """
         return zlib.crc32(ascii(_sorted_pairs(self.resource)).encode()) % REPLICA_NUMBERS + 1
 
 
@@ -137,6 +140,7 @@ def dimensions_of(metric: OtlpMetric, point: DataPoint, config: CustomersConfig)
         if port is not None:
             attributes = {**attributes, "server.port": port}
     endpoint = _endpoint(attributes, config)
+    # Only durations have a unit. The fivenines counters are always about the database, and name their own outcome.
     if unit_ms and not _is_store_request(attributes, endpoint, config):
         return _service_dimensions(metric, attributes, config) or "other_service"
     return PointDimensions(
@@ -207,7 +211,8 @@ def to_stream_point(metric: OtlpMetric, point: DataPoint, part_attribute: str | 
     """
     resource, attributes = _sorted_pairs(metric.resource), _sorted_pairs(point.attributes)
     sequence = "delta" if metric.temporality == DELTA else point.start_ns
-    # A new tenant is no new program, whose first point would be only a baseline.
+    # ``part_attribute`` names the tenant or route, and is no part of the program's identity. Otherwise a new tenant
+    # would look like a new program, whose first point may serve only as a baseline and not be counted.
     program_attributes = tuple(
         (name, value)
         for name, value in attributes
@@ -237,6 +242,7 @@ def latency_buckets(metric: OtlpMetric, point: DataPoint, increase: Values) -> d
     by_bucket: dict[int, int] = {}
     if metric.name not in DURATIONS or not point.bounds:
         return by_bucket
+    # ``increase`` holds the count, a bucket for each bound, and one for everything above the last.
     if len(increase) != len(point.bounds) + 2 or sum(increase[1:]) != increase[0]:
         return by_bucket
     lower_ends = (0.0, *(round(bound * DURATIONS[metric.name][1], 6) for bound in point.bounds))

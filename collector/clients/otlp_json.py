@@ -131,4 +131,5 @@ def _convert_metric(resource: Attributes, scope: str, metric: _JsonMetric) -> It
 
 
 def _to_attributes(pairs: list[_KeyValue]) -> Attributes:
+    """Convert up to 128 attributes, as many as the protobuf decoder keeps. Values of other types are left out."""
     return {pair.key: value for pair in pairs[:128] if (value := pair.value.unwrap()) is not None}

@@ -20,9 +20,11 @@ from collector.clients.protobuf import (
 )
 
 DEPTH_MAX = 4
+"""The deepest nesting of arrays that is read in an attribute's value."""
 ATTRIBUTES_MAX = 128
 BUCKETS_MAX = 1000
 _SUM, _HISTOGRAM, _EXPONENTIAL = 7, 9, 10
+"""The field numbers of these kinds of data in a ``Metric``."""
 
 
 def read(body: bytes) -> Iterator[OtlpMetric]:
@@ -60,6 +62,7 @@ def _read_resource_metrics(data: memoryview) -> Iterator[OtlpMetric]:
         elif field == 2:
             scopes.append(message(value))
     for scope in scopes:
+        # The default is an empty name and an empty version, joined by a space.
         name = next((_read_instrumentation(message(value)) for field, value in fields(scope) if field == 1), " ")
         for field, value in fields(scope):
             if field == 2:
@@ -156,6 +159,7 @@ _POINT_READERS = {_SUM: _read_counter_point, _HISTOGRAM: _read_histogram_point, 
 
 
 def _read_attributes(data: memoryview, field_number: int) -> Attributes:
+    """Return a message's attributes. Their ``field_number`` differs from one kind of message to another."""
     attributes: dict[str, Value] = {}
     for field, pair in fields(data):
         if field != field_number:

@@ -64,6 +64,7 @@ def read(body: bytes) -> Iterator[tuple[Labels, tuple[RemoteSample, ...]]]:
                 raise ProtobufError(f"more than {SERIES_MAX} series")
             yield _read_series(message(value))
         elif field == 3:
+            # In ``MetricMetadata``, field 1 is the type and field 2 the metric's name.
             metadata = dict(fields(message(value)))
             if metadata.get(1) == GAUGE:
                 yield {"__name__": text(metadata.get(2, memoryview(b""))), TYPE: "gauge"}, ()
@@ -154,6 +155,7 @@ class CounterMapper:
         starts = self._start_times.get(_instance_of(labels), {})
         targets = (target for target in starts if all(labels.get(label) == value for label, value in target))
         source = _sorted_pairs(labels, self._varying_labels[name])
+        # If several programs match, the one with the most labels wins. A start of 0 means that it is unknown.
         start_ns = starts.get(max(targets, key=len, default=()), 0)
         return StreamPoint(
             stream=_sorted_pairs(labels, self._replica_labels),

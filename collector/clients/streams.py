@@ -127,6 +127,7 @@ class StreamTracker:
             increase = None
         else:
             increase = point.values if point.delta else _difference(last, point)
+        # A dip is ignored like a repeated point, unless it has lasted long enough to become the new baseline.
         if last is not None and increase is None and not _stays_lower(last, point):
             self._last_points[stream] = last
             return "repeated"
@@ -165,6 +166,8 @@ class StreamTracker:
         if point.at_ns > settled_ns:
             return True
         self._watching_since_ns = min(self._watching_since_ns, point.at_ns)
+        # The source is new too. Its values count if it started after watching began, and reported soon. A program that
+        # started while the collector was down could not report until the collector was back.
         began_ns = self._started_ns if self._offline_since_ns < point.start_ns < self._started_ns else point.start_ns
         return point.start_ns > self._watching_since_ns and point.at_ns - began_ns <= FIRST_REPORT_NS
 

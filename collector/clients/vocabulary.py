@@ -112,7 +112,10 @@ def operation_of(api: str, *, strong: bool | None = None) -> OperationClass:
 
 
 def operation_of_label(label: str) -> OperationClass:
-    """Return the operation class that a label names, directly or by API, in any spelling (``Write``, ``put_item``)."""
+    """Return the operation class that a label names, directly or by API, in any spelling (``Write``, ``put_item``).
+
+    An unknown name counts as control plane. Without a label, the class is ``CHECK``, as for any service's requests.
+    """
     return _LABELS.get(re.sub(r"[\W_]", "", label).lower(), OperationClass.CONTROL) if label else OperationClass.CHECK
 
 

@@ -8,6 +8,7 @@ from pydantic import AfterValidator, BaseModel, ConfigDict, Field, field_validat
 from fivenines_core.model.settings import CaFile, CertificateFile, Holds, KeyFile, TokenFile
 
 _RESERVED_HEADERS = frozenset({"accept-encoding", "connection", "content-length", "transfer-encoding"})
+# The ``remote_write`` section has other names for these settings. They are accepted here too.
 _REMOTE_WRITE_NAMES = {
     "bearer_token_file": "token_file",
     "client_certificate_file": "certificate_file",

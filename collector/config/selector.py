@@ -13,6 +13,7 @@ from typing import NamedTuple
 _NAME = r"[a-zA-Z_:][a-zA-Z0-9_:.]*"
 _SELECTOR = re.compile(rf"\s*({_NAME})\s*(?:\{{(.*)\}})?\s*", re.DOTALL)
 _QUOTED_SELECTOR = re.compile(rf'\s*\{{\s*"({_NAME})"\s*(?:,(.*))?\}}\s*', re.DOTALL)
+# The groups are the label's optional quote, the label, the operator, and the value in any of PromQL's three quotes.
 _MATCHER = re.compile(
     r"""\s*("?)([a-zA-Z_][a-zA-Z0-9_.]*)\1\s*(=~|!~|!=|=)\s*("(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'|`[^`]*`)\s*(?:,|$)""",
     re.DOTALL,

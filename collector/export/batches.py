@@ -51,6 +51,7 @@ def plan_frames(
     for i, arrival in enumerate(arrivals):
         at_ms = max(_slot_end(arrival.received_ms, step_ms), last.at_ms + step_ms)
         following = arrivals[i + 1] if i + 1 < len(arrivals) else None
+        # Only the last entry of a slot makes a frame.
         if following is not None and _slot_end(following.received_ms, step_ms) <= at_ms:
             continue
         if following is None and (more or at_ms > latest_ms):
@@ -59,6 +60,7 @@ def plan_frames(
         frames.append(last)
         if len(frames) == max_frames:
             return tuple(frames)
+    # Without new entries, the same totals are repeated, so that the series do not go stale.
     if not arrivals and not more:
         idle_frame_ms = _slot_end(now_ms, step_ms) - step_ms
         if before.at_ms and idle_frame_ms - before.at_ms >= FULL_FRAME_INTERVAL_MS:
@@ -67,7 +69,7 @@ def plan_frames(
 
 
 def is_full(before: Frame, frame: Frame) -> bool:
-    """Return True if this frame includes every series, changed or not."""
+    """Return True if this frame is the first of its minute, and so includes every series, changed or not."""
     return before.at_ms // FULL_FRAME_INTERVAL_MS != frame.at_ms // FULL_FRAME_INTERVAL_MS
 
 

@@ -129,7 +129,8 @@ class RemoteWriteSender:
         """Create the sender.
 
         ``ledger`` is the name of this collector's database. It is sent as the label ``collector``, so that two
-        collectors never send the same series.
+        collectors never send the same series. ``published_parts`` are the tenants or routes that a status page or a
+        report names, and which always get series of their own.
         """
         self._labels = {"collector": ledger, **config.labels}
         self._config, self._reader, self._writer, self._metrics, self._clock = config, reader, writer, metrics, clock
@@ -191,6 +192,7 @@ class RemoteWriteSender:
         entries, more = await self._read(self._position_file.position.told.cursor)
         position = self._position_file.position  # read after the feed, because skipping a gap changes the position
         frames = position.sending or self._plan(position.told, entries, more=more)
+        # Frames that were in flight are sent again unchanged, which needs all their entries.
         while position.sending and entries and entries[-1].cursor < frames[-1].cursor:
             following, more = await self._read(entries[-1].cursor)
             entries += following
@@ -207,6 +209,7 @@ class RemoteWriteSender:
         """Return the entries after a cursor, and True if more follow. Skip entries that the feed no longer holds."""
         newest, issued = self._writer.status.newest, self._writer.status.issued
         oldest, bodies = await self._reader.feed(after, ENTRIES_MAX)
+        # A cursor beyond all that were issued is from another ledger. One before the oldest entry has expired.
         if after > issued or (oldest is not None and after < oldest - 1):
             await asyncio.to_thread(self._skip_gap, after, 0 if oldest is None else oldest - 1)
             return await self._read(self._position_file.position.told.cursor)
@@ -267,6 +270,7 @@ class RemoteWriteSender:
                 self._count_rejected(single)
 
     def _count_rejected(self, batch: WriteBatch) -> None:
+        """Count rejected samples. Those that are sent again count as ``repeated``, since the receiver may have them."""
         result = "repeated" if self._is_resending else "refused"
         self._metrics.samples.labels(self._config.name, result).inc(batch.samples)
 

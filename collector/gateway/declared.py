@@ -1,4 +1,7 @@
-"""Keep the registry equal to the locations that the files in ``gateway.tokens_dir`` declare (shell)."""
+"""Keep the registry equal to the locations that the files in ``gateway.tokens_dir`` declare (shell).
+
+Each file is named after a location, and holds the token with which that location's canaries join.
+"""
 
 import asyncio
 import time
@@ -15,7 +18,10 @@ from fivenines_core.wire.troubles import TroubleKind
 
 POLL_SECONDS = 1.0
 REMOVAL_SECONDS = 15.0
-"""A file must be gone for this long. A tool may empty the folder before it fills it, and a revoked canary exits."""
+"""A location is removed only when its file has been gone for this long.
+
+A tool may empty the folder before it fills it again, and a canary whose token was revoked meanwhile would exit.
+"""
 COMPONENT = "gateway"
 
 
@@ -33,7 +39,7 @@ class Declarations:
 
 
 def read_declarations(tokens_dir: Path, zones: Collection[str]) -> Declarations:
-    """Read the folder. ``zones`` are the locations that do not join. Raises ``OSError`` if it cannot be listed."""
+    """Read the folder. ``zones`` are the centre's own locations. Raises ``OSError`` if it cannot be listed."""
     secrets: dict[str, str] = {}
     problems: dict[str, str] = {}
     for file in files_in(tokens_dir):
@@ -110,13 +116,14 @@ class DeclaredLocations:
         unchanged_seconds = now - self._changed_at
 
         # Only a change is applied. Otherwise the gateways of a pair would undo each other while their folders differ.
+        # It must also have lasted for one poll, so that a folder that is still being written is not applied.
         if self._applied is None or (found != self._applied and unchanged_seconds >= POLL_SECONDS):
             registry = self._folder.update_registry(lambda old: old.with_declared(found.secrets, time.time()))
             self._applied = found
             self._missing = registry.declared_names - found.names
 
         if self._missing and unchanged_seconds >= REMOVAL_SECONDS:
-            # A volume that is not mounted looks empty. If all canaries exited for that, nothing would say so.
+            # An empty folder revokes nothing. It may be a volume that is not mounted, and all canaries would exit.
             if not found.names:
                 return self._problems_of_empty_folder(tokens_dir)
             self._folder.update_registry(lambda old: old.without_declared(self._missing, time.time()))

@@ -1,6 +1,8 @@
 """Decide what in a batch belongs to the location that sent it (pure).
 
 Only the fields that name a sender or a target are decoded. The collector validates the rest.
+
+A *target* is a check or an endpoint. ``given`` holds those that the centre has assigned to the location.
 """
 
 from collections.abc import Collection, Iterable

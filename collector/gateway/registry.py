@@ -12,10 +12,10 @@ from typing import Self
 import msgspec
 
 VERSION = 2
-"""Version 1 lacks ``is_declared``, and is read as it is."""
+"""Version 1 lacks ``is_declared``, which then defaults to False."""
 NAME_LENGTH_MAX = 40
 REVOKED_MAX = 8
-"""Older tokens of a location are still refused, but as unknown rather than as revoked."""
+"""The number of revoked tokens that are remembered for a location. Older ones are refused as unknown."""
 _NAME = re.compile(r"[A-Za-z0-9]+(?:[._-][A-Za-z0-9]+)*")
 
 

@@ -30,13 +30,17 @@ from fivenines_core.wire.confirmation import WAIT_SECONDS_MAX, ConfirmationReque
 BODY_SECONDS = 10.0
 MAX_LOGGED_NAMES = 5
 ARRIVING_BYTES_MAX = 4 * MAX_BODY_BYTES
-"""The limit for one location, so that it cannot crowd out the others."""
+"""The limit on the bodies that one location is sending at a time, so that it cannot crowd out the others."""
 FIRST_ASSIGNMENT_SECONDS = 2.5
-"""How long a location that has just been added waits for the centre to apply that."""
+"""How long a location that has just been added waits for the centre to prepare its checks."""
 
 
 class GatewayApi:
-    """The handlers. Every request checks its token against the current registry, so a revocation applies at once."""
+    """The handlers. Every request checks its token against the current registry, so a revocation applies at once.
+
+    ``board`` has the checks that each location is to run, and ``relay`` the requests to confirm a failure. ``upstream``
+    leads to the collector, and ``pair`` to the other gateway if the centre has two machines.
+    """
 
     def __init__(
         self,
@@ -169,6 +173,7 @@ class GatewayApi:
 
     async def _get_confirmation_requests(self, request: web.Request) -> web.Response:
         location, after = self._authenticate(request), parse_number(request, "after")
+        # A canary's first poll has no cursor, and only learns where to begin.
         if after is None:
             return json_response(ConfirmationRequests(self._relay.cursor))
         page = ConfirmationRequests(int(after))

@@ -5,6 +5,8 @@ replace each id with the series' dimensions (table, host, operation, …), so th
 
 Two kinds of Arrow table are built. An interval table has one row for each series and interval. A *roll-up* sums those
 rows into groups, either by table or by zone and endpoint.
+
+A ``Table`` is stored by column: ``table[0]`` holds the ids, ``table[1]`` the flags, and ``table[2:]`` the counts.
 """
 
 from collections.abc import Iterable, Mapping, Sequence
@@ -56,6 +58,7 @@ class DimensionCodes:
 
     def add_series(self, new_series: Iterable[Series]) -> None:
         """Add more series, in order of their ids."""
+        # Index 0 is a placeholder, because series ids count from 1.
         self._codes = self._codes or {name: [0] for name in self._values}
         for series in new_series:
             self._count += 1
@@ -245,6 +248,7 @@ def add_place_columns(table: pa.Table, zone: str) -> pa.Table:
     )
     is_server = np.array([name == Vantage.SERVER for name in vantage_names])[vantages]
     zones = pa.DictionaryArray.from_arrays(from_numpy(np.zeros(table.num_rows, np.int32)), from_strings([zone]))
+    # A null has the code after the last name, so any lower code means that the row names a node.
     return table.append_column("zone", zones).append_column(
         "at_node", from_numpy(is_server & (nodes < len(node_names)))
     )

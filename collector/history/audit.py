@@ -62,6 +62,7 @@ def audit_history(storage: HistoryStorage, audit: Audit, recorded: Mapping[str, 
 
 
 def _load_manifests(storage: HistoryStorage, paths: set[str], audit: Audit) -> tuple[dict[str, Manifest], set[str]]:
+    """Return the readable manifests by path, and the paths of the markers that retention leaves for deleted files."""
     manifests: dict[str, Manifest] = {}
     removed = {path for path in paths if path.endswith(".removed.json")}
     for path in sorted(candidate for candidate in paths - removed if candidate.startswith("manifests/")):
@@ -209,6 +210,7 @@ def _check_versions(live: Mapping[str, Manifest], audit: Audit) -> None:
     """Check that each interval's versions count from 1 without gaps, and that none is in two files."""
     versions: dict[tuple[str, int], list[int]] = {}
     for path, entry in live.items():
+        # A day's manifest repeats the versions of its hours, so it is skipped.
         for sealed in entry.versions if entry.seconds != DAY_SECONDS else ():
             present = versions.setdefault((entry.ledger, sealed.start), [])
             if sealed.version in present:

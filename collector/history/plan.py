@@ -42,6 +42,7 @@ class ManifestCatalog:
     _versions: dict[str, dict[int, dict[int, dict[int, Manifest]]]] = field(default_factory=dict)
     """Ledger → day → start → version → the hour's manifest."""
     _newest: dict[tuple[str, int], Wanted] = field(default_factory=dict)
+    """Ledger and day → the newest version of each of the day's intervals."""
     _days: dict[tuple[str, int], list[tuple[Manifest, Wanted]]] = field(default_factory=dict)
     """Ledger and day → the day's roll-up manifests and the versions that each holds, oldest first."""
 
@@ -152,6 +153,7 @@ class ManifestCatalog:
 
 
 def _covers_whole_manifest(read: PlannedRead) -> bool:
+    """Return whether all of a manifest's versions are wanted. The lengths differ if it has two of one interval."""
     return {s.start: s.version for s in read.manifest.versions} == read.wanted and len(read.manifest.versions) == len(
         read.wanted
     )

@@ -168,6 +168,7 @@ class History:
             paths = set(self._list_manifests())
             removed = {path for path in paths if path.endswith(".removed.json")}
             gone = {path.removesuffix(".removed.json") + ".json" for path in removed} | (self._loaded_paths - paths)
+            # The catalog cannot drop single manifests, so it is built again.
             if gone & self._loaded_paths:
                 self.catalog, self._loaded_paths = ManifestCatalog(), set()
             new = sorted(path for path in paths - removed - gone - self._loaded_paths if path.endswith(".json"))
@@ -235,7 +236,8 @@ class History:
     ) -> Totals:
         """Return the sums of the intervals that begin in ``[start, end)``, over all ``ledgers``.
 
-        ``where`` filters by dimensions of the roll-up; the intervals in ``leave`` are skipped.
+        ``where`` filters by dimensions of the roll-up; ``version`` is the highest version to read. ``leave`` has the
+        starts of intervals to skip, because the caller reads them from the ledger.
         """
         reads = [
             read
@@ -284,6 +286,7 @@ class History:
 
         These files are large, so each is reduced to its sums as soon as it has been read.
         """
+        # These files lack ``zone`` and ``at_node``. The first comes from the file's path, and the second from ``node``.
         by_place = "zone" in layout.SUMMED[kind]
         columns = [name for name in _COLUMNS[kind] if name not in ("zone", "at_node")] + ["node"] * by_place
 

@@ -32,11 +32,13 @@ from fivenines_core.wire.interval import INTERVAL_SECONDS
 logger = logging.getLogger("collector.history")
 
 ROUND_SECONDS, BETWEEN_SECONDS = 5.0, 0.05
+"""The pause after a round that did no work, and after one that did some."""
 GATHER_SECONDS = 600.0
 """Late versions of an hour wait this long, so that several are exported together."""
 ROWS_PER_ROUND = 24
 """The number of sealed (finalised) ledger rows deleted or restored at a time; each is up to a few megabytes."""
 REMOVED_AT_ONCE = 24
+"""The number of expired manifests whose files are deleted in one round."""
 
 T = TypeVar("T")
 
@@ -195,6 +197,7 @@ class HistoryMaintainer:
 
     async def _delete_local_copies(self, at: float) -> bool:
         """Delete old rows from SQLite that are also in the history; return whether any were deleted."""
+        # A row stays at least while late data can arrive, because the next version is built on it.
         before = at - max(
             self._config.history.local_seconds, self._config.late_seconds + self._config.seal_after_seconds
         )
@@ -219,7 +222,7 @@ class HistoryMaintainer:
 
 
 def remove_files(history: History, manifest: Manifest, at: float) -> None:
-    """Write the removal marker, then delete the manifest's files."""
+    """Delete a manifest's files. A marker is written first, so that a crash cannot make them look lost."""
     marker = b'{"removed_at": %d, "why": "retention"}\n' % int(at)
     history.storage.write(layout.removal_marker_path(_manifest_path(manifest)), marker)
     for file in manifest.parts:

@@ -28,6 +28,7 @@ from fivenines_core.wire.series import CutOff, Reading, Series
 WAIT_SECONDS = 600.0
 """The longest wait for the spools, after the latest result from the time in question has arrived."""
 JITTER_SECONDS = 5.0
+"""A pause between probes may exceed the check's interval by this much."""
 BLACKOUTS_MAX = 32
 FAILURES_MAX = 200_000
 """The failures that are remembered of one blackout, at about 100 bytes each. Further ones stay counted."""
@@ -102,13 +103,14 @@ class _Suspicion:
 
     def is_proven(self) -> bool:
         """Return whether a check worked meanwhile, and the others never paused for longer than a check's interval."""
+        # The centre must have failed again after that whole second. Otherwise the service may simply have recovered.
         if self.worked_at == math.inf or not any(each.at > self.worked_at + 1 for _, each in self.failures()):
             return False
         planned: dict[tuple[str, str | None], list[float]] = {}
         for series, failure in self.failures():
             if series.level is Level.ATTEMPT and series.endpoint in self.checks:
                 planned.setdefault((series.host, series.endpoint), []).append(failure.at)
-        # The collector does not know the intervals, but the centre's canaries have kept them.
+        # The collector does not know the checks' intervals, so it infers them from the centre's own planned probes.
         interval = min(map(_longest_pause, planned.values()), default=0.0)
         return _longest_pause([self.cut_off.since, *self.probed, self.cut_off.until]) <= interval + JITTER_SECONDS
 
@@ -129,12 +131,14 @@ class CutOffDetector:
         """
         at = since + MIN_CUT_SECONDS
         known = self._suspicion.cut_off if self._suspicion else self.latest
+        # Ignore a silence that was too short, or that belongs to a cut-off which is already suspected or proven.
         if until < at or (known and at <= known.until):
             return
         blackouts = [
             blackout
             for host in reporting
             for blackout in self._blackouts.get(host, ())
+            # ``until - 1`` is the second of the response that ended the blackout.
             if blackout.failures and blackout.since <= at < blackout.until - 1
         ]
         if blackouts and len(blackouts) == len(reporting):

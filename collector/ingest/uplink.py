@@ -37,6 +37,7 @@ RESULT_VALID_SECONDS = 3_600.0
 SHARED_CHECKS_MAX = 20
 """The number of other checks that are tried as evidence for one failure."""
 SPANS_MAX = 32
+"""The number of silences that are remembered for a host, and of outages for each of its checks."""
 HOSTS_MAX = 1_000
 HISTORIES_MAX = 500_000
 """The limit on the checks of all hosts together. Each takes about 250 bytes."""
@@ -52,7 +53,7 @@ class _Silence:
     cut_until: float
 
     def record_response(self, second: int) -> None:
-        """Narrow the part without responses."""
+        """Narrow the part without responses. A response near the start delays its beginning; a later one ends it."""
         if second <= self.since + START_MARGIN_SECONDS:
             self.cut_from = max(self.cut_from, second)
         else:
@@ -127,6 +128,7 @@ class _CheckHistory:
     def _record_failure(self, at: int) -> None:
         self.last_failure = max(self.last_failure, at)
         since, until = (self.last_success, math.inf) if at >= self.last_success else (at, self.last_success)
+        # Join outages that overlap. At the limit, join the latest ones too, which can only make more failures count.
         while self.outages and (self.outages[-1][1] >= since or len(self.outages) >= SPANS_MAX):
             earlier_since, earlier_until = self.outages.pop()
             since, until = min(since, earlier_since), max(until, earlier_until)

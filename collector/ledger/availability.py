@@ -112,6 +112,8 @@ def _count_by_group(totals: Totals, group_of: Ints) -> dict[int, _Numbers]:
     set_aside = [
         _sum_by_group(group[mask], attempts[None, mask], len(groups))[0] for mask in (recused & ~excluded, excluded)
     ]
+    # ``set_aside`` has the untrusted and the excluded attempts; one that is both counts as excluded. The rest are
+    # summed by interval first, so that an interval with several rows is seen, or fails, only once.
     counted = ~recused & ~excluded
     per_interval = _sum_by_interval(group[counted], rows.take(counted))
     counts = _sum_by_group(per_interval.key, per_interval.counts, len(groups))
@@ -197,5 +199,5 @@ def _build_availability(parts: Sequence[PartialCounts], intervals: int) -> Avail
 
 
 def choose_rollup(where: Mapping[str, str]) -> str:
-    """Return the kind of roll-up that has the dimensions in ``where``."""
+    """Return the kind of roll-up (pre-summed counts) that has the dimensions in ``where``."""
     return "tables" if "table" in where else "cells"

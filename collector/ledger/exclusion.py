@@ -86,10 +86,11 @@ def find_excluded_ids(
 def flag_excluded(table: Table, ids: Sequence[int]) -> Table:
     """Return ``table`` with exactly the series ``ids`` flagged as excluded, replacing earlier exclusion flags."""
     flagged = table.copy()
+    # Index 0 holds the series ids and index 1 their flags, of which only ``RECUSED`` (an untrusted host) is kept.
     flagged[1] &= RECUSED
     if ids:
         flagged[1][np.isin(flagged[0], np.array(ids, dtype=np.int64))] |= EXCLUDED
-    return sum_tables([flagged])
+    return sum_tables([flagged])  # joins the rows that now have the same series and flags
 
 
 def select_excluded_readings(exclusions: Sequence[Exclusion], readings: Sequence[Reading]) -> tuple[Reading, ...]:

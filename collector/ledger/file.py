@@ -14,6 +14,7 @@ from fivenines_core.io.private_files import IN_MEMORY, is_open_to_all, make_data
 from fivenines_core.wire.series import Series
 
 FILE_NAME = "ledger.db"
+# The tables that ``open_stand_in`` copies, in this order, each with the SQL clause that limits its rows.
 _STAND_IN_ROWS = {
     **dict.fromkeys(("identity", "senders", "health_spans", "exclusions", "streams", "series", "sqlite_sequence"), ""),
     "bookmarks": "",
@@ -67,7 +68,8 @@ def lock(folder: Path) -> IO[str]:
 
 def open_for_writing(path: Path) -> sqlite3.Connection:
     """Open the write connection, creating or upgrading the tables; raises :class:`LedgerError` for an unusable file."""
-    # The ledger quotes the services' responses. A closed folder protects it, and may be shared with a group on purpose.
+    # The ledger quotes the services' responses, so not everybody may read it. If the folder already keeps others out,
+    # the file's permissions stay as they are: it may be shared with a group on purpose.
     if is_open_to_all(path.parent):
         make_database_private(path)
     database: sqlite3.Connection | None = None

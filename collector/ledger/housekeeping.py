@@ -37,6 +37,8 @@ STREAM_SECONDS = 86400.0
 """The retention of the last point of a metric stream that has stopped."""
 
 _OLD_STREAMS = "DELETE FROM streams WHERE stream IN (SELECT stream FROM streams WHERE at_ns < ? ORDER BY at_ns LIMIT ?)"
+# Each statement comes with the setting for its retention. ?1 is the oldest time to keep, and ?2 the limit on rows.
+# ``unobserved`` is deleted by whole intervals of many rows each, hence its lower limit. ``fates`` has routers' reports.
 _RETENTION_DELETES: tuple[tuple[str, str], ...] = (
     (
         "feed_retention_seconds",
@@ -81,6 +83,7 @@ class Housekeeper:
         self._retention_clock = RetentionClock(writer.status.received_at)
         self._resealed_at = 0.0
         self._sealed_for: tuple[int, int] | None = None
+        """The number of commits and the due interval at the last sealing."""
         self._deleted_at = -math.inf
         self._gaps_since: int | None = 0
         """The earliest interval that may have a missing neighbour; None if there are no gaps."""
@@ -117,6 +120,7 @@ class Housekeeper:
             if await self._writer.work(delete) < DELETE_BATCH_ROWS:
                 self._deleted_at = at
                 break
+        # Failures are thinned out only once all expired rows are gone, which may free enough space already.
         if self._deleted_at == at:
             thin = partial(thin_failures, thinning=Thinning(self._config.failure_bytes_max))
             while await self._writer.work(thin):

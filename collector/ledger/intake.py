@@ -41,6 +41,9 @@ class Intake:
     ``newest`` and ``received_at`` belong to the feed's newest entry. ``issued`` is the highest cursor that a reader
     may have seen; it is above ``newest`` if entries were lost. ``has_lost_batches`` means that batches may have been
     acknowledged and lost before this start.
+
+    ``seen`` has the numbers of the received batches, by host and ``boot`` (its process run). ``spans`` has each host's
+    latest span of health reports. The two fields that end in ``_before`` hold what :meth:`undo_on_error` restores.
     """
 
     newest: int
@@ -116,6 +119,7 @@ class Intake:
             for key, counts in collect(retraction.readings, recused=False).items()
         )
         planned = [each for each in readings if each.series.level is Level.ATTEMPT]
+        # The engine is told as it is of an exclusion. Counts that are excluded already must not be taken off twice.
         changes = [each for each in planned if not select_excluded_readings(self.exclusions, [each])]
         admitted = self.announce_exclusion_changes(changes, at)
         entry, body = self._next_entry(ScrapeSubmission(zone="", cut_off=retraction.cut_off), at, ())

@@ -33,6 +33,7 @@ _MARKER, _CLOSED = "journal-complete-", "closed"
 _NAME_BYTES = 32
 _FRAME = struct.Struct("<II")
 _END = _FRAME.pack(0, 0)
+"""An empty frame ends the journal. The file is reused, so older frames may follow it."""
 
 
 class Journal:
@@ -47,6 +48,7 @@ class Journal:
         self._boot = _read_boot_id()
         self._marker = next(folder.glob(f"{_MARKER}*"), None)
         if self._marker is None:
+            # A journal without a marker has a gap of unknown length. Without a journal, nothing can have been lost.
             self.lost_seconds = math.inf if (folder / FILE_NAME).exists() else 0.0
         else:
             is_complete = self._marker.name.removeprefix(_MARKER) in (_CLOSED, self._boot)
@@ -100,7 +102,7 @@ class Journal:
         return True
 
     def record_gap(self) -> None:
-        """Record that a submission is in memory only."""
+        """Record that a submission is in memory only. Nothing more is appended until :meth:`reset`."""
         self._has_gap = True
         if self._marker is not None:
             with contextlib.suppress(OSError):

@@ -99,6 +99,7 @@ class Ledger:
         try:
             self.repair = rebuild.write_copy(self.path, name, damaged=True)
         except LedgerError:
+            # The journal names the ledger that it was written for. Without a name, nothing shows that this is one.
             if not name:  # it may be another program's file
                 raise
             return False
@@ -238,6 +239,7 @@ class Ledger:
         self.is_damaged = False
         if rebuilt.kept_as is not None:
             self.repair = rebuilt
+        # The received batch numbers are still in memory. They are stored again, so that duplicates are still known.
         if "senders" in rebuilt.incomplete:
             self._pending.senders |= {sender: (seen, self._clock()) for sender, seen in self._intake.seen.items()}
         self.recover()
@@ -293,6 +295,7 @@ class Ledger:
             for pending in (self._pending, Pending(0, admitted)):
                 if pending or pending.senders:
                     tables.store_pending(database, self.series_registry, pending)
+            # SQLite remembers only the highest cursor that was inserted. Skipped cursors must be recorded explicitly.
             if self.issued > self.newest or not (admitted or self._pending.feed.rows):
                 tables.store_issued_cursor(database, self.issued)
         self._pending = Pending(self.newest)
@@ -328,13 +331,16 @@ class Ledger:
             tables.store_points(database, list(points))
 
     def read_last_points(self, limit: int) -> list[LastPoint]:
-        """Return the last points of the ``limit`` most recent metric streams, oldest first."""
+        """Return the last points of the ``limit`` most recent metric streams, oldest first.
+
+        A ``limit`` of -1 means all of them.
+        """
         query = "SELECT stream, at_ns, start_ns, counts FROM streams ORDER BY at_ns DESC LIMIT ?"
         rows = self._database.execute(query, (limit,)).fetchall()
         return [LastPoint(stream, at, start, tuple(json.loads(counts))) for stream, at, start, counts in reversed(rows)]
 
     def read_bookmarks(self) -> list[Bookmark]:
-        """Return the stored bookmarks, followed by the pending changes to them."""
+        """Return the stored notes on how far each log or Prometheus was counted, followed by the pending changes."""
         return [*self._read_stored_bookmarks(), *self._pending.bookmarks.values()]
 
     def _read_stored_bookmarks(self) -> list[Bookmark]:
@@ -358,6 +364,8 @@ class Ledger:
         If ``reopened`` is true, sealed intervals that have received late data get a new version too. At most ``limit``
         intervals are sealed, each in its own transaction, so that incoming batches do not wait long. Intervals that
         start before ``since`` are left alone.
+
+        To *seal* an interval is to pack its counts into a row that never changes.
         """
         self._require_file()
         due = self.sealer.find_due(at - after_seconds - INTERVAL_SECONDS, reopened=reopened)
@@ -368,7 +376,10 @@ class Ledger:
         return [(start, version) for start, version, _ in due]
 
     def add_past(self, counts: PastCounts, submission: ScrapeSubmission, *, at: float, after_seconds: float) -> None:
-        """Add counts to their intervals, in one transaction with the submission that announces them."""
+        """Add counts that were read afterwards to their intervals, in one transaction with their ``submission``.
+
+        Intervals that ended at least ``after_seconds`` ago are sealed at once if that is possible.
+        """
         with self._publishing():
             series_ids = np.array(self.series_registry.intern_all(counts.series), dtype=np.int64)
             for start, table in counts.tables():

@@ -65,6 +65,7 @@ class Pages:
             return
         for cell in () if kind == _TABLE_INNER else cells:
             try:
+                # A cell of an inner page begins with the four-byte number of its child.
                 length, offset = _varint(page, cell + 4 if kind == _INDEX_INNER else cell)
                 rowid, offset = _varint(page, offset) if kind == _TABLE_LEAF else (None, offset)
                 yield rowid, _decode_record(self._read_payload(page, offset, length, kind))
@@ -72,6 +73,7 @@ class Pages:
                 self.faults += 1
 
     def _parse(self, number: int) -> tuple[bytes, int, tuple[int, ...]]:
+        """Return a page's bytes, its kind, and the offsets of its cells, which are the entries of the tree."""
         page, start = self._read(number) if 0 < number <= self._count else b"", 100 if number == 1 else 0
         if len(page) < self._size or page[start] not in (_INDEX_INNER, _TABLE_INNER, _INDEX_LEAF, _TABLE_LEAF):
             raise ValueError("not a page of a tree")

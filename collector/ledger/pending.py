@@ -81,6 +81,10 @@ class Record(msgspec.Struct, frozen=True, array_like=True):
 
     ``body`` is its compressed feed entry, and the other fields hold what that entry lacks. A scrape has no ``boot``.
     ``retracted`` are the stored failures that the entry's ``cut_off`` has caused.
+
+    ``boot`` is the sender's process run, and ``seen`` has the numbers of all batches received from it. ``recused``
+    means that the host had declared itself untrusted. A *cut-off* is a time in which the collector's machine had no
+    network.
     """
 
     cursor: int
@@ -202,12 +206,14 @@ class Pending:
         self._part_sums[series].add(parts)
 
     def _add_late_parts(self, readings: list[Reading]) -> None:
+        """Spread counts that follow missed scrapes over the intervals that they cover."""
         for reading in readings:
             seconds = min(reading.covered_seconds, LATE_ROWS_MAX * INTERVAL_SECONDS // len(readings))
             for portion in by_interval(replace(reading, covered_seconds=seconds)):
                 self._add_counts(portion, recused=False)
 
     def _settle_parts(self, series: Series) -> None:
+        """Move the summed counts of a series' parts (tenants or routes) into ``_counts``."""
         for reading in self._part_sums.pop(series).readings():
             self._add_counts(reading, recused=False)
 
@@ -233,7 +239,11 @@ class Pending:
                 self._failure_bytes += len(body) + _ROW_OVERHEAD_BYTES
 
     def enforce_limits(self) -> None:
-        """Drop the oldest feed entries and every other failure; beyond the limit of rows, the oldest counts too."""
+        """Bound the memory that is used while nothing can be committed.
+
+        The feed, the failures and the counts each have a limit. Beyond it, the older half of the feed or of the counts
+        is dropped, or the details of every second failure.
+        """
         while self.feed_bytes > FEED_BYTES_MAX and len(self.feed.rows) > 1:
             half = len(self.feed.rows) // 2
             self.feed = FeedTail(self.feed.rows[half - 1].cursor, self.feed.rows[half:])
@@ -259,7 +269,7 @@ class Pending:
                 dropped[series.host, series.zone] += attempts if series.level is Level.ATTEMPT else 0
                 self._count_rows -= 1
         self._counts = {series: rows for series, rows in self._counts.items() if rows}
-        for (host, zone), count in (+dropped).items():
+        for (host, zone), count in (+dropped).items():  # the plus keeps only positive counts
             key = UnobservedKey(starts[0], host, zone, "", Connection.FRESH, OperationClass.CHECK, MEMORY_FULL)
             self.unobserved[key] = count
 

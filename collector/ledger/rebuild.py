@@ -1,6 +1,9 @@
 """Replace the ledger's file by a fresh copy, to repair it or to make an older file able to shrink (shell).
 
 The original is not touched until the copy is complete and durable, so a full disk or a kill costs nothing.
+
+The copy is written as ``.draft``. Renaming it to ``.rebuilt`` marks it as complete, so that the next start finishes an
+interrupted replacement.
 """
 
 import contextlib
@@ -17,6 +20,7 @@ from fivenines_core.io.read_only_database import connect_read_only
 SPARE_BYTES = 1024 * 1024
 DAMAGED_FILES_MAX = 3
 
+# The tables to copy, each with its description for the user: first those that the counts depend on, then the rest.
 _COUNTS = {
     "running": "counts of the last minutes",
     "sealed": "counts of finished intervals",
@@ -113,6 +117,7 @@ def _require_space(path: Path) -> None:
 def replace_file(path: Path, rebuilt: Rebuilt) -> None:
     """Put the draft in the place of the ledger's file, whose write connection must be closed."""
     if rebuilt.kept_as is not None:
+        # Delete the oldest damaged files to make room for this one. The pattern leaves out their ``-wal`` files.
         for old in sorted(path.parent.glob(f"{path.stem}.damaged-*[Z+]"))[: 1 - DAMAGED_FILES_MAX]:
             _remove(old)
     path.with_suffix(".draft").rename(path.with_suffix(".rebuilt"))

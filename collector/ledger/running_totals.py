@@ -10,6 +10,8 @@ level of a count (a single attempt, or a call with its retries) selects the metr
 together. Label sets beyond the limit are counted under ``_other``, so the totals stay correct, and are also counted as
 overflow. A service has cells for 200 parts at most, whatever its ``parts_max``; the rest are in ``service/other``.
 Parts that a status page or a report names are outside both limits.
+
+A *part* is a tenant or a route, and one that is named in this way is *published*.
 """
 
 from collections.abc import Iterable, Iterator
@@ -96,6 +98,8 @@ class ExportTotals:
         """Record a host's health reports, and return True if the host is untrusted (``recused``).
 
         If ``reports`` is empty, the host's previous report applies, for up to a minute. The ledger uses the same rule.
+
+        A batch carries at most one report, so only the first is read.
         """
         latest = self.hosts.get(host)
         for report in reports:

@@ -41,7 +41,8 @@ class _Table:
         missing = len(self.names) - len(row)
         if self.has_rowid != (rowid is not None) or missing not in (0, int(self.name in ("series", "sealed"))):
             return False
-        if self.name in ("identity", "reopened") and (rowid == 1) != (self.name == "identity"):  # of the same shape
+        # These two tables have the same shape. Only the single row of ``identity`` has the row id 1.
+        if self.name in ("identity", "reopened") and (rowid == 1) != (self.name == "identity"):
             return False
         return all(isinstance(value, types) for value, types in zip(row, self.types, strict=False))
 
@@ -57,6 +58,7 @@ def _describe(database: sqlite3.Connection, name: str) -> _Table:
     (sql,) = database.execute("SELECT sql FROM main.sqlite_master WHERE name = ?", (name,)).fetchone()
     has_rowid, keys = "WITHOUT ROWID" not in sql, [row[0] for row in info if row[5]]
     key = keys[0] if has_rowid and len(keys) == 1 else None
+    # SQLite stores NULL in the column that stands for the row id.
     types = [
         (type(None),) if index == key else _TYPES[kind] + (() if is_required or is_key else (type(None),))
         for index, _, kind, is_required, _, is_key in info
@@ -108,6 +110,7 @@ def _copy_table(path: Path, database: sqlite3.Connection, table: str) -> bool:
 def salvage_tables(path: Path, database: sqlite3.Connection, names: Collection[str]) -> set[str]:
     """Fill the tables ``names`` from the pages of ``path``; return those that may be incomplete."""
     with _open_pages(path) as pages:
+        # Page 1 is the root of the schema, whose rows hold a type, a name, a table, a root page and the SQL.
         entries = [row for number in pages.walk(1) for _, row in pages.rows(number) if len(row) == 5]
         has_schema, trees, incomplete = not pages.faults, {}, set()
         for _, name, _, root, _ in entries:
@@ -130,7 +133,7 @@ def salvage_tables(path: Path, database: sqlite3.Connection, names: Collection[s
 
 
 def _adopt_orphans(pages: Pages, database: sqlite3.Connection, tables: list[_Table]) -> None:
-    """Insert the rows of orphaned pages into the table whose shape they have."""
+    """Insert the rows of orphaned pages, to which no tree leads any more, into the table whose shape they have."""
     running: list[tuple[_Table, Row]] = []
     for number in pages.orphans() if tables else ():
         for rowid, row in pages.rows(number):
@@ -143,6 +146,7 @@ def _adopt_orphans(pages: Pages, database: sqlite3.Connection, tables: list[_Tab
     sealed = {
         start for (start,) in database.execute("SELECT start FROM main.sealed UNION SELECT start FROM main.exports")
     }
+    # The first row for a key is kept, so the highest counts go first. ``row[0]`` is the interval's start.
     for table, row in sorted(running, key=lambda found: found[1], reverse=True):
         if row[0] not in sealed:
             table.insert(database, None, row)
@@ -228,6 +232,7 @@ def make_consistent(database: sqlite3.Connection) -> set[str]:
     return incomplete
 
 
+# Replaces a lost version of an interval by a copy of the next one, so that the versions have no gaps.
 _FILL_VERSION = (
     "INSERT INTO main.sealed SELECT start, version - 1, sealed_at, summary, body, ? FROM main.sealed AS later"
     " WHERE version > 1 AND (start, version - 1) NOT IN"

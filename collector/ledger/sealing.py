@@ -56,6 +56,9 @@ class Sealer:
 
         An interval whose newest version exists only in the Parquet history is left out until it is restored
         (:meth:`find_versions_to_restore`).
+
+        Late data makes a sealed interval due only if the argument ``reopened`` is true. The table of that name lists
+        the intervals that an exclusion has touched. These are due at once, unless they also have late data.
         """
         late = dict.fromkeys(self._find_unsealed_starts(latest), LATE)
         reopened_rows = self._execute("SELECT start, cause FROM reopened WHERE start <= ?", (latest,)).fetchall()
@@ -113,7 +116,7 @@ class Sealer:
         return find_excluded_ids(exclusions, start, self._series_registry.select(np.unique(table[0]).tolist()))
 
     def insert_version(self, start: int, version: int, at: float, cause: str, table: Table) -> None:
-        """Insert a sealed version together with its summary."""
+        """Insert a sealed version together with its summary: the same counts by fewer dimensions, for queries."""
         summary = columns.regroup(table, self._series_registry.map_to_summary_ids())
         row = (start, version, at, columns.pack_table(summary), columns.pack_table(table), cause)
         self._execute("INSERT INTO sealed VALUES (?, ?, ?, ?, ?, ?)", row)

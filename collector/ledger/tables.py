@@ -22,6 +22,7 @@ from fivenines_core.wire.series import Series
 LOST = "collector_lost"
 """The reason for probes whose results may have been acknowledged, and then lost with the collector's memory."""
 LOST_SECONDS_MAX = 86400.0
+"""The longest time for which lost probes are estimated."""
 
 _EXTEND_SPAN = (
     "UPDATE health_spans SET until = max(until, ?4) WHERE host = ?1 AND until >= ?3"
@@ -38,6 +39,7 @@ def load_intake(database: sqlite3.Connection, exclusions: Sequence[Exclusion]) -
         (host, boot): tuple((first, last) for first, last in json.loads(ranges))
         for host, boot, ranges in query("SELECT host, boot, seen FROM senders")
     }
+    # With max(), SQLite takes the other columns from the same row, so this gives each host's latest span.
     spans = {
         host: HealthSpanRow(since, until, bool(recused), tuple(json.loads(reasons)))
         for host, since, until, recused, reasons in query(
@@ -59,6 +61,8 @@ def store_pending(database: sqlite3.Connection, registry: SeriesRegistry, pendin
     senders = [(*sender, json.dumps(seen), at) for sender, (seen, at) in pending.senders.items()]
     database.executemany("INSERT OR REPLACE INTO senders VALUES (?, ?, ?, ?)", senders)
     database.executemany(schema.ADD_UNOBSERVED, [(*key, count) for key, count in pending.unobserved.items()])
+    # Failures are inserted first, so that the update finds them too. It marks as untrusted those from a cut-off, a time
+    # in which the collector's machine had lost its own network.
     database.executemany("INSERT INTO failures VALUES (NULL, ?, ?, ?, ?, ?, ?, ?)", pending.failures)
     database.executemany(
         "UPDATE failures SET recused = 1 WHERE host = ? AND at >= ? AND at < ?",

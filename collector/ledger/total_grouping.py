@@ -54,6 +54,8 @@ class TotalGrouping:
 
         The result's columns are the start, the version, ``group * FLAGS + flags``, and the counts of this kind.
         """
+        # A table has the series ids, the flags, the outcomes and then the latency buckets. ``first`` is where the
+        # counts of this kind begin.
         first = 2 + (len(OUTCOMES) if self._kind == "latency" else 0)
         tables = [table for _, _, table in intervals]
         sizes = [table.shape[1] for table in tables]
@@ -66,7 +68,7 @@ class TotalGrouping:
         sums[0] = np.repeat([start for start, _, _ in intervals], sizes)
         sums[1] = np.repeat([version for _, version, _ in intervals], sizes)
         row_keys = sums[0] * (len(self._group_numbers) * FLAGS) + sums[2]
-        if (row_keys[1:] > row_keys[:-1]).all():  # each group has one series
+        if (row_keys[1:] > row_keys[:-1]).all():  # already sorted, and no two rows to add up
             return sums
         order = np.argsort(row_keys, kind="stable")
         firsts = np.flatnonzero(np.diff(row_keys[order], prepend=-1))

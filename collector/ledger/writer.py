@@ -92,6 +92,7 @@ class LedgerWriter:
             raise BusyError
         relaxed = relaxed or isinstance(submission, ScrapeSubmission)
         job = _LedgerJob(self._thread.loop.create_future(), submission=submission, size=size, relaxed=relaxed)
+        # With many hosts, a batch without failures waits briefly for others to share its commit.
         wait = self._pacer.wait_seconds(submission, self._thread.loop.time()) if isinstance(submission, Batch) else 0.0
         return cast("WriteResult", await self._put(job, wait))
 
@@ -130,6 +131,7 @@ class LedgerWriter:
     # --- on the writer's thread -------------------------------------------------------------------------------------------
 
     def _run_jobs(self, jobs: list[_LedgerJob]) -> None:
+        # Relaxed submissions need not be on the disk when they are acknowledged, so they form a group of their own.
         for relaxed in (True, False):
             if batches := [job for job in jobs if job.submission is not None and job.relaxed is relaxed]:
                 self._write(batches)
@@ -200,6 +202,7 @@ class LedgerWriter:
             self.status.on_commit(seconds, len(jobs))
 
     def _record_health(self, problem: str | None) -> None:
+        """Update the status and the reported troubles. An empty ``problem`` clears the trouble, and None leaves it."""
         self.status.problem = self._ledger.problem if problem is None else problem
         self.status.healthy = not self.status.problem
         if problem:

@@ -33,11 +33,15 @@ SLOTS_AT_ONCE = 500
 """A backlog is submitted in pieces of about this size."""
 OUTAGE_SHARE = 0.1
 OUTAGE_FAILURES = 3
+"""A partly understood log still shows an outage if this many requests, and ``OUTAGE_SHARE``, have failed."""
 OLD_LINES_SECONDS = 30
 """A line that was too old to page is pointed out for this long."""
 SAVED_PLACES_PER_SECOND = 200
 SAVE_PLACES_SECONDS = 600
-"""The places of parts are saved this often. A new one is saved sooner, if that is not too much to write."""
+"""The places of parts are saved this often.
+
+They are saved sooner when a new part gets one. All are written each time, so ``SAVED_PLACES_PER_SECOND`` sets the pace.
+"""
 _CONDITION, _PLACES = "condition", "places"
 """The names of the bookmarks."""
 _SavedPlaces = tuple[str, dict[str, Place]]
@@ -45,7 +49,10 @@ _SavedPlaces = tuple[str, dict[str, Place]]
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Counted:
-    """The result of some lines, and the state of the log after them. ``has_more`` means that further lines wait."""
+    """The result of some lines, and the state of the log after them. ``has_more`` means that further lines wait.
+
+    A *writer* is one of the log's files, or a shipper. ``lost_writers`` fell silent while their requests were failing.
+    """
 
     submission: ScrapeSubmission
     lines: int
@@ -125,6 +132,7 @@ class LineCounter:
             self.condition.note_lines(lines, unreadable)
             self._note_writers(now)
             is_unreadable = self.condition.is_unreadable and unreadable > UNREADABLE_SHARE_MAX * lines
+            # The counts are doubtful if too many lines are unreadable, or if they lack a field that the settings need.
             is_doubtful = is_unreadable or self._absent.problem() is not None
             if requests:
                 submission = self._submission(requests, now, is_doubtful=is_doubtful)
@@ -175,6 +183,7 @@ class LineCounter:
         self.condition.note_own_lines(len(own_times), now)
         watched = self.condition.watch(seconds, now)
         times = TrafficTimes(service=self._log.service, source=self._log.counted_by, watched=tuple(watched))
+        # Lines this old cannot page. Their time is marked as read back, so that its uptime comes from the ledger.
         if now - seconds[0] > FRESH_SECONDS:
             self._old_lines_at = now
             times = replace(times, read_back=tuple(clip(watched, -inf, now - FRESH_SECONDS)), changed_since=seconds[0])

@@ -44,7 +44,8 @@ def positions_in(bookmarks: Mapping[str, bytes]) -> dict[str, Position]:
 def start_at_the_end(log: LoggedRequests, bookmarks: Mapping[str, bytes], now: float) -> list[Bookmark]:
     """Return the bookmarks with which the files that are new in the settings begin at their end.
 
-    Raises :class:`~collector.logs.files.LogFileError` while none can be opened, since their past would pass for new.
+    Raises :class:`~collector.logs.files.LogFileError` if an error leaves no current file open. Its end is unknown then,
+    so its old lines would later be counted as new.
     """
     patterns = sorted(map(str, log.files))
     start = msgpack.decode(bookmarks[START], type=_Start) if START in bookmarks else _Start([], now)
@@ -59,7 +60,8 @@ def start_at_the_end(log: LoggedRequests, bookmarks: Mapping[str, bytes], now: f
         found = find_again(before, files)
         positions = {name: before[name] for name in found}
         for seen, name in zip(new_files(files, found.values()), _unused_names(before), strict=False):
-            # A log that stays in the settings may have been rotated while fivenines was off.
+            # A log that stays in the settings may have been rotated while fivenines was off. Its new file is then
+            # read from the start.
             is_owed = seen.origin in followed and seen.modified_at >= start.at
             positions[name] = _position_at(0 if is_owed else files[seen].end_of_lines(), seen)
     return [Bookmark(log.name, START, msgpack.encode(_Start(patterns, now))), *_changes(log.name, before, positions)]
@@ -77,7 +79,7 @@ class Follower:
         self._files: dict[SeenFile, OpenFile] = {}
         self._found: dict[str, SeenFile] = {}
         self._needed_at: dict[OpenFile, float] = {}
-        """When each file last had a name, or new lines."""
+        """When each open file was last found under its path, or had new lines."""
         self.unfinished: deque[str] = deque()
         """The names of the positions that may have further lines. They take turns."""
 
@@ -93,6 +95,7 @@ class Follower:
             self._found[name] = seen
         for name, position in list(self._positions.items()):
             if found := self._found.get(name):
+                # The head, the checksums of the first lines, identifies the content. It grows with a young file.
                 head = max(position.head, found.head, key=len)
                 self._positions[name] = Position(
                     head, found.origin, found.inode, found.size, position.offset, position.past_end
@@ -105,6 +108,7 @@ class Follower:
 
     def _may_have_more(self, name: str) -> bool:
         seen = self._found.get(name)
+        # A compressed file's size does not tell where its lines end, so its offset is set to ``WHOLE`` once it is read.
         return seen is not None and self._positions[name].offset < (WHOLE if seen.is_packed else seen.size)
 
     def next_block(self, now: float) -> tuple[str, str]:

@@ -15,9 +15,11 @@ _decode = msgspec.json.Decoder(_Object).decode
 
 
 class JsonFormat:
-    """A format with the ``keys`` that may hold each shared field, of which the first with a value counts.
+    """One server's way to log a request as JSON.
 
-    A dot in a key leads into an object. A line must have a value at ``sign``, if the format has one.
+    ``keys`` maps each field that all formats share, such as ``time``, to the JSON keys that may hold it, separated by
+    spaces. The first with a value counts, and a dot in a key leads into an object. ``sign`` is a key by which the
+    format is recognised: if it is given, a line must have a value there.
     """
 
     def __init__(self, conventions: Conventions, keys: Mapping[str, str], sign: str = "") -> None:
@@ -38,7 +40,7 @@ class JsonFormat:
         return Parsed({field: list(compress(column, are_own)) for field, column in columns.items()}, rest)
 
     def fields_of(self, line: str) -> list[str]:
-        """Return the shared fields that a line has, and its own keys."""
+        """Return the shared fields that a line has, and its own keys; nothing if it is of another format."""
         entry = _object_in(line)
         fields = [each for each in (*self._keys, *self._required) if self._column(each, [entry], set(entry))[0]]
         return [*fields, *entry] if set(self._required) <= set(fields) else []
@@ -91,7 +93,7 @@ def unwrapped(block: str) -> str:
 
 def _wrapped_line(match: re.Match[str]) -> str:
     line = _object_in(match[0]).get("log", "")
-    # A single word is no request, but may be the name of the log in a line that is one.
+    # If "log" holds a single word, such as "access", it names the log, and the object itself is the request.
     is_line = isinstance(line, str) and not line.isidentifier() and line.strip()
     return " ".join(line.splitlines()) if is_line else match[0]
 

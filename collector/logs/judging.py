@@ -85,12 +85,14 @@ class Judge:
         self._excluded = parse_alternatives(settings.excluded)
         tested = [each.label for each in matchers_in(settings.total, settings.bad, settings.excluded)]
         self._deciding = tuple(dict.fromkeys([STATUS, FLAGS, METHOD, *tested]))
+        """The fields that ``_verdict_and_status`` gets. It relies on the order of the first three."""
         self._named = NamedParts(settings.service, settings)
         self._time_limit = time_limit
         self._remembered_name = lru_cache(maxsize=REMEMBERED_VALUES)(self._name_of)
         self.places = PartPlaces(settings.parts_max) if places is None else places
         self.times = LineTimes(zone)
         self.parts: dict[str, int] = {}
+        """The index of each part (tenant or route), by name. ``places`` decides which parts keep their own name."""
         self.has_slow_pattern = False
         self.absent_fields = {*tested, *filter(None, [settings.part])}
         """The fields that the settings need, and that no line has had so far."""
@@ -110,6 +112,7 @@ class Judge:
 
         deciding = zip(*(columns[field] for field in self._deciding), strict=True)
         verdict, status = _converted(self._verdict_and_status, deciding).astype(np.int64).T
+        # A client that closed the connection is judged by how long it had waited.
         gave_up = verdict == Verdict.GAVE_UP
         verdict[gave_up & np.isnan(seconds)] = Verdict.GAVE_UP_UNTIMED
         verdict[gave_up & (seconds < PATIENCE_SECONDS)] = Verdict.LEFT_AT_ONCE
@@ -148,12 +151,13 @@ class Judge:
             return Verdict.OTHER_SERVICE
         if match_any(self._excluded, labels):
             return Verdict.EXCLUDED
-        # With a misspelt field, either no request would fail or all would.
+        # Skip the conditions on a field that no line has had. If it is misspelt, no request would fail, or all would.
         bad = tuple(each for each in self._bad if self.absent_fields.isdisjoint(matcher.label for matcher in each))
         if not bad or labels[STATUS] == NO_RESPONSE:
             return by_status
         if match_any(bad, labels):
             return Verdict.FAILED
+        # ``bad`` replaces the default rule, so a failing status that it does not match is good.
         return Verdict.GOOD if by_status is Verdict.FAILED else by_status
 
     def _parts_of(self, columns: Columns, is_counted: NDArray[np.bool_], now: float) -> NDArray[np.int64]:
