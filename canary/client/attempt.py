@@ -1,6 +1,9 @@
 """Make one HTTP attempt for a probe: resolve, connect, handshake, send and receive (shell).
 
-Each step is timed, no failure is retried, and one deadline covers them all.
+Each step is timed, and one deadline covers them all. A failure is not retried, except that a check sends an idempotent
+request again if its pooled connection turns out to be closed.
+
+The calls of ``network.outbound`` and ``network.inbound`` apply the delays and losses that a drill has injected.
 """
 
 import asyncio
@@ -86,6 +89,7 @@ class HttpClient:
         try:
             await self._run_steps(request, trace)
         except asyncio.CancelledError:
+            # The deadline works by cancelling this task. Any other cancellation is passed on.
             if not guard.ran_out():
                 raise
             trace.time_out()
@@ -121,6 +125,7 @@ class HttpClient:
         host, port = choose_address(addresses, request.turn, request.address)
         trace.address = format_address(host, port)
         pool_key, proxy = (name, host, port), proxy_of(request.settings)
+        # A proxy either forwards a plain HTTP request itself, or opens a tunnel to the target.
         forwarder = proxy if proxy and proxy.forwards(endpoint, host, port) else None
         host_header = format_host_header(endpoint, port)
         message = request.build(host_header)
@@ -215,6 +220,7 @@ class HttpClient:
         trace.repeated_headers = response.repeated_headers
 
     async def _explain_hang_up(self, request: AttemptRequest, trace: Trace) -> None:
+        """Find out, with one more handshake, whether a check's connection failed over the client certificate."""
         settings = request.settings
         if settings is not None:
             host, port = host_and_port(trace.address or "", 0)

@@ -24,7 +24,8 @@ TIMEOUT_REASONS = frozenset(reason for reason, outcome in OUTCOMES.items() if ou
 
 THROTTLES = frozenset({"ProvisionedThroughputExceededException", "ThrottlingException", "RequestLimitExceeded"})
 
-# "Common errors" of the AWS API references, "Error handling with DynamoDB"; ScyllaDB's alternator/auth.cc uses the same.
+# The names are from "Common errors" of the AWS API references and from "Error handling with DynamoDB". ScyllaDB uses
+# the same ones, in alternator/auth.cc.
 _BY_ERROR_TYPE = {
     "ExpiredTokenException": "key_expired",
     "ExpiredToken": "key_expired",
@@ -68,7 +69,8 @@ _BY_VERIFY_CODE = {
     64: "certificate_wrong_host",
 }
 _KNOWN_FAULTS = frozenset({500, 502, 503, 504})
-# The errors that a broken name service returns, from OpenDNS to BIND.
+"""The server errors that have a reason code of their own. All others share ``http_5xx``."""
+# DNS response codes: RFC 1035, section 4.1.1.
 _BY_RCODE = {2: "dns_servfail", 3: "dns_nxdomain", 5: "dns_refused"}
 
 

@@ -20,7 +20,7 @@ from fivenines_core.wire.observation import Phase
 
 HANG_UPS = ("connection_reset", "connection_closed")
 MIN_WAIT_SECONDS = 0.25
-# Handshake messages: RFC 8446, section 4.
+# The record type of handshake messages, and the types of two such messages: RFC 8446, sections 5.1 and 4.
 _HANDSHAKE, _NEW_SESSION_TICKET, _CERTIFICATE_REQUEST = 22, 4, 13
 _ALERT = re.compile(r"ALERT_(\w*CERTIFICATE\w*|UNKNOWN_CA)")
 _NGINX_PAGE = re.compile(rb"<title>\d+ (No required SSL certificate was sent|The SSL certificate error)</title>")
@@ -64,6 +64,7 @@ async def explain_hang_up(
 
 
 async def _is_refused(sock: socket.socket, settings: ConnectionSettings, host: str) -> bool:
+    """Make a handshake, and return True if the server requests a certificate and then ends the connection."""
     received: set[int] = set()
     incoming, outgoing, loop = ssl.MemoryBIO(), ssl.MemoryBIO(), asyncio.get_running_loop()
     tls = _observing_context(settings, received).wrap_bio(incoming, outgoing, server_hostname=settings.tls_name(host))
@@ -72,6 +73,7 @@ async def _is_refused(sock: socket.socket, settings: ConnectionSettings, host: s
         """Exchange records until ``step`` succeeds, or a session ticket shows that the server has accepted us."""
         while _NEW_SESSION_TICKET not in received:
             with contextlib.suppress(ssl.SSLWantReadError):
+                # An empty read means that the server has closed the connection.
                 if step() == b"":
                     raise ConnectionResetError
                 await loop.sock_sendall(sock, outgoing.read())
@@ -102,7 +104,8 @@ def _observing_context(settings: ConnectionSettings, received: set[int]) -> ssl.
             received.add(message)
 
     context = unverified_context()
-    if hasattr(context, "_msg_callback"):  # Python has no public way; without this one, the failure keeps its name
+    # Python shows handshake messages only to this private hook. Without it, the failure keeps its original reason.
+    if hasattr(context, "_msg_callback"):
         context._msg_callback = observe
     if settings.certificate_file is not None:
         load_certificate(context, settings.certificate_file, settings.key_file or settings.certificate_file)

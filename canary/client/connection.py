@@ -54,7 +54,10 @@ class HttpConnection(asyncio.Protocol):
         self._is_enough: IsEnough | None = None
         self._poll: asyncio.TimerHandle | asyncio.Task[None] | None = None
         self._backlog: bytes | None = None
-        """What has arrived since the parser fell behind. None while it keeps up."""
+        """What has arrived since the parser fell behind. None while it keeps up.
+
+        The parser decodes only so many chunks at a time, so that a body in tiny chunks does not hold up other probes.
+        """
         self.usable = False
         self.chain: Chain = ()
         """The certificates of a check's connection."""
@@ -178,6 +181,7 @@ class HttpConnection(asyncio.Protocol):
         if self._callback is None or self._parser is None:
             return
         if self._backlog is not None:
+            # The rest of the response may be among the bytes that are yet to be parsed.
             self._loop.call_soon(self.connection_lost, exc)
             return
         try:
@@ -201,6 +205,7 @@ class HttpConnection(asyncio.Protocol):
                 if await is_enough(response):
                     self._deliver(response)
                     self.abort()
+                # If nothing new has arrived, stop until ``data_received`` starts the polling again.
                 elif parser.open_ended() == response:
                     break
                 await asyncio.sleep(OPEN_BODY_POLL_SECONDS)

@@ -35,7 +35,10 @@ def prepare_connection(settings: ProxySettings, alpn: tuple[str, ...] | None = (
 
 
 class Dialer:
-    """Resolves and connects for one canary host, and records each step in the attempt's trace."""
+    """Resolves and connects for one canary host, and records each step in the attempt's trace.
+
+    ``network`` applies the delays and losses that a drill has injected.
+    """
 
     def __init__(self, resolver: Resolver, network: Network) -> None:
         self._resolver = resolver
@@ -44,6 +47,7 @@ class Dialer:
     async def resolve(self, endpoint: EndpointConfig, settings: IpSettings | None, trace: Trace) -> Addresses:
         """Return the endpoint's addresses, without a cache, or its name if a proxy is to resolve that."""
         ip, proxy = settings.ip if settings else None, proxy_of(settings)
+        # An http or socks5h proxy resolves the name itself, unless the settings fix the addresses or the IP version.
         if proxy and proxy.url.scheme != "socks5" and not endpoint.addresses and ip not in (4, 6):
             return ((endpoint.host, endpoint.port),)
         trace.phase = Phase.DNS
@@ -51,6 +55,7 @@ class Dialer:
         await self._network.name_service()
         addresses = await self._resolver.resolve(endpoint, ip)
         trace.dns_ms = (monotonic() - began) * 1000
+        # If this machine has no IPv6, that gets its own reason, so that the target is not blamed.
         if ip == 6 and not proxy and not any(has_route(address) for address, _ in addresses) and not has_ipv6():
             raise AttemptFailed("no_ipv6", f"no route to {addresses[0][0]}")
         return addresses
@@ -75,6 +80,7 @@ class Dialer:
 
     async def _reach(self, proxy: Proxy, trace: Trace) -> socket.socket:
         """Connect to the first of the proxy's addresses that accepts: the proxy is not what is being measured."""
+        # While ``awaited_proxy`` is set, a timeout is blamed on the proxy rather than on the target.
         trace.awaited_proxy, host, problem = proxy.name, proxy.url.host, ""
         try:
             addresses = (host,) if is_address(host) else await self._resolver.addresses(host)

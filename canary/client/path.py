@@ -110,7 +110,7 @@ class PathMap:
                 self._addresses_today[check] = seen
 
     def path_of_check(self, check: str, address: str | None, headers: dict[str, str], at: float) -> RequestPath:
-        """Return the path of a generic check (HTTP, TCP, TLS, DNS or Python) made at UTC time ``at``.
+        """Return the path of a check's probe (as opposed to a table's), made at UTC time ``at``.
 
         Such a service usually has no configured routers. If it has several IP addresses, the IP address is reported as
         the router, so that an alert can name the one server that fails. If it has only one address, no router is
@@ -119,6 +119,7 @@ class PathMap:
         path = self.path(address, headers, None)
         if check in self._version_sources:
             header, versions = self._version_sources[check]
+            # The number of versions is limited too, because each adds a set of counters.
             version = versions.admit(header_text(headers.get(header, "")), at)
             path = msgspec.structs.replace(path, software_version=version and HEADER_VERSION_PREFIX + version)
         if path.router or not address:

@@ -67,7 +67,11 @@ class Proxy:
         return b"Proxy-Authorization: Basic %b\r\n" % base64.b64encode(f"{self.url.username}:{self._password}".encode())
 
     async def _http_tunnel(self, sock: socket.socket, host: str, port: int) -> None:
-        """Send CONNECT. python-socks reads the reply with one ``recv``, which may take too little or too much."""
+        """Open the tunnel with a CONNECT request.
+
+        python-socks is not used here, because it reads the reply with one ``recv``, which may take too little or too
+        much.
+        """
         loop, target = asyncio.get_running_loop(), format_address(host, port).encode()
         await loop.sock_sendall(
             sock, b"CONNECT %b HTTP/1.1\r\nHost: %b\r\n%b\r\n" % (target, target, self._login_header())
@@ -109,7 +113,10 @@ class Proxy:
 
 
 class _Connected:
-    """Hands python-socks a socket that is already connected to the proxy, so that the two steps fail separately."""
+    """Hands python-socks a socket that is already connected to the proxy.
+
+    A failure to reach the proxy can then be told from a failure to open the tunnel.
+    """
 
     def __init__(self, sock: socket.socket) -> None:
         self._sock = sock
@@ -121,4 +128,5 @@ class _Connected:
 def _status_reason(status: int) -> str:
     if status in (401, 407):  # tinyproxy responds to a wrong password with 401
         return "proxy_login_refused"
+    # A 5xx means that the proxy could not reach the target, except for 501, which rejects the method.
     return "proxy_connect_failed" if status >= 500 and status != 501 else "proxy_refused"

@@ -42,6 +42,7 @@ class Resolver(asyncio.DatagramProtocol):
         self._ipv6, self._ipv6_until = False, 0.0
         self._opening = asyncio.Lock()
         self._waiting: dict[int, tuple[bytes, asyncio.Future[bytes]]] = {}
+        """Each pending query and the future for its response, by the query's id."""
         self._domains = {f".{_normalize_name(domain)}": Resolver(other) for domain, other in (domains or {}).items()}
 
     def for_name(self, name: str) -> "Resolver":
@@ -57,6 +58,7 @@ class Resolver(asyncio.DatagramProtocol):
             return ((endpoint.host, endpoint.port),)
         if endpoint.port:
             return tuple((address, endpoint.port) for address in await self.addresses(endpoint.host, ip))
+        # Port 0 means that SRV records name the servers and their ports.
         return await self.for_name(endpoint.host)._service_addresses(endpoint)
 
     async def addresses(self, name: str, ip: IpChoice | None = None) -> tuple[str, ...]:
@@ -65,6 +67,7 @@ class Resolver(asyncio.DatagramProtocol):
         if ip is None:
             return await resolver._usable_addresses(name)
         version = 4 if ip in (4, "prefer-4") else 6
+        # 4 and 6 allow only that version, whereas "prefer-4" and "prefer-6" may fall back on the other.
         if ip == version:
             addresses = await resolver._addresses_of_version(name, version)
         else:
@@ -104,6 +107,7 @@ class Resolver(asyncio.DatagramProtocol):
         return self._ipv6
 
     async def _usable_addresses(self, name: str) -> tuple[str, ...]:
+        """Return the name's IPv4 addresses, and its IPv6 ones if this machine has IPv6 or there are no others."""
         if self._server is None:
             return await machine_addresses(name)
         ipv6 = asyncio.ensure_future(self._optional_ipv6_addresses(name)) if self._has_ipv6() else None

@@ -14,7 +14,7 @@ MAX_HEADER_BYTES = 300 * 1024
 """curl's limit. Informational responses and trailers count towards it."""
 MAX_CHUNK_LINE_BYTES = 16 * 1024
 CHUNK_LINES_PER_FEED = 1000
-"""About a millisecond of work. A large body in tiny chunks takes seconds."""
+"""Limits one call to about a millisecond. A large body in tiny chunks would otherwise stall all probes for seconds."""
 
 _HEAD_END = re.compile(rb"\n\r?\n")
 _STATUS_LINE = re.compile(r"HTTP/(\d(?:\.\d)?)[ \t]+([1-9]\d\d)(?!\d)", re.IGNORECASE)
@@ -84,6 +84,7 @@ class ResponseParser:
         if response is None:
             return None
         body, length = self._body, self._length
+        # ``surplus`` is the number of bytes after the end of the body, or None if the body has not ended.
         if self._chunks is not None:
             surplus = self._chunks.decode(data, body)
         elif len(data) == length and not body:
@@ -94,12 +95,14 @@ class ResponseParser:
             surplus = len(body) - length if length is not None and len(body) >= length else None
         if surplus is None and len(body) <= self._max_body_bytes:
             return None
+        # Stray bytes, or the rest of a body that was cut off, would be taken for the next response.
         self.keep_alive &= surplus == 0
         response.body = bytes(body[:length])
         return response
 
     def finish(self) -> Response | None:
         """Return the response if the end of the connection completes it (RFC 9112, section 6.3)."""
+        # Accept headers that end with the connection instead of with a blank line.
         if self._head is None and self._pending.endswith(b"\n") and (response := self.feed(b"\n")):
             return response
         return None if self._chunks else self.open_ended()
@@ -112,6 +115,7 @@ class ResponseParser:
 
     def _read_head(self, data: bytes) -> bytes:
         """Consume the status line and headers, skipping informational responses, and return what follows them."""
+        # The blank line that ends the headers may begin in the last two bytes that were already searched.
         searched = len(self._pending) - 2
         data = (self._pending + data).lstrip(b"\r\n")
         while end := _HEAD_END.search(data, searched):
@@ -157,6 +161,7 @@ def _parse_head(text: str) -> tuple[Response, bool]:
         if not colon or line < "!":  # it begins with a space or a control character
             break
         headers[name.lower()] = value.strip(" \t\r")
+    # There are fewer headers than lines if one is repeated, folded or malformed. Those need the slower parser.
     if len(headers) == len(lines):
         return Response(status, headers), is_http_1_0
     return Response(status, *_parse_irregular_headers(text)), is_http_1_0
@@ -199,8 +204,10 @@ class _ChunkDecoder:
         self.is_behind = False
         self._line = b""
         self._remaining = 0
+        """The bytes of the current chunk that have yet to be read."""
         self._after_chunk = False
         self._trailer_bytes: int | None = None
+        """The size of the trailers so far. None until the final, empty chunk has been read."""
 
     def decode(self, data: bytes, body: bytearray) -> int | None:
         """Append the content of ``data`` to ``body``. At the body's end, return the number of bytes left over."""
@@ -224,7 +231,7 @@ class _ChunkDecoder:
         return None
 
     def _is_last_line(self, line: bytes) -> bool:
-        """Consume a chunk's size, the line break after a chunk, or a trailer."""
+        """Consume a chunk's size, the line break after a chunk, or a trailer. Return True if the body ends here."""
         if self._trailer_bytes is not None:
             self._trailer_bytes += len(line)
             if self._trailer_bytes > MAX_HEADER_BYTES:

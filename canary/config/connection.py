@@ -118,7 +118,7 @@ class ConnectionSettings(ProxySettings):
     )
 
     def tls_name(self, host: str) -> str:
-        """Return the name for the handshake with ``host``, which has no trailing dot (RFC 6066, section 3)."""
+        """Return the name for the handshake with ``host``, without any trailing dot (RFC 6066, section 3)."""
         return (self.server_name or host).removesuffix(".")
 
     @model_validator(mode="after")

@@ -8,6 +8,7 @@ import re
 from typing import Final
 
 _STEP = re.compile(r"""\.?([A-Za-z_][A-Za-z0-9_-]*)|\[(-?\d+)\]|\["((?:[^"\\]|\\["\\])+)"\]""")
+"""One step of a path. Its groups are a name, an index and a quoted name, of which exactly one matches."""
 
 
 class _Missing:

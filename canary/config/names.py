@@ -47,7 +47,7 @@ def _normalize_name_server(text: str) -> str:
 @lru_cache(maxsize=256)
 def is_address(host: str) -> bool:
     """Return True if ``host`` is an IP address rather than a name."""
-    if ":" not in host and not host[-1:].isdigit():  # parsing a name would raise three exceptions
+    if ":" not in host and not host[-1:].isdigit():  # a shortcut, because ipaddress is slow to reject a name
         return False
     try:
         ipaddress.ip_address(host)

@@ -87,5 +87,8 @@ def _key_settings(endpoint: EndpointConfig, config: CanaryConfig) -> KeySettings
 
 
 def _is_default(config: CanaryConfig, name: str) -> bool:
-    """Compare by value, because a resolved configuration spells out every setting."""
+    """Return True if a setting has its default value.
+
+    Whether it was written says nothing, because a resolved configuration spells out every setting.
+    """
     return bool(getattr(config, name) == CanaryConfig.model_fields[name].default)

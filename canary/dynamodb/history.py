@@ -30,6 +30,7 @@ SETTLE_SECONDS = 60.0
 
 EVENTUAL_AGE_SECONDS = 60.0
 _FACTS_PER_BOUND = 8
+"""About how many facts of an item are kept per ``eventual_age_seconds``."""
 
 
 class Fact(msgspec.Struct, frozen=True, gc=False):
@@ -139,8 +140,10 @@ class WriteHistory:
         if facts and fact.version <= facts[-1].version:
             return
         gap = self._eventual_age / _FACTS_PER_BOUND
+        # The new fact replaces the newest one if that is too close to the one before it.
         if len(facts) >= 2 and facts[-1].since - facts[-2].since < gap:
             facts = facts[:-1]
+        # The oldest fact is no longer needed once the next one is amply old enough to apply to every read.
         while len(facts) > 1 and facts[1].since + 2 * self._eventual_age < fact.since:
             facts = facts[1:]
         item.facts = (*facts, fact)
@@ -174,6 +177,7 @@ class WriteHistory:
             wrong = _check_missing(item, self._applicable_facts(baseline, strong=strong), baseline, strong=strong)
         elif baseline.facts and value.version < baseline.facts[-1].floor:  # the newest fact has the highest floor
             wrong = _check_stale(value, self._applicable_facts(baseline, strong=strong), baseline)
+        # Another host's writes become known only by reading them. This host's become facts in ``end_write``.
         if wrong is None and value is not None and not own:
             self._add_fact(
                 self._items.setdefault(key, _ItemHistory()),

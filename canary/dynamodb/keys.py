@@ -27,10 +27,12 @@ logger = logging.getLogger("canary")
 
 RETRY_SECONDS = 0.5
 COMPLAIN_SECONDS = 5.0
-"""The grace period before a target counts as down, since it may be starting together with its canaries."""
+"""How long discovery may fail before it warns and uses arbitrary keys. The target may be starting with its canaries."""
 RELEARN_GAP_SECONDS = 10.0
+"""The minimum time between two discoveries."""
 INCOMPLETE_GAP_SECONDS = 60.0
 SEARCH_GAP_SECONDS = 600.0
+"""The wait for the next periodic discovery. ``INCOMPLETE_GAP_SECONDS`` replaces it while a partition has no key."""
 _SPLIT_PARTITION = re.compile(r"[0-9]+[ab]+")
 """The name of a partition created by a split (docs/dynamodb/partitions.md), so there are more than configured."""
 
@@ -52,6 +54,7 @@ class KeyDiscovery:
         self._turn = 0
         self._partition_changed = asyncio.Event()
         self._may_have_split = False
+        """True once the configured number of partitions may be too low, so that discovery must not stop at it."""
         self._partition_by_key: dict[str, str | None] = {}
         self.problem = "not probed yet"
         """The reason that no keys have been found yet."""
@@ -101,6 +104,7 @@ class KeyDiscovery:
 
     async def _discover(self) -> tuple[PartitionKey, ...]:
         key_by_partition: dict[str, PartitionKey] = {}
+        # ``fruitless`` counts the keys that were tried since the last new partition.
         number = fruitless = 0
         while should_keep_searching(
             len(key_by_partition), fruitless=fruitless, wanted=None if self._may_have_split else self._config.partitions
@@ -119,7 +123,7 @@ class KeyDiscovery:
         return tuple(PartitionKey(candidate_key(n), None) for n in range(self._config.partitions))
 
     async def _partition_of(self, pk: str) -> str | None:
-        """Return the partition of ``pk``, retrying through all endpoints until one responds."""
+        """Return the partition of ``pk``, or None if the target reports none. Retry until an endpoint responds."""
         complained = monotonic()
         while True:
             try:
@@ -139,6 +143,7 @@ class KeyDiscovery:
             await asyncio.sleep(RETRY_SECONDS)
 
     async def _read_key(self, pk: str) -> tuple[str | None, dict[str, str]]:
+        """Read an item under ``pk``, which need not exist. Return the problem, if any, and the response's headers."""
         if not self._signer.has_key:
             return OWN_FAULTS["key_missing"], {}
         endpoints = self._table.endpoints

@@ -3,6 +3,9 @@
 A *cell* is one recurring probe: a combination of endpoint, operation and connection type. Each run of a cell has a tick
 number, which selects the partition key and the test item to use. A read is checked against the history of this canary
 host's writes (:mod:`canary.dynamodb.history`).
+
+There are three kinds of test item. ``MAIN`` is permanent. ``BRIEF`` is written and deleted in turn, to test deletes.
+``PEER`` is the main item of a host in another zone, and is only read.
 """
 
 from collections.abc import Callable, Sequence
@@ -90,6 +93,7 @@ class OperationBuilder:
         return ItemKind.MAIN if turn.key else item_kind(cell.operation, turn.number, len(turn.keys))
 
     def _prefix(self, cell: Cell, host: Host | None = None) -> str:
+        """Return the sort key prefix of the cell's items that ``host`` writes. The default is this host."""
         if host is not None:
             return item_prefix(self._region, host.name, cell.endpoint, cell.connection)
         known = self._prefixes.get(cell.index)
@@ -146,6 +150,7 @@ class OperationBuilder:
         def check(body: bytes, at: float) -> WrongResponse | None:
             items, last_key = responses.parse_query(body, key.pk, prefix)
             for sort_key, before in expected.items():
+                # An item beyond the end of this page is not missing.
                 if last_key is None or sort_key <= last_key:
                     got = items.get(sort_key)
                     wrong = self._history.end_read((key.pk, sort_key), before, got, strong=True, at=at)

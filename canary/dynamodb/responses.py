@@ -1,6 +1,8 @@
 """Parse and validate DynamoDB's responses to canary requests (pure).
 
 A response that cannot be right raises :class:`~canary.dynamodb.items.BadItem`.
+
+An ``ItemKey`` is the pair of an item's partition key (``pk``) and its sort key (``sk``).
 """
 
 from collections.abc import Sequence
@@ -57,6 +59,7 @@ def parse_query(body: bytes, pk: str, prefix: str) -> tuple[dict[str, ItemValue]
     for before, after in pairwise(keys):
         if before == after:
             raise BadItem(f"{after[1]} twice in one answer", "duplicate")
+        # DynamoDB orders sort keys by their UTF-8 bytes.
         if before[1].encode() > after[1].encode():
             raise BadItem(f"{after[1]} after {before[1]}", "wrong_order")
     return {key[1]: stored for key, stored in decoded}, _last_evaluated_key(response)

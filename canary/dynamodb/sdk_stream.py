@@ -52,7 +52,8 @@ class SdkStream:
             return
         for probed_table in self._context.tables:
             await probed_table.keys.planned.wait()
-        # Offset by a prime fraction of the cadence, so that calls do not coincide with scheduled probes.
+        # Start at an arbitrary fraction of the cadence that differs between zones, so that calls are unlikely to
+        # coincide with each other or with scheduled probes.
         next_at = monotonic() + cadence * ((self._context.host.rank * 0.37 + 0.13) % 1)
         async with asyncio.TaskGroup() as group:
             while True:
@@ -85,6 +86,7 @@ class SdkStream:
     async def _run_attempts(self, cell: Cell, number: int, intended: float) -> None:
         probed_table = self._table_by_endpoint[cell.endpoint]
         operation = self._build_operation(cell, number, probed_table)
+        # ``cost`` is what the latest retry took from the SDK's retry quota. A success refunds it.
         attempts, cost, had_failure, began = 0, 0, False, intended
         call_id = new_call_id()
         while True:
@@ -130,7 +132,7 @@ class SdkStream:
         return AttemptRequest(
             endpoint,
             Connection.POOLED,
-            number + attempt - 1,
+            number + attempt - 1,  # each retry goes to the next address
             lambda host: requests.request(
                 operation.request,
                 host,
@@ -147,7 +149,9 @@ class SdkStream:
     def _record(
         self, cell: Cell, operation: PendingOperation, trace: Trace, verdict: Verdict, *, began: float, level: Level
     ) -> None:
-        if verdict.reason in OWN_FAULTS:  # the scheduled probes determine whose fault this was
+        # A refused key, for example, may be the fault of the canary or of the store. Only the scheduled probes find out
+        # which, so here it counts as neither good nor bad.
+        if verdict.reason in OWN_FAULTS:
             if level is Level.ATTEMPT:
                 self._context.recorder.unobserved(cell, began, verdict.reason)
             return

@@ -42,6 +42,7 @@ ACTIONS = {
     "control": ("DescribeTable",),
 }
 PARTITIONS = {"cn-": "aws-cn", "eusc-": "aws-eusc", "us-gov-": "aws-us-gov"}
+"""The AWS partition in an ARN, by the prefix of the region. These have nothing to do with a table's partitions."""
 
 
 class TableFailed(Exception):
@@ -73,6 +74,7 @@ class TableMaker:
     def __init__(self, table: Table, config: CanaryConfig, profile: str | None = None) -> None:
         self._table = table
         self._resolver, self._pool = Resolver(config.resolver, config.domain_resolvers), ConnectionPool()
+        # The client needs a ``Network``, through which drills inject faults. This one has no faults.
         network = Network(Party("table", "", "canary"), {}, PathMap(config))
         self._client = HttpClient(
             self._resolver, network, self._pool, tls_context(str(config.ca_file) if config.ca_file else None)
@@ -100,6 +102,7 @@ class TableMaker:
 
     @contextlib.asynccontextmanager
     async def _with_key(self) -> AsyncIterator[None]:
+        """Look up the access key before the block, and close all sockets after it."""
         try:
             if self._credentials is not None:
                 self._signer.use(*await asyncio.to_thread(self._credentials.find))
@@ -111,10 +114,12 @@ class TableMaker:
             self._resolver.close()
 
     async def _create(self) -> bool:
+        """Create the table. Return False if it exists already."""
         name, _ = await self._send(requests.create_table(self._table.name), tolerated="ResourceInUseException")
         return not name
 
     async def _wait_until_active(self, deadline: float) -> str | None:
+        """Return the table's ARN once it is active. The table is checked once even if the deadline has passed."""
         while True:
             name, body = await self._send(
                 requests.describe_table(self._table.name), tolerated="ResourceNotFoundException"

@@ -135,6 +135,7 @@ class TableProber:
             self._record_internal_error(error, probe.tick, probe.quarantined, probe.confirmation)
 
     def _on_finished(self, probe: TableProbe, trace: Trace | None = None) -> None:
+        """Queue a probe for evaluation. ``trace`` is None for a pooled attempt, whose trace is built only then."""
         if not self._finished:
             asyncio.get_running_loop().call_later(EVALUATE_DELAY_SECONDS, self.evaluate_finished)
         self._finished.append((probe, trace))
@@ -157,10 +158,16 @@ class TableProber:
         return pooled.trace(probe.request.call_id)
 
     def _evaluate(self, probe: TableProbe, trace: Trace) -> None:
+        """Record a finished probe, unless the store has rejected the canary's key, clock or table name.
+
+        Such a rejection is held back for a few seconds. It is the store's failure if requests succeed both before and
+        after it, and otherwise a mistake in the canary's setup (:mod:`canary.dynamodb.rejections`).
+        """
         operation = probe.operation
         verdict = verdict_of(operation, trace)
         operation.on_end(verdict is SUCCESS, trace.ended)
         if verdict is SUCCESS:
+            # A warning about a global table's replication lag reaches the alarm engine with a successful probe.
             trace.warning = self._probed_table.freshness.warning(trace.ended)
             for rejected in self._rejections.accepted(probe.started, operation.request.target):
                 self._record(*rejected)
@@ -188,12 +195,13 @@ class TableProber:
             one_partition=operation.one_partition,
             level=Level.ATTEMPT if probe.confirmation is None else Level.CONFIRM,
         )
+        # The recorder returns a reason only if it discards the result as this host's own fault.
         trusted = self._context.recorder.record(result) is None
         if operation.one_partition:
             self._probed_table.keys.observe_partition(operation.key.pk, trace.headers.get("x-partition"))
         if (
             probe.confirmation is not None and trusted and verdict.outcome.is_bad
-        ):  # a scheduled probe's failure starts the watch later, when the collector reports it back
+        ):  # keep probing this cell often; for a scheduled probe, that begins when the collector reports its failure
             self._context.close_watch.failed(probe.tick.cell, trace.address, monotonic())
         if probe.confirmation is None and probe.tick.cell.operation in KEYED:
             self._update_quarantine(probe, verdict, trusted=trusted)

@@ -80,6 +80,7 @@ class TableWorker:
         prober = TableProber(context, probed_table, spawn, self._quarantine_wakeup.set)
         names = {endpoint.name for endpoint in probed_table.table.endpoints}
         self._prober_by_endpoint |= dict.fromkeys(names, prober)
+        # Ticks are counted from the Unix epoch, here as a monotonic time, so that all hosts agree on them.
         origin = now - context.clock.wall(now)
         schedules = schedules_of(context.config, context.host, len(context.all_hosts), names, origin=origin, start=now)
         try:

@@ -72,6 +72,7 @@ class ZoneTables:
         """Probe until cancelled. ``on_probing`` is called once the probes of all tables have begun."""
         with ExitStack() as stack:
             workers = [stack.enter_context(closing(self._build_worker(host))) for host in hosts]
+            # The list is filled in place, because each table's key discovery already holds it.
             self._clients[:] = [worker.context.client for worker in workers]
             async with asyncio.TaskGroup() as group:
                 self._start_tasks(group, workers)
@@ -81,13 +82,13 @@ class ZoneTables:
                     for table in self._tables:
                         await table.keys.planned.wait()
                     on_probing()
-                    await asyncio.Future()
+                    await asyncio.Future()  # wait until cancelled
                 finally:
                     for host in hosts:
                         host.on_table_failure = None  # so that no confirmation starts in a worker that is stopping
 
     def _build_worker(self, host: ProbingHost) -> TableWorker:
-        """Return a new worker, which writes its items as a new run of the process would."""
+        """Return a new worker. It knows nothing of earlier writes, so it gets a new boot id as after a restart."""
         config = self._config
         resolver, pool = Resolver(config.resolver, config.domain_resolvers), ConnectionPool()
         history = WriteHistory(

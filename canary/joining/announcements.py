@@ -36,7 +36,7 @@ def describe_unusable(unusable: Sequence[UnusableCheck]) -> list[str]:
 
 
 def describe_clock(offset_seconds: float) -> str:
-    """Describe a wrong clock."""
+    """Describe a clock that is ``offset_seconds`` ahead of the centre's, or behind it if that is negative."""
     direction = "ahead of" if offset_seconds > 0 else "behind"
     return (
         f"this machine's clock is {abs(offset_seconds):.0f} s {direction} the centre's. Results carry the centre's "
@@ -45,6 +45,7 @@ def describe_clock(offset_seconds: float) -> str:
 
 
 def _settings_by_name(applied: AppliedAssignment) -> dict[str, object]:
+    """Return the settings of each check and endpoint. Where else it runs makes no difference to this canary."""
     config = applied.config
     return {
         each.name: each.model_dump(exclude={"locations"}) for kind in (config.checks, config.endpoints) for each in kind

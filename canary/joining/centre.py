@@ -21,6 +21,7 @@ from fivenines_core.wire.assignment import AssignmentUpdate, GatewayAddress
 WAIT_SECONDS = 5.0
 """The length of a long poll. It is short, because a connection that died silently is noticed only after it."""
 PAUSE_SECONDS = (0.1, 0.3, 0.5, 1.0, 1.5)
+"""The pause before a gateway's next poll, by the number of failures in a row."""
 ANNOUNCED_FAILURES = 3
 """Fewer failures in a row are not worth a message; a reload of the centre may cause them."""
 
@@ -28,7 +29,9 @@ ANNOUNCED_FAILURES = 3
 class Centre:
     """The centre as one canary sees it. ``changed`` is set after each response or failure.
 
-    ``links`` only grows, because the spool numbers its collectors. Only the gateway that was joined names the others.
+    ``links[0]`` is the gateway that was joined, and only it names the others. A gateway that it no longer names loses
+    its pin but stays in ``links``, because the queue of unsent results refers to gateways by their position.
+    ``offers.leader`` is the first gateway that accepts the canary now.
     """
 
     def __init__(
@@ -52,7 +55,7 @@ class Centre:
 
     @property
     def refusal(self) -> TokenRefused | None:
-        """The refusal of the token, once it is final."""
+        """The refusal of the token, once it is final: the token is revoked, or no other gateway accepts it either."""
         for url, error in self._errors.items():
             if isinstance(error, TokenRefused) and (error.is_revoked or url == self.offers.refused_by):
                 return error
@@ -101,6 +104,7 @@ class Centre:
                 await asyncio.sleep(PAUSE_SECONDS[min(failures, len(PAUSE_SECONDS) - 1)] * random.uniform(0.7, 1.0))
 
     def _record(self, link: GatewayLink, update: AssignmentUpdate, round_trip_seconds: float) -> None:
+        # A gateway leaves the assignment out if it has not changed.
         offer = update.assignment or self.offers.offer_of(link.url)
         if offer is None:
             raise GatewayError(f"{link.url} sent no assignment")

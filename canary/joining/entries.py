@@ -2,6 +2,9 @@
 
 An *assignment* is what the central fivenines instance sends to this canary. Each entry is a check, a DynamoDB endpoint
 or a group of settings. Its ``settings`` are final, while those in ``written`` may still hold variables as ``${NAME}``.
+
+A check's service and ``defaults`` *offer* it further settings, in ``inherited``. A service's ``zones`` list its
+addresses by zone, and become the check's ``addresses``.
 """
 
 import json
@@ -43,7 +46,7 @@ _WRITTEN_CHECK = WrittenCheck | _Offered
 
 
 class Unusable(Exception):
-    """A check cannot run here. ``reason`` is one of :class:`~fivenines_core.wire.fleet.UnusableCheck`."""
+    """A check cannot run here. ``reason`` is a code for :class:`~fivenines_core.wire.canary_report.UnusableCheck`."""
 
     def __init__(self, reason: str, detail: str) -> None:
         super().__init__(detail)
@@ -63,6 +66,7 @@ class EntryReader:
         self._encoded = encoded
         self._environ = environ
         self._filled: dict[str, str] = {}
+        """The name of each variable that was filled in, by its value, so that messages can show the name instead."""
         self._is_written = False
         self.zones: dict[str, str] = {}
 
@@ -70,6 +74,7 @@ class EntryReader:
         """Return the entry as a check. Nothing is loaded or imported for it."""
         entry = self._decode()
         settings = expand_check(self._fill(entry.written, _WRITTEN_CHECK)) if entry.written else {}
+        # ``from`` chooses the locations. It is cleared, since the centre has already chosen this one.
         settings |= entry.settings | {"name": name, "from": None}
         if (kind := KINDS.get(settings["kind"])) is None:
             raise too_old(f"the kind of check {settings['kind']}")
@@ -99,10 +104,11 @@ class EntryReader:
         return {name: getattr(config, name) for name in settings}
 
     def explain(self, error: BaseException) -> tuple[str, str]:
-        """Return the reason and the detail for an error with this part. The detail holds no variable's value."""
+        """Return the reason and the detail for an error in this entry. The detail holds no variable's value."""
         if isinstance(error, ValidationError):
             error = self._invalid(error)
         text = str(error) or type(error).__name__
+        # Longer values come first, because one value may contain another.
         for value, name in sorted(self._filled.items(), key=lambda item: -len(item[0])):
             text = re.sub(rf"(?i)(?<![a-z0-9]){re.escape(value)}(?![a-z0-9])", f"${{{name}}}", text)
         reason = error.reason if isinstance(error, Unusable) else "cannot_prepare"
@@ -143,6 +149,7 @@ class EntryReader:
         return settings
 
     def _fill(self, written: Written, model: Any, keys: Collection[str] | None = None) -> dict[str, Any]:
+        """Return the written settings, or only ``keys``, with variables filled in and with the types of ``model``."""
         root = Node("", 0, {key: node for key, node in written.nodes().items() if keys is None or key in keys})
         self._require_variables(root)
         filled, variables = fill_variables(root, shape_of(model), self._environ)

@@ -1,7 +1,8 @@
 """Connect to one gateway of the centre, and request the assignment from it (shell).
 
-Nothing is sent before the gateway's certificate is accepted. That is so if it matches the pin, whatever its dates and
-names, or else if this machine's certificate authorities vouch for it.
+Nothing is sent before the gateway's certificate is accepted. A certificate is accepted, whatever its dates and names,
+if it matches the *pin*: the fingerprint that the join token or the centre gave for this gateway. Any other is accepted
+only if this machine's certificate authorities vouch for it.
 """
 
 import asyncio
@@ -31,7 +32,7 @@ CONNECT_SECONDS = 6.0
 ADDRESS_SECONDS = 2.0
 """The time after which a name's next address is tried."""
 RESPONSE_SECONDS = 4.0
-"""A response must begin this soon after the wait, or the connection is taken for dead."""
+"""A response must begin this soon after a long poll's wait has ended, or the connection is taken for dead."""
 DOWNLOAD_SECONDS = 60.0
 MAX_ASSIGNMENT_BYTES = 64 * 1024 * 1024
 _LISTEN_HINT = "use the address that `fivenines up --listen` printed on the centre"
@@ -83,11 +84,13 @@ class GatewayLink:
         if certificate and pin_of(certificate) == self.pin:
             return connection
         connection.abort()
+        # The pin does not match. Connect again, and this time verify the certificate with the system's CAs.
         return await self._connect(tls_context(None)())
 
     async def fetch(self, digest: str, wait_seconds: float) -> tuple[AssignmentUpdate, float]:
         """Wait for an assignment with another digest. Return the response, and the seconds of its round trip."""
         if self.pin is None:
+            # Without its kept connection, the link has to call ``dial``, which refuses a removed gateway.
             self.close()
         connection = await self._link.connect()
         connection.max_body_bytes = MAX_ASSIGNMENT_BYTES

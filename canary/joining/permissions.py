@@ -148,7 +148,10 @@ class Permissions:
         )
 
     def _allows_function(self, probe: str) -> bool:
-        """Compare with an entry point's name, ``FILE.py:FUNCTION``, or ``FILE.py`` for all functions of a file."""
+        """Return True if ``--allow-python`` names the function.
+
+        It may give an entry point's name, ``FILE.py:FUNCTION``, or ``FILE.py`` for all functions of a file.
+        """
         file, _, function = probe.rpartition(":")
         for allowed in self.python_modules:
             allowed_file, _, allowed_function = allowed.partition(".py:")
@@ -160,7 +163,10 @@ class Permissions:
 
 
 def _is_within(real: Path, allowed: str) -> bool:
-    """Return True if a file without links is ``allowed``, or in that folder. A ``*`` stands for part of one name."""
+    """Return True if the path ``real``, whose links are resolved, is the file ``allowed`` or lies in that folder.
+
+    A ``*`` in ``allowed`` stands for part of one name.
+    """
     pattern = str(Path(allowed).expanduser())
     return any(real.is_relative_to(_real(Path(path))) for path in (pattern, *glob.glob(pattern)))  # noqa: PTH207 -- it may be absolute
 

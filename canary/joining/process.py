@@ -89,10 +89,12 @@ class JoinedCanary:
         return port.listening(*address) if (address := self._membership.health_address) else contextlib.nullcontext()
 
     def _metrics_page(self) -> bytes:
+        # The names of checks are left out of the metrics if the centre's console is private.
         is_private = self._probing is not None and self._probing.applied.config.inventory.is_private
         return self._metrics.page(with_names=not is_private)
 
     async def _apply(self, assignment: Assignment, group: asyncio.TaskGroup) -> None:
+        """Start or change the probes. An assignment that is tried again with the same result changes nothing."""
         is_new, self._digest = assignment.digest != self._digest, assignment.digest
         self._retry_at = monotonic() + RETRY_SECONDS
         old = self._probing.applied if self._probing else None
@@ -121,13 +123,14 @@ class JoinedCanary:
         host = Host(self._folder.host_name(location), location, 0, is_joined=True)
         self._probing = JoinedHost(applied, host, self._centre, self._folder.spool, self._metrics)
         group.create_task(self._probing.run())
-        await asyncio.sleep(0)
+        await asyncio.sleep(0)  # let the host's task begin
         self._say(f"location {location} of {self._membership.url}, as host {host.name}")
 
     def _save(self) -> None:
         """Save the status and the last contact if they have changed. A full disk does not stop the probes."""
         contact, status = self._centre.last_contact(), self._current_status()
         offset, previous = status.clock_offset_seconds or 0.0, self._status.clock_offset_seconds or 0.0
+        # Announce a wrong clock only when its offset has jumped, and not at every call.
         if abs(offset) > WRONG_CLOCK_SECONDS and abs(offset - previous) > WRONG_CLOCK_SECONDS:
             self._say(describe_clock(offset))
         is_new_status, self._status = status != self._status, status

@@ -152,6 +152,7 @@ class CommandCheck(Kind):
 
     async def _execute(self, probe: Probe, output: bytearray) -> None:
         argv = (SHELL, "-c", self.run) if isinstance(self.run, str) else self.run
+        # The command must not see the token with which this canary has joined its centre.
         inherited = {name: value for name, value in os.environ.items() if name not in TOKEN_VARIABLES}
         env = inherited | {"FIVENINES_CHECK": self.name, "FIVENINES_LOCATION": probe.tools.zone} | self.env
         began = monotonic()
@@ -160,6 +161,7 @@ class CommandCheck(Kind):
         except OSError as error:
             reason = OUT_OF_FILES if error.errno in OUT_OF_FILES_ERRORS else "command_not_started"
             raise AttemptFailed(reason, f"{self._program_name}: {error.strerror}") from error
+        # Despite its name, ``http_ms`` also holds the response time of other kinds of check.
         probe.trace.http_ms = (monotonic() - began) * 1000
         if status:
             reason = "command_not_started" if status in _CANNOT_EXECUTE else "command_failed"
@@ -168,6 +170,7 @@ class CommandCheck(Kind):
     def _secrets(self) -> Iterator[str]:
         """Yield the values of variables and options with a name such as ``password``."""
         yield from named_secrets(self.env)
+        # PWD and OLDPWD only look like the names of passwords. Short values are taken for flags, such as AUTH=1.
         inherited = {name: value for name, value in os.environ.items() if name not in ("PWD", "OLDPWD")}
         yield from (value for value in named_secrets(inherited) if len(value) >= MIN_UNNAMED_CHARS)
         for word, following in itertools.pairwise([*self._words, ""]):
@@ -187,5 +190,6 @@ def quote_end(output: bytes, secrets: list[str]) -> str:
 
 def _is_built_in(word: str) -> bool:
     """Return True for a keyword or built-in command of the shell, such as ``cd``."""
+    # With a PATH that holds no programs, the shell finds only its own commands.
     lookup = (SHELL, "-c", 'command -v -- "$0"', word)
     return "/" not in word and subprocess.run(lookup, capture_output=True, env={"PATH": os.devnull}).returncode == 0  # noqa: S603, PLW1510

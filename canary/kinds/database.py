@@ -23,7 +23,7 @@ from fivenines_core.model.settings import Holds, TokenFile, Unset
 from fivenines_core.wire.observation import Phase
 
 KEEP_SECONDS = 60
-"""How long after the deadline a written value is removed, if its own probe did not get that far."""
+"""A written value expires this long after its probe's deadline, in case the probe does not get to delete it."""
 _COMPARISON = re.compile(r"(<=|>=|<|>|!=|==)\s*([-+]?\d+(?:\.\d+)?)")
 _OPERATORS = {"<": operator.lt, "<=": operator.le, ">": operator.gt, ">=": operator.ge, "!=": operator.ne, "==": operator.eq}  # fmt: skip
 

@@ -1,6 +1,6 @@
 """The ``dns`` check: one query to one name server (shell)."""
 
-# ruff: noqa: PLC0415 - dnspython takes 3 MB, which most canaries do not need
+# ruff: noqa: PLC0415 - dnspython is imported on demand, because it takes 3 MB and most canaries do not need it
 
 import asyncio
 import random
@@ -101,7 +101,7 @@ class DnsCheck(DnsExpectations, IpSettings, SimpleKind):
 
     @cached_property
     def _message(self) -> bytes:
-        """The query without its id."""
+        """The encoded query without its first two bytes, the id, which each probe chooses anew."""
         import dns.flags
         import dns.message
         import dns.reversename
@@ -127,6 +127,7 @@ class DnsCheck(DnsExpectations, IpSettings, SimpleKind):
         ip = host if is_address(host) else await self._resolve_server(probe, host, port)
         trace.address = format_address(ip, port)
         query, began = random.randbytes(2) + self._message, monotonic()
+        # This hangs if a drill has cut the host off from the network, and otherwise does nothing.
         await probe.tools.network.name_service()
         wire = await _exchange_udp(query, ip, port) if self.transport == "udp" else None
         if wire is None or wire[2] & TRUNCATED:

@@ -57,7 +57,10 @@ class JourneyCheck(ClientSettings, AddressedCheck, Kind):
         return self
 
     def resolved_steps(self) -> list[Step]:
-        """Return the steps with the journey's settings, and with whole URLs in place of paths."""
+        """Return the steps with the journey's settings, and with whole URLs in place of paths.
+
+        A URL that begins with a placeholder stays as it is, because it is known only when the journey runs.
+        """
         urls, elsewhere = home_urls(self.steps), self.model_copy(update={"server_name": None})
         return [
             step.within(
@@ -136,16 +139,20 @@ class _Journey:
                 timed.append(TimedStep(step.label, "skipped"))
                 continue
             started, deadline = monotonic(), probe.deadline
-            if step.settings.always:  # a cleanup that hangs leaves time for the others
+            if step.settings.always:
+                # A cleanup step may run past the deadline. The extra time is divided among those that remain, so that
+                # one that hangs leaves time for the others.
                 remaining = sum(later.settings.always for later in self._steps[index:])
                 now = max(started, deadline)
                 deadline = now + (deadline + cleanup_seconds - now) / remaining
             sending = asyncio.create_task(self._run_step(step, probe, session, deadline))
             try:
+                # The step outlives a cancellation, because the cleanup may need values from its response.
                 trace = await asyncio.shield(sending)
             except asyncio.CancelledError:
                 await self._clean_up(sending, index, probe, session)
                 raise
+            # The extra time is only for cleaning up. A journey that needs it has still timed out.
             if failure is None and trace.verdict is None and trace.ended > probe.deadline:
                 trace.fail("deadline")
             if failure is None and trace.verdict is not None:
@@ -180,7 +187,8 @@ class _Journey:
     async def _run_step(step: _PreparedStep, probe: Probe, session: Session, deadline: float) -> Trace:
         """Send the request and keep its values, even from a wrong body: a cleanup may need them."""
         settings, trace = step.settings, await step.requester.exchange(probe, session, deadline)
-        is_own_response = trace.address is not None  # not the token endpoint's
+        # If the request for an OAuth2 token failed, the trace has that response's status, and no address.
+        is_own_response = trace.address is not None
         if not (is_own_response and trace.status in accepted_codes(settings.expect_status)):
             return trace
         cookies, mismatches = dict(session.cookies.pairs()), []

@@ -85,11 +85,13 @@ class PostgresCheck(DatabaseCheck):
             elif name not in _IGNORED_PARAMETERS:
                 raise ValueError(f"the URL may have only these parameters: {', '.join(_URL_PARAMETERS)}")
         if settings.pop("channel_binding", "prefer") not in ("disable", "prefer"):
-            settings["sslmode"] = "verify-full"  # asyncpg cannot bind, so the certificate must identify the server
+            # asyncpg has no channel binding, so a verified certificate must identify the server instead.
+            settings["sslmode"] = "verify-full"
         settings |= written
         if "ca_file" in settings:  # whoever names a CA expects it to be used; libpq does so for require too
             mode = settings.setdefault("sslmode", "verify-full")
             settings["sslmode"] = "verify-ca" if mode == "require" else mode
+        # As in libpq, "system" is not a file but stands for the system's CAs.
         return settings | ({"ca_file": None} if settings.get("ca_file") == "system" else {})
 
     @property
@@ -100,9 +102,10 @@ class PostgresCheck(DatabaseCheck):
         """Import the driver, and load the files for the login, TLS and the proxy."""
         require_driver("canary.protocols.postgres_client", "asyncpg")
         self.current_password()
+        # The second argument lists the ALPN protocols, or is None without TLS.
         prepare_connection(self._tls_settings, None if self.sslmode == "disable" else ())
         if self.sslmode == "verify-ca":
-            ssl_context(self._tls_settings, check_name=False)  # loading CAs blocks
+            ssl_context(self._tls_settings, check_name=False)  # cached now, as loading CAs would block a probe
 
     async def run(self, probe: Probe) -> None:
         """Log in, run the query, and write."""

@@ -20,6 +20,7 @@ _READING_COMMANDS = frozenset(
 )
 """Any other command is assumed to write, and so is retried sparingly."""
 _VERIFIES = {"none": False, "optional": True, "required": True}
+"""The ``verify`` setting for each value of the URL's ``ssl_cert_reqs``."""
 
 
 def _split_command(value: object) -> object:
@@ -82,6 +83,7 @@ class RedisCheck(DatabaseCheck):
         """Import the driver, and load the files for the login, TLS and the proxy."""
         require_driver("canary.protocols.redis_client", "redis")
         self.current_password()
+        # The second argument lists the ALPN protocols, or is None without TLS.
         prepare_connection(self, () if self.tls else None)
 
     async def run(self, probe: Probe) -> None:

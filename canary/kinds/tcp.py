@@ -1,4 +1,7 @@
-"""The ``tcp`` check: connect, optionally with TLS, and optionally hold a dialogue (shell)."""
+"""The ``tcp`` check: connect, optionally with TLS, and optionally hold a dialogue (shell).
+
+The calls of ``network.outbound`` and ``network.inbound`` apply the delays and losses that a drill has injected.
+"""
 
 import asyncio
 import re
@@ -80,10 +83,11 @@ class TcpCheck(ServerCheck):
 
     def prepare(self) -> None:
         """Load the files for TLS and the proxy."""
+        # The second argument lists the ALPN protocols, or is None without TLS.
         prepare_connection(self, () if self.tls or any(step.starttls for step in self.talk) else None)
 
     async def attempt(self, probe: Probe) -> Trace:
-        """Run the probe. A step that has received a reply and is still waiting at the deadline got a wrong one."""
+        """Run the probe. If a step of the dialogue times out after some reply, report a wrong reply instead."""
         trace = await super().attempt(probe)
         if trace.verdict and trace.verdict.reason == "deadline" and trace.phase is Phase.SEMANTIC:
             trace.fail("answer_mismatch", "no match by the deadline")
@@ -105,11 +109,13 @@ class TcpCheck(ServerCheck):
             await self._talk(reader, writer, probe)
             await probe.tools.network.inbound(trace.address or "")
             if self.talk or self.send or self.expect:
+                # This is the response time. A handshake within the dialogue counts as ``tls_ms`` instead.
                 trace.http_ms = (monotonic() - began) * 1000 - ((trace.tls_ms or 0.0) - earlier_tls_ms)
 
     async def _talk(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter, probe: Probe) -> None:
         trace, dialogue = probe.trace, Dialogue()
         for number, step in enumerate(self.talk, 1):
+            # The step is named in advance, because a failure or the deadline may end it at any point.
             trace.failed_step = f"step {number}, {self.request_summary}"
             await _send(writer, dialogue.message(step), probe)
             await _await_reply(reader, dialogue, step, trace, BoundedSearch(self.name, probe.deadline))
@@ -149,6 +155,7 @@ async def _await_reply(
         piece = await reader.read(4096)
         dialogue.unread += piece
         trace.body += piece
+        # This phase tells ``TcpCheck.attempt`` that the server has replied.
         trace.phase, has_ended = Phase.SEMANTIC, not piece
     if not is_met:
         if not trace.body:

@@ -1,7 +1,8 @@
 """Bound the work of ``re.search`` before it starts, because nothing can interrupt it afterwards (pure).
 
 The bound is in *steps*, each about one comparison of a character, and assumes the worst text of the given length. It
-only decides where a search runs, so a construct that is unknown here counts as endless.
+only decides whether a search may run in the event loop or needs another process. Too high a bound is therefore safe,
+and a construct that is unknown here counts as endless.
 """
 
 import math
@@ -21,7 +22,10 @@ _BACKTRACK_STEPS = 4
 
 
 class _Cost(NamedTuple):
-    """The steps that a part of a pattern takes, and how often what follows it may be tried."""
+    """The ``steps`` that a part of a pattern takes, and the number of ``ways`` in which it can match.
+
+    The rest of the pattern may be tried once for each of those ways.
+    """
 
     steps: float
     ways: float = 1
@@ -48,6 +52,7 @@ def max_steps(pattern: AnyStr, text: AnyStr) -> float:
         return places + plan.steps
     if not plan.prefix or plan.steps == math.inf:
         return places * plan.steps
+    # A pattern that is only plain text is found in one pass.
     if plan.steps == len(plan.prefix):
         return places
     found = text.count(plan.prefix if isinstance(text, str) else plan.prefix.encode("latin-1"))
@@ -61,6 +66,7 @@ def _plan(pattern: str | bytes, length: int) -> _Plan:
         steps, nodes, flags = _sequence(parsed, length).steps, list(_flattened(parsed)), parsed.state.flags
     except (OverflowError, RecursionError):
         return _Plan(math.inf)
+    # "AT" is the parser's name for an anchor, such as ^ or $.
     first = str(nodes[0][1]) if nodes and nodes[0][0] == "AT" else ""
     is_anchored = first == "AT_BEGINNING_STRING" or (first == "AT_BEGINNING" and not flags & re.MULTILINE)
     literals = () if flags & re.IGNORECASE else takewhile(lambda node: node[0] == "LITERAL", nodes)
@@ -71,6 +77,7 @@ def _plan(pattern: str | bytes, length: int) -> _Plan:
 def _flattened(parsed: Iterable[Any]) -> Iterator[_Node]:
     """Yield the nodes in order, with the contents of each group that sets no flags in its place."""
     for operation, arguments in parsed:
+        # A group's arguments are its number, the flags that it adds, those that it removes, and its contents.
         if operation.name == "SUBPATTERN" and not any(arguments[1:3]):
             yield from _flattened(arguments[3])
         else:
@@ -98,6 +105,7 @@ def _node(node: _Node, length: int) -> _Cost:
     if name in _REPEATS:
         least, most, repeated = arguments
         once, times = _sequence(repeated, length), min(most, least + length)
+        # The repeat may stop at any count from ``least`` to ``times``, and each round multiplies the ways to match.
         ways = (times - least + 1) * once.ways**times
         is_character = len(repeated) == 1 and repeated[0][0].name in _CHARACTERS
         return _Cost((times + 1) * once.ways**times * (once.steps + (0 if is_character else _BACKTRACK_STEPS)), ways)

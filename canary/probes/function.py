@@ -17,8 +17,9 @@ from canary.probes.python import ProbeContext
 MAX_PROCESSES = 64
 """Beyond this number, checks that call the same function share processes, each of which takes about 10 MB."""
 IMPORT_WAIT_SECONDS = 5.0
-"""A start or a reload waits this long for an import. After that, only the check's own probes do."""
+"""A start or a reload waits this long for an import. A slower one is accepted, and the check's probes wait for it."""
 MAX_IMPORT_SECONDS = 60.0
+"""A process that is still importing does not count as stuck before it is this old."""
 CANCEL_SECONDS = 5.0
 """A call that has not ended this long after it was cancelled is stuck."""
 STOP_SECONDS = 1.0
@@ -46,7 +47,8 @@ class Function:
             process, file = self._running_process(), self.code.path or self.code.name
         except RuntimeError as error:
             raise ValueError(str(error)) from error
-        # Checks of a file that blocks wait for it once, rather than once each.
+        # The wait counts from the file's earliest unfinished import, so that many checks of one slow file do not each
+        # add their own wait.
         began = min(each.importing_since() for each in _live_functions() if (each.code.path or each.code.name) == file)
         with contextlib.suppress(TimeoutError):
             reply = process.imported.result(max(0.0, began + IMPORT_WAIT_SECONDS - monotonic()))
@@ -72,7 +74,9 @@ class Function:
             timer = asyncio.get_running_loop().call_later(wait, self._replace_if_stuck, process, reply)
             ended = asyncio.wrap_future(reply)
             ended.add_done_callback(lambda _: timer.cancel())
-            if monotonic() < context.deadline - 0.01:  # not a timeout, whose timer may fire a little early
+            # A call that is cancelled before its deadline gets time to clean up. The margin is for the deadline's
+            # timer, which may fire a little early.
+            if monotonic() < context.deadline - 0.01:
                 await asyncio.wait({ended}, timeout=STOP_SECONDS)
             raise
         if result.reason == TIMED_OUT:
@@ -103,6 +107,7 @@ def function_of(code: Code, check: str) -> Function:
     """Return the check's function. It is the same one while any configuration holds it, so its state outlasts reloads."""
     with _functions_lock:
         if (function := _functions.get((code, check))) is None:
+            # A shared function appears once for each of its checks, so ``users.count`` finds the least used one.
             users = [each for each in _functions.values() if each.code == code]
             has_room = len(set(users)) < MAX_PROCESSES
             function = _functions[code, check] = Function(code) if has_room else min(users, key=users.count)

@@ -61,6 +61,7 @@ class TalkStep(BaseModel):
                 raise ValueError(f"a step has either {first} or {second}")
         if not (self.sends or self.expect is not None or self.expect_bytes or self.starttls):
             raise ValueError("a step needs send, expect or starttls: true")
+        # Look for a line ending that the pattern requires: one outside [...] and without a * or ? after it.
         if re.search(r"(?<!\\)\\[rn](?![*?])|[\r\n](?![*?])", re.sub(r"\[[^]]*]", "", self.expect or "")):
             raise ValueError("expect is matched against one line without its line ending; write $ for the end")
         return self
@@ -113,6 +114,7 @@ class Dialogue:
         return None if expected.startswith(self.unread) else False
 
     async def _consume_lines(self, pattern: bytes, search: Search, *, has_ended: bool) -> bool | None:
+        """Consume lines up to the first that matches, and keep its groups. Return None if none has matched yet."""
         while b"\n" in self.unread or (has_ended and self.unread):
             line, _, self.unread = self.unread.partition(b"\n")
             if match := await search(pattern, line.removesuffix(b"\r")):

@@ -1,6 +1,6 @@
 """The expectations on a DNS response: its code, its records, and patterns on them (pure)."""
 
-# ruff: noqa: PLC0415 - dnspython takes 3 MB, which most canaries do not need
+# ruff: noqa: PLC0415 - dnspython is imported on demand, because it takes 3 MB and most canaries do not need it
 
 import json
 from collections.abc import Sequence
@@ -114,6 +114,7 @@ class DnsExpectations(BaseModel):
                 raise ValueError(
                     f"{text!r} is not a valid {self.type} record, so it can never match; write it as dig +short does{example}"
                 )
+        # Aliases are the exception: an NXDOMAIN response still lists those that led to the missing name.
         if self.expect_answers and "NOERROR" not in self.expect_rcode and self.type not in ("CNAME", "DNAME", "ANY"):
             raise ValueError("an error has no records, so they can never match; remove them or expect_rcode")
         if self.only and len(self.expect_answers) < self._minimum(self.expect_rcode):
@@ -146,6 +147,8 @@ class DnsExpectations(BaseModel):
         records = [record.to_text() for rrset in rrsets for record in rrset]
         served = {text.lower(): self._canonical(text) or text.lower() for text in records}
         actual = set(served.values())
+        # An expected TXT record without quotes, such as a b, may mean "a" "b" or "a b". The first reading is used if
+        # the server has sent such a record.
         wanted = {served.get(_quote_words(text)) or self._canonical(text) or text for text in self.expect_answers}
         if missing := wanted - actual:
             shown = shorten(", ".join(sorted(missing)), 80)  # to leave room for the answer
@@ -184,7 +187,7 @@ class DnsExpectations(BaseModel):
 
 
 def _quote_words(text: str) -> str:
-    """Return a text without quotes as a zone file reads it: each word is a string."""
+    """Put each word in quotes, which is how a zone file reads a text that has none."""
     return " ".join(f'"{word}"' for word in text.lower().split())
 
 

@@ -25,6 +25,7 @@ from fivenines_core.wire.observation import Phase
 HANG_UP_SECONDS = 1.0
 """The time for cancelling a statement and logging out. A server does not notice by itself that a waiting client left."""
 _SSL_REQUEST = struct.pack("!II", 8, 80877103)
+"""The protocol's SSLRequest message: its length and a fixed code. The server replies S to accept TLS, or N."""
 _REASONS = {  # by the start of the SQLSTATE: "PostgreSQL Error Codes", appendix A of its manual
     "28": "login_refused",
     "53300": "too_many_connections",
@@ -47,7 +48,10 @@ class Login:
 
 
 class Route:
-    """Stands in for the event loop in asyncpg, which takes no socket, so that it connects as every other check does."""
+    """Makes asyncpg connect as every other check does, with the canary's resolver, proxy and timing.
+
+    asyncpg cannot be given a socket. So this object poses as its event loop, and replaces ``create_connection``.
+    """
 
     def __init__(self, probe: Probe, check: AddressedCheck, tls: ConnectionSettings, sslmode: str) -> None:
         self.probe, self.connections = probe, DriverConnections(check_name=sslmode != "verify-ca")
@@ -63,6 +67,7 @@ class Route:
         """Open the session's connection, or another to the same address: for a second login, or to cancel."""
         probe, host = self.probe, self._check.host_and_port[0]
         if self._is_connected:
+            # A further connection gets its own trace, so that it does not overwrite the times of the first.
             probe = Probe(probe.tools, probe.turn, probe.deadline, probe.trace.address)
         self._is_connected = True
         sock = await self.connections.open_socket(probe, self._check)
@@ -179,6 +184,7 @@ async def _log_in(route: Route, login: Login) -> asyncpg.Connection:
         try:
             return await _connect(route, login)
         except asyncpg.InvalidAuthorizationSpecificationError as second:
+            # If the server refuses plain connections too, the first error says more. A wrong password says most.
             raise (second if isinstance(second, asyncpg.InvalidPasswordError) else error) from None
 
 
@@ -189,7 +195,7 @@ async def _connect(route: Route, login: Login) -> asyncpg.Connection:
         user=login.user,
         password=login.password or "",  # with None, asyncpg would send PGPASSWORD to whichever server this is
         database=login.database or login.user,
-        ssl=False,
+        ssl=False,  # the route negotiates TLS itself
         direct_tls=False,
         target_session_attrs="any",
         statement_cache_size=0,  # named statements fail behind PgBouncer

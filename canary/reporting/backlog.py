@@ -97,6 +97,7 @@ def compact_unobserved(lost: Sequence[Unobserved], max_rows: int = DROPPED_ROWS_
             start = row.at // seconds * seconds
             key = (row.endpoint, row.connection, row.operation, start, row.reason)
             before = counts.get(key)
+            # A row for an hour or more keeps the time of its first part, as the period may have begun long before.
             first_row = replace(row, at=start if seconds == INTERVAL_SECONDS else row.at)
             counts[key] = replace(before, count=before.count + row.count) if before else first_row
         rows = tuple(counts.values())
@@ -106,7 +107,10 @@ def compact_unobserved(lost: Sequence[Unobserved], max_rows: int = DROPPED_ROWS_
 
 
 def split_content(content: BatchContent, size: int = 300) -> list[BatchContent]:
-    """Split content into pieces that each fit into one batch, however many failures one second had."""
+    """Split content into pieces that each fit into one batch, however many failures one second had.
+
+    ``size`` limits the readings and the unobserved rows of a piece, and the failures of a reading.
+    """
     if len(content.readings) <= size and len(content.unobserved) <= size and cost(content) <= MAX_BATCH_COST:
         return [content]
     result = _pack_readings([r for r in content.readings if len(r.failures) <= size], size)
@@ -114,6 +118,8 @@ def split_content(content: BatchContent, size: int = 300) -> list[BatchContent]:
         chunks = [reading.failures[i : i + size] for i in range(0, len(reading.failures), size)]
         if len(chunks) <= 1:
             continue
+        # Each chunk becomes a reading that counts only its own failures. A last reading gets the remaining counts and
+        # the latencies, so that nothing is counted twice.
         rest = dict(reading.counts)
         for chunk in chunks:
             counts = {outcome: sum(f.outcome is outcome for f in chunk) for outcome in {f.outcome for f in chunk}}

@@ -34,7 +34,7 @@ from fivenines_core.wire.series import Series
 
 MAX_CACHED_SERIES = 100_000
 DROPPED_CONNECTION = frozenset({"connection_reset", "connection_closed", "tls_error"})
-"""The reasons that a server causes by giving up on a client that stands still."""
+"""The failures that a stall of this host can cause, because a server hangs up on a client that stays silent."""
 _NO_RESPONSE = (Outcome.UNREACHABLE, Outcome.TIMEOUT)
 
 
@@ -115,12 +115,16 @@ class Recorder:
         path = self.path(result)
         counter, stats = self._counters_for(result, path)
         if verdict.outcome is Outcome.SUCCESS:
+            # Long stalls of this host are not counted as the service's latency.
             total_ms = self._lag_ticker.running_seconds(result.intended, trace.ended) * 1000
             bucket = bucket_of(total_ms)
             stats.success(bucket, total_ms / 1000)
+            # A service with a limit for slow responses has latency buckets of its own.
             bounds = self._latency_bounds.get(result.table)
             counter.success(result.at, bisect_left(bounds, total_ms) if bounds else bucket)
             has_expiry = self._attach_expiry(result)
+            # A success is normally only counted. It is sent in full if it carries a journey's step times, a warning or
+            # a certificate's expiry; ``counter.warning`` takes all three.
             if trace.steps or (trace.warning is not None and self._admit_warning(result, trace.warning)) or has_expiry:
                 reported = msgspec.structs.replace(result, verdict=trace.warning or verdict)
                 counter.warning(self._observation(reported, path))
@@ -134,7 +138,10 @@ class Recorder:
         return None
 
     def _doubt(self, result: ProbeResult) -> str | None:
-        """Return why a failure may be this host's own fault. A store's refusals of our key are evaluated elsewhere."""
+        """Return why a failure may be this host's own fault, or None if it counts against the service.
+
+        Whose fault it is that a table refuses the access key is decided earlier, in :mod:`canary.dynamodb.rejections`.
+        """
         verdict, trace, stalls = result.verdict, result.trace, self._lag_ticker.stalls(result.trace.ended)
         is_timeout = trace.has_timed_out or verdict.reason in TIMEOUT_REASONS
         if not is_check(result.cell.operation):
@@ -143,6 +150,7 @@ class Recorder:
             return verdict.reason if verdict.reason in HOST_FAULTS else None
         if verdict.reason in OWN_FAULTS or verdict.reason == STILL_RUNNING:
             return verdict.reason
+        # The host tests its network every CHECK_SECONDS, so a failed test just before the probe counts too.
         if verdict.outcome in _NO_RESPONSE and self._selfcheck.network_failed_at >= result.started - CHECK_SECONDS:
             return NO_NETWORK
         span, timeout = (result.started, trace.ended), result.timeout_seconds

@@ -134,6 +134,7 @@ class Spool:
 
     def add(self, content: BatchContent, health: Health | None, now: float = 0.0, *, last: bool = False) -> None:
         """Append content, keeping only the newest health report. ``last`` means that this run will not send it."""
+        # Only some health messages carry the canary's full report, so one that is still unsent is carried over.
         if health and health.report is None and self._health:
             health = replace(health, report=self._health.report)
         self._health = health or self._health
@@ -195,7 +196,7 @@ class Spool:
             host=self._host,
             zone=self._zone,
             boot=stream.boot,
-            sequence=1,
+            sequence=1,  # a placeholder, which _bind replaces
             sent_at=now,
             readings=tuple(readings),
             unobserved=tuple(unobserved),
@@ -231,6 +232,7 @@ class Spool:
         if state.offer is not None:
             state.offer.in_flight = False
             batch = state.offer.bound.batch
+            # If the replacement is refused too, it has no readings, and an empty batch is sent next.
             lost = compact_unobserved(readings_as_unobserved(batch.readings, reason), 1000) if batch.readings else ()
             self._replace(state.offer, lost, now)
 

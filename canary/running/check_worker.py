@@ -62,13 +62,16 @@ class CheckWorker:
         network: Network,
         clock: Clock,
         recorder: Recorder,
-        stood_still: Callable[[], float] = float,
+        stood_still: Callable[[], float] = float,  # float() is 0.0: no stalls
     ) -> None:
         self._config = config
         self._host, self._host_count = host, host_count
         self._network, self._clock, self._recorder, self._stood_still = network, clock, recorder, stood_still
         self._origin = (now := monotonic()) - clock.wall(now)
-        """Fixed for the whole run, so that a check's ticks stay the same when other checks change."""
+        """The Unix epoch as a monotonic time, from which ticks are counted.
+
+        It is fixed for the whole run, so that a check's ticks stay the same when other checks change.
+        """
         self._runners: set[CheckRunner] = set()
         self._checks = self._prepare(config, config.checks)
         self._retries = RetrySender(config, host.name, clock, self._send_retry)
@@ -107,7 +110,7 @@ class CheckWorker:
             self._slots.forget(name)
         self._config, self._checks = config, kept | added
         self._slots.capacity = self._capacity()
-        if self._open_loop is None:
+        if self._open_loop is None:  # ``run`` has not begun
             self._retries = RetrySender(config, self._host.name, self._clock, self._send_retry)
         else:
             self._start_schedules(self._open_loop.hand_over())
@@ -149,6 +152,7 @@ class CheckWorker:
     async def _refresh(self) -> None:
         """Periodically renew what pooled checks keep, and close the runners that no check uses any more."""
         while True:
+            # These are listed before the sleep, because a runner that was just replaced may have probes yet to start.
             replaced = self._runners - {running.runner for running in self._checks.values()}
             await asyncio.sleep(REFRESH_SECONDS)
             self._shortage.poll(self._host.name, monotonic())
@@ -169,7 +173,10 @@ class CheckWorker:
         self._start(tick, self._checks[retry.cell.endpoint], Level.CONFIRM, retry.address)
 
     async def _probe_safely(self, tick: Tick, running: _RunningCheck, level: Level, address: str | None) -> None:
-        """Probe if there are files for it. Whatever the probe raises affects only this check."""
+        """Probe if the limit of open files allows it. Whatever the probe raises affects only this check.
+
+        A *slot* reserves the probe's file descriptors. When they are scarce, a slow check's probe may be evicted.
+        """
         check = running.check
         timeout = check.deadline_seconds or self._config.deadline_seconds
         slot, evicted = self._slots.acquire(check.name, cast("Kind", check).open_files, timeout, monotonic())
@@ -182,7 +189,7 @@ class CheckWorker:
         try:
             await self._probe(tick, running, level, address, timeout)
         except BaseException as error:
-            if slot.holder is None:
+            if slot.holder is None:  # evicted: see _cut_short
                 self._record_no_result(tick, running, level, address, OUT_OF_FILES)
             elif is_stopping(error):
                 raise
@@ -242,6 +249,7 @@ class CheckWorker:
         if running.in_flight and trace.verdict is None and self._checks.get(check.name) is running:
             await self._wait_for_probes_between(running, result)
         doubt = self._recorder.record(result)
+        # If a reload has changed or removed the check meanwhile, this result must not steer its retries.
         if self._checks.get(check.name) is not running:
             return
         if doubt:
@@ -250,7 +258,10 @@ class CheckWorker:
             self._retries.record_result(result, address)
 
     async def _wait_for_probes_between(self, running: _RunningCheck, success: ProbeResult) -> None:
-        """Hold back a success that would confirm a recovery, until the probes since the first success have ended."""
+        """Hold back a success that would confirm a recovery, until the probes since the first success have ended.
+
+        One of them may still time out, which would show that the service had not recovered.
+        """
         policies, until = self._retries.policies, success.intended
         since = policies.confirms_recovery_since(running.check.name, success.trace.address, until)
         if since is not None and (between := [task for task, at in running.in_flight.items() if since < at < until]):

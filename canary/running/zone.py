@@ -98,4 +98,5 @@ class Zone:
         """Count the probes that were missed while the process was down as unobserved, so that the gap shows."""
         for host in self.hosts:
             host.transport.report_absence(self._config, host.host, len(self._surroundings.all_hosts), host.clock.wall())
+            # This method runs again when the tables change, and must not report the same gap twice.
             host.transport = replace(host.transport, reported_until=None)

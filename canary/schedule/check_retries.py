@@ -25,8 +25,9 @@ from fivenines_core.model.subject import is_check
 from fivenines_core.wire.own_faults import HOST_LAG, LATE, STILL_RUNNING
 
 PACED_PROBES_PER_SECOND = 50.0
+"""The rate of *paced* probes: those of ``request_soon``, which may be asked for all checks at once."""
 SOON_SECONDS = 2.0
-"""A check gets no paced probe if its next planned one is due at most this long after it."""
+"""A check gets no paced probe if its interval is so short that a planned one comes at most this much later."""
 NEIGHBOR_GAP_SECONDS = 1.0
 """The checks at one address are notified at most this often, since thousands of them may fail together."""
 DEFAULT_OBJECTIVE = 0.9999
@@ -84,6 +85,7 @@ class _AddressBook:
     def neighbors_to_notify(self, name: str, address: str | None, at: float) -> set[str]:
         """Return the other checks at the address or host name at which a check has just failed."""
         configured = self._configured.get(name, [])
+        # A single configured address or host name must be the one that failed. Of several, only ``address`` did.
         shared = {*(configured if len(configured) == 1 else ()), *([address] if address else ())}
         neighbors: set[str] = set()
         for key in shared:
@@ -106,6 +108,7 @@ class CheckRetries:
             self._checks_of_service.setdefault(check.service or check.name, []).append(check.name)
         self._address_book = _AddressBook(config.checks)
         self._paced_at = -math.inf
+        """The earliest time for the next paced probe."""
         self._queue: list[tuple[float, str]] = []
         self._queued_at: dict[str, float] = {}
         """The time of each check's valid entry in the queue. Entries with another time are skipped."""
@@ -137,7 +140,7 @@ class CheckRetries:
         return name not in self._policies or self._policies[name].is_idle
 
     def confirms_recovery_since(self, name: str, address: str | None, started: float) -> float | None:
-        """Return the start of an earlier success, if a success of this probe may confirm the recovery that it began."""
+        """Return when the address came up again, if a probe at ``started`` is late enough to confirm its recovery."""
         return self._policies[name].confirms_recovery_since(address, started)
 
     def record_result(

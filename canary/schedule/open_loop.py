@@ -58,7 +58,10 @@ class OpenLoop(Generic[P]):
                 self._timer.cancel()
 
     def hand_over(self) -> float:
-        """Give up the schedules, and return the time up to which this loop still starts their ticks."""
+        """Stop taking ticks from the schedules, and return the time from which another loop must take over.
+
+        This loop still starts the ticks before that time, and then ends.
+        """
         now = monotonic()
         self._prepare_upcoming(now)
         self._schedules = ()

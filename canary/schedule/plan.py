@@ -41,7 +41,7 @@ class Host:
 
 
 BURST_SECONDS = 0.01
-"""Probes that start together share the event loop's wake-ups and the CPU's caches."""
+"""Hashed phases are rounded to this step, because probes that start together share wake-ups and the CPU's caches."""
 
 
 class Cell(msgspec.Struct, frozen=True, gc=False):
@@ -121,6 +121,9 @@ def quick_cells(config: CanaryConfig) -> int:
 
 def slots(cell_count: int, host_count: int, rank: int) -> tuple[int, ...]:
     """Return each cell's slot for the host with this rank, out of ``cell_count × host_count`` slots per cadence."""
+    # The cadence has one block of ``cell_count`` slots per host. A cell has the same position in every block, and each
+    # rank takes the next block, so no slot is used twice. For rank 0, cell c would ideally have slot c × host_count.
+    # That gives its block, and the order of the remainders gives each cell a position of its own near the ideal one.
     by_remainder = sorted(range(cell_count), key=lambda c: (c * host_count % cell_count, c))
     position = {cell: j for j, cell in enumerate(by_remainder)}
     total = cell_count * host_count

@@ -33,15 +33,22 @@ RETURNING_OUTAGE_SECONDS = 120.0
 MIN_BACKOFF_SECONDS, MAX_BACKOFF_SECONDS = 3.0, 30.0
 INTERMITTENT_SECONDS, INTERMITTENT_GAP_SECONDS = 10.0, 0.5
 SINGLE_FAILURE_RETRIES = 3
+"""The limit of extra requests after a failure that no second failure has confirmed."""
 WRITING_RETRIES = 2
+"""The default of ``retries`` for a check that may write. No check spends its last two on steps 3 and 5 above."""
 
 MINUTE_SECONDS = 60.0
 RATE_FACTOR = 10
+"""With its extra requests, a check may send this many times its planned rate, or ``MIN_PER_MINUTE`` if that is more."""
 MIN_PER_MINUTE = 10
 MAX_PER_SECOND = 4
 
 NO_RESERVE, PAGE_RESERVE, BACKOFF_RESERVE, RELATED_RESERVE = 0, 3, 5, 6
-"""The requests per minute to leave unspent: three to confirm a failure and page, and two to confirm the recovery."""
+"""The requests per minute that a request must leave unspent, from the most important kind to the least.
+
+``PAGE_RESERVE`` leaves three to confirm a failure and page. ``BACKOFF_RESERVE`` leaves two more, to confirm the
+recovery. ``RELATED_RESERVE`` is for probes prompted by a related check, and for samples of an intermittent fault.
+"""
 RELATED_GAP_SECONDS = 10.0
 REQUEST_EXPIRY_SECONDS = 10.0
 MAX_RESOLVED_ADDRESSES = 16
@@ -153,6 +160,8 @@ class RetryPolicy:
     def state(self, at: float) -> RetryState | None:
         """Return what a successor must know, or None if it can start afresh."""
         spent = self._spent if self._retries < math.inf else 0
+        # After a restart, a check that writes is probed at once only if ``result_at`` shows that it missed a planned
+        # probe. A frequent one can simply wait for its next.
         is_rare_write = self._settings.may_write and not self._is_planned_every(RECOVERY_SECONDS)
         if spent or self._outages or self._paused_until > at or is_rare_write:
             return RetryState(spent, self._paused_until, tuple(self._outages.items()), self._result_at)
@@ -181,7 +190,7 @@ class RetryPolicy:
                 outage.recovery_seconds = RECOVERY_SECONDS + SET_BACK_SECONDS
 
     def confirms_recovery_since(self, address: str | None, started: float) -> float | None:
-        """Return the start of an earlier success, if a success of this probe may confirm the recovery that it began."""
+        """Return when the address came up again, if a probe at ``started`` is late enough to confirm its recovery."""
         outage = self._outages.get(address) or self._outages.get(None)
         if outage is None or outage.up_at is None or started < outage.up_at + RECOVERY_SECONDS - RESOLUTION_SECONDS:
             return None
@@ -209,6 +218,7 @@ class RetryPolicy:
         if is_bad and outage and started - max(outage.failed_at, outage.succeeded_at) > unwatched:
             del self._outages[address]
             outage = None
+        # A failure during a recovery begins a new outage too, but not the late result of a probe from before it.
         if is_bad and (outage is None or (not outage.is_down and started > outage.succeeded_at)):
             self._begin_outage(address, started, ended)
             return outage is None and self._settings.is_enabled
@@ -225,7 +235,7 @@ class RetryPolicy:
             outage.forget_retry(at + RESOLUTION_SECONDS)
 
     def record_lost_planned(self) -> None:
-        """Record that a planned probe gave no result. It earns its retries all the same."""
+        """Record that a planned probe gave no result. Like any planned probe, it renews the allowance of retries."""
         self._spent = 0
 
     def pause(self, until: float) -> None:
@@ -233,11 +243,16 @@ class RetryPolicy:
         self._paused_until = max(self._paused_until, until)
 
     def request(self, trigger: Trigger, address: str | None, at: float) -> None:
-        """Ask for one extra request at ``at``. One that stands for a planned probe waits until that comes."""
+        """Ask for one extra request at ``at``.
+
+        A request that replaces a planned probe stays wanted until it is sent or a planned probe has a result. Any other
+        expires if the limits hold it back for ``REQUEST_EXPIRY_SECONDS``.
+        """
         if trigger in _INSTEAD_OF_PLANNED:
             if trigger is Trigger.NEW_CHECK or self._retries_left > 0:
                 self._requests[address] = _Candidate(at, PAGE_RESERVE, address, trigger)
             return
+        # An address that is down is being retried already.
         if any(outage.is_down and address in (None, known) for known, outage in self._outages.items()):
             return
         reserve = PAGE_RESERVE
@@ -277,6 +292,7 @@ class RetryPolicy:
         """Return the address under which a result counts, following a host name that moves or does not resolve."""
         if address is None:
             return aimed_at if aimed_at in self._outages else next(iter(self._outages), None)
+        # An outage of an address that the name no longer has, or of the DNS lookup (None), moves to this address.
         for previous in (aimed_at, None):
             if previous != address and previous in self._outages:
                 self._outages.setdefault(address, self._outages.pop(previous))
@@ -296,6 +312,7 @@ class RetryPolicy:
     def _record_start(self, candidate: _Candidate, at: float) -> None:
         self._limit.spend(at)
         self._requests.pop(candidate.address, None)
+        # A new check's first probe stands for a planned one, and so renews the allowance of retries.
         self._spent = 0 if candidate.trigger is Trigger.NEW_CHECK else self._spent + 1
         if outage := self._outages.get(candidate.address):
             outage.probed_at = max(outage.probed_at, at)
@@ -309,12 +326,15 @@ class RetryPolicy:
         return at if at <= candidate.expires else math.inf
 
     def _candidates(self) -> Iterator[_Candidate]:
-        # One address is enough to page, so the one that failed first may spend the reserve until it has done so.
+        """Yield the extra requests that are wanted, whether or not the rate limit allows them."""
+        # One address is enough to page. So only the *leader* may spend the reserve: the first address that failed and
+        # still has a moment ahead at which it may page.
         waits, down = self._settings.waits, (each for each in self._outages.items() if each[1].is_down)
         address, leader = next((each for each in down if self._next_page_moment(each[1], waits)), (None, None))
         if leader is not None and self._retries_left == 1:
             # Spent any earlier, the last retry could leave the page to a planned probe that is far away.
             yield from (each for each in self._requests.values() if each.trigger is Trigger.NEW_CHECK)
+            # A rare check saves the retry for the longest wait, after which it can page whichever wait is in force.
             is_rare = self._settings.interval_seconds > MINUTE_SECONDS
             moment = self._next_page_moment(leader, (max(waits),) if is_rare else waits) or leader.retry_from
             yield _Candidate(max(moment, leader.retry_from), NO_RESERVE, address)

@@ -99,7 +99,8 @@ def _compare(actual: object, comparison: str, wanted: object) -> bool | None:
         case "in":
             if not isinstance(wanted, list):
                 return None
-            return any(equal(actual, item) for item in wanted if item == actual)  # == is far quicker, but less strict
+            # Python's == is a quick filter. ``equal`` then decides, because in JSON true is not 1.
+            return any(equal(actual, item) for item in wanted if item == actual)
         case "contains" if isinstance(actual, str):
             return as_text(wanted) in actual
         case "contains":
@@ -111,6 +112,7 @@ def _compare(actual: object, comparison: str, wanted: object) -> bool | None:
 def _as_number(value: object) -> float | None:
     """Return a number, also one in a string: many APIs quote decimals and 64-bit integers."""
     if isinstance(value, str) and _NUMBER.fullmatch(value):
+        # Whole numbers are not read as floats, which would lose digits. JSON allows no leading zeros.
         value = json.loads(value.lstrip("0") or "0") if value.isdigit() else float(value)
     return value if isinstance(value, int | float) and not isinstance(value, bool) else None
 
@@ -158,6 +160,7 @@ def impossible_subject(conditions: Iterable[Condition]) -> str | None:
     """Return a left-hand side for which no value meets all comparisons with constants."""
     groups: dict[object, list[Condition]] = {}
     for each in conditions:
+        # A value with ${VARIABLE} or {{placeholder}} in it is not known yet.
         is_constant = not isinstance(each.wanted, _OtherPath) and not re.search(r"[${]\{", str(each.wanted))
         if is_constant and each.operator in ("==", "in", *_ORDERS):
             groups.setdefault((parse_path(each.path), each.of_length), []).append(each)
@@ -165,7 +168,10 @@ def impossible_subject(conditions: Iterable[Condition]) -> str | None:
 
 
 def _can_hold(group: list[Condition]) -> bool:
-    """Try the values that the conditions name, and the numbers just above them: if any value passes, one of these does."""
+    """Return True if some value meets all of these conditions.
+
+    It is enough to try the values that they name, the numbers next to those, zero and minus infinity.
+    """
     values: list[object] = [-math.inf, 0]
     for each in group:
         values += each.wanted if each.operator == "in" and isinstance(each.wanted, list) else [each.wanted]
@@ -179,6 +185,7 @@ def _can_hold(group: list[Condition]) -> bool:
 
 
 def _refuse_stray_characters(text: str) -> None:
+    # A backspace is what YAML makes of a pattern's \b in double quotes. The others come from pasted text.
     if re.search("[\b\u00ad\u200b\u2060\ufeff]", text):
         raise ValueError(f"an invisible character in {text!a}; type it again, and in single quotes if it has \\b")
     if text.startswith(TYPOGRAPHIC_QUOTES) or text.endswith(TYPOGRAPHIC_QUOTES):
@@ -205,6 +212,7 @@ def _parse_value(text: str) -> object:
         parse_path(text)
         return _OtherPath(text)
     try:
+        # ``parse_constant`` keeps NaN and Infinity as words.
         return json.loads(text, parse_constant=str, parse_float=_finite)
     except (json.JSONDecodeError, RecursionError):
         pass

@@ -9,6 +9,7 @@ import zlib
 from contextlib import suppress
 
 MAX_GZIP_MEMBERS = 10_000
+"""A gzip body is a series of compressed *members*, usually one. Zero bytes may follow each as padding."""
 _READABLE_CODINGS = ("identity", "gzip", "x-gzip", "deflate")
 _PIECE_BYTES = 8192
 _NO_PADDING = re.compile(rb"[^\0]")
@@ -76,7 +77,7 @@ def _gunzip(body: bytes, limit: int) -> bytes:
     for _ in range(MAX_GZIP_MEMBERS):
         if position == len(body):
             return bytes(content)
-        member = zlib.decompressobj(wbits=31)
+        member = zlib.decompressobj(wbits=31)  # 31 selects the gzip format
         while not member.eof:
             if not (piece := body[position : position + _PIECE_BYTES]):
                 raise zlib.error("it ends early")
@@ -100,10 +101,12 @@ def decode_body(body: bytes, content_type: str) -> str:
         r"""(?i)(?:charset|encoding)\s*=\s*["']?([\w-]+)""", f"{content_type} {body[:1024].decode('latin-1')}"
     )
     charset = declared[1].lower() if declared else "utf-8"
+    # Text in these two charsets can pass for valid UTF-8, and would then be misread.
     if not charset.startswith(("utf-16", "iso-2022")):
         with suppress(UnicodeDecodeError):
             return body.decode("utf-8-sig")
     with suppress(LookupError, ValueError):
         if codecs.lookup(charset).name not in _HOST_NAME_CODECS:
+            # Browsers read ISO-8859-1 as Windows-1252 too.
             return body.decode("cp1252" if charset in ("iso-8859-1", "latin1") else charset, "replace")
     return body.decode("utf-8", "replace")

@@ -26,6 +26,7 @@ class _Cookie:
     domain: str
     path: str
     is_host_only: bool
+    """True if it was set without a Domain attribute, so that subdomains do not get it."""
     is_secure: bool
     expires_at: float
 

@@ -38,10 +38,15 @@ from fivenines_core.wire.observation import Connection, Phase
 MAX_REPEATS = 2
 """A chain that makes the same request more often is a loop. Once more is normal after a detour to a login server."""
 READING_STEPS_PER_BYTE, QUOTING_STEPS_PER_BYTE = 4, 500
-"""The work of decoding and parsing a body, and of masking the part that is quoted."""
+"""The estimated work of decoding and parsing a body, and of masking the part that is quoted.
+
+Only so many steps are done in one iteration of the event loop, so that large responses do not stall other probes
+(:mod:`canary.patterns.pacing`).
+"""
 
 _HTTP_PHASE_REASONS = ("unexpected_status", "header_mismatch", "url_mismatch", "redirect_loop", "bad_redirect")
 _WITHOUT_IDENTITY = dict.fromkeys(("certificate_file", "key_file", "server_name"))
+"""Clears the TLS settings that must not be used with another origin."""
 
 
 def prepare_request(request: HttpRequest) -> None:
@@ -149,12 +154,13 @@ class Requester:
         """Do nothing: connections belong to the host's pool."""
 
     async def _verify(self, url: str, trace: Trace, values: Values, deadline: float) -> None:
-        """Evaluate the response when it is its turn. Raises ``Mismatch``."""
+        """Evaluate the response once the event loop has room for the work. Raises ``Mismatch``."""
         await self._take_turn(trace, reads_body=self._request.needs_body)
         await verify_response(self._request, url, trace, values, BoundedSearch(self._name, deadline))
 
     @staticmethod
     def _take_turn(response: Response | Trace, *, reads_body: bool) -> Awaitable[None]:
+        # A compressed body may unpack to any size, so assume the largest.
         size = MAX_BODY_BYTES if "content-encoding" in response.headers else len(response.body)
         return take_turn(size * READING_STEPS_PER_BYTE if reads_body else 0)
 
@@ -183,6 +189,7 @@ class Requester:
             return self._constant_message()
         try:
             url = fill_url(request.url, session.values)
+            # A URL that was kept from an earlier response may be relative, like a link.
             is_kept = PLACEHOLDER.match(request.url) is not None
             url, target = resolve_url(session.sent[-1].url, url) if is_kept else (url, split_url(url))
             login = secret_headers(request, session.values)
@@ -232,6 +239,7 @@ class Requester:
         except ValueError as error:
             raise Mismatch("bad_redirect", "the Location cannot be followed: {}", error) from error
         body, origin = following.body, following.target.origin
+        # A body with secrets may go to the home origin, to one that has it already, or from there to its https site.
         is_foreign = origin not in (self._home.origin, message.target.origin)
         is_foreign &= not is_upgrade(message.target, following.target)
         if body and is_foreign and (body_secrets(body) or without_secrets(body, session.known_secrets) != body):
@@ -248,7 +256,7 @@ class Requester:
             message, settings = message.without_credentials(), request.model_copy(update=_WITHOUT_IDENTITY)
             endpoint, connection = _endpoint(self._name, target, ()), Connection.FRESH
             if is_upgrade(self._home, target) and (first := session.addresses.get(self._home.origin)):
-                # The same server: otherwise each address would be tested only for its redirect to https.
+                # Stay on the same server, or each address would be tested only for its redirect to https.
                 endpoint = _endpoint(self._name, target, tuple(filter(is_address, self._endpoint.addresses)))
                 address = format_address(host_and_port(first, 0)[0], target.port)
         message = session.with_cookies(message, time())
@@ -271,6 +279,7 @@ class Requester:
         return trace
 
     async def _token(self, probe: Probe, deadline: float) -> str | Trace:
+        """Return the OAuth2 token, "" if the request needs none, or the trace of the failure to get one."""
         if self._request.oauth2 is None:
             return ""
         return await self._tokens().get(partial(self._send_token_request, probe.turn), deadline)

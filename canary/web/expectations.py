@@ -93,6 +93,7 @@ async def verify_response(
         raise Mismatch("url_mismatch", "the final URL does not match /{}/", request.expect_url)
     if request.expect_headers or request.lacks_headers:
         await _verify_headers(request, response, values, search)
+    # Only a limit below the default fails a response by its size alone.
     if request.max_body_bytes < min(len(body), MAX_BODY_BYTES):
         raise Mismatch("body_too_large", "more than {} bytes", request.max_body_bytes)
     # A body that is too long to read in full still passes if its start meets the expectations.
@@ -128,6 +129,7 @@ async def is_enough(request: HttpRequest, values: Values, response: Response, se
 
 async def _start_suffices(request: HttpRequest, response: Response | Trace, values: Values, search: Search) -> bool:
     """Return True if the expectations of the body are met, whatever follows."""
+    # With a limit below the default, the rest of the body could still make it too large.
     if request.needs_whole_body or request.max_body_bytes < MAX_BODY_BYTES:
         return False
     try:

@@ -44,6 +44,7 @@ class TokenCache:
     async def get(self, send: Send, deadline: float) -> str | Trace:
         """Return a valid token, or the failed trace. A failed renewal is no failure while the old token lasts."""
         now = monotonic()
+        # The token must last until the probe's deadline. If it does, there is no need to wait for another's renewal.
         is_valid = deadline < self._expires_at
         if is_valid and (now < self._renew_at or self._lock.locked()):
             return self._token

@@ -134,7 +134,7 @@ class HttpRequest(ClientSettings):
 
     @property
     def expects_redirect(self) -> bool:
-        """True if only a redirect passes, so that a ``follow`` meant for many requests must not apply."""
+        """True if only a redirect counts as success. Such a request must not inherit ``follow``, or it would fail."""
         return all(300 <= code < 400 for code in accepted_codes(self.expect_status))
 
     @property

@@ -81,7 +81,9 @@ def _expand_expect(settings: dict[str, Any], expect: Any) -> None:
             f'expect takes a status (200), a text of the body in quotes ("{example}") or JSON values ({{up: {example}}})'
         )
     statuses = [value for value in values if isinstance(value, int)]
-    if "expect_status" not in settings:  # beside a status of its own, a text is a text
+    # A number is always a status. Texts can be too, unless the check sets its status separately: a range such as "2xx"
+    # always, and "200" if the list has no ordinary text.
+    if "expect_status" not in settings:
         statuses = [value for value in values if isinstance(value, int) or is_status_range(value)]
         if all(value in statuses or is_quoted_status(value) for value in values):
             statuses = values
@@ -100,4 +102,5 @@ def _expand_json_values(settings: dict[str, Any], expect: dict[str, Any]) -> Non
                 f'{value.strip()}", and for that text write expect_json in place of expect'
             )
     others = settings.get("expect_json", {})
+    # An ``expect_json`` that is not a mapping stays as it is, so that validation reports it.
     settings["expect_json"] = expect | others if isinstance(others, dict) else others

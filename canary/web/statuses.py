@@ -36,13 +36,15 @@ def accepted_codes(statuses: tuple[int | str, ...]) -> frozenset[int]:
 
 
 def is_status_range(text: str) -> bool:
-    """Return True if the text stands for several statuses among the standard ones, and so is hardly a page's text."""
+    """Return True if a text in ``expect``, such as ``2xx``, means several statuses rather than a text of the body."""
     text = text.strip().lower()
     if len(_codes(text)) < 2 or text == "any":
         return False
     numbers = [int(number) for number in re.findall(r"\d+", text)]
+    # A range across several hundreds must start at a round number from 200 up, or end in 99. Others, such as 100-200
+    # and 250-500, are more likely prices or sizes.
     if len(numbers) == 2 and numbers[0] // 100 != numbers[1] // 100 and (numbers[0] < 200 or numbers[0] % 100):
-        return numbers[1] % 100 == 99 and numbers[1] < 600  # 100-200 and 250-500 are rather prices or sizes
+        return numbers[1] % 100 == 99 and numbers[1] < 600
     return max(numbers) <= 600
 
 

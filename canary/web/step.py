@@ -79,7 +79,10 @@ class Step(HttpRequest):
 
     @model_serializer(mode="wrap")
     def _without_inherited(self, serialize: SerializerFunctionWrapHandler, info: SerializationInfo) -> dict[str, Any]:
-        """Keep exactly the step's own settings, even default ones, so that a saved step inherits the same others."""
+        """Serialize an inheritable setting only if the step has set it, and then even if it has the default value.
+
+        When the step is read back, it then inherits the same settings from its journey as before.
+        """
         values, shared = serialize(self), ClientSettings.model_fields
         own = {name: getattr(self, name) for name in shared if name in self.model_fields_set}
         if info.exclude_defaults:
@@ -102,6 +105,7 @@ class Step(HttpRequest):
         if self.expects_redirect:
             update.pop("follow", None)
         own_names = {name.lower() for name in (*self.headers, *self.header_files)}
+        # A step with its own login must not get the journey's Authorization header either.
         if own.issuperset(LOGIN_SETTINGS):
             own_names.add("authorization")
         for name in ("headers", "header_files"):
@@ -140,7 +144,10 @@ WrittenStep = Annotated[Step, BeforeValidator(_expand_step, json_schema_input_ty
 
 
 def home_urls(steps: Sequence[Step]) -> list[str]:
-    """Return for each step the last URL that is written in full, at that step or before. Raises ``ValueError``."""
+    """Return for each step a whole URL that is known before the journey runs. Raises ``ValueError``.
+
+    A path is resolved against the previous step's URL. A step whose URL is a kept value gets the previous step's.
+    """
     if not urlsplit(steps[0].url).scheme:
         raise ValueError("the first step needs a whole URL, such as https://shop.example/login")
     urls: list[str] = []

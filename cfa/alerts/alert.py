@@ -7,6 +7,8 @@ alert for each location.
 
 The rules in the modules of those four names create the alerts and fill their fields.
 :mod:`cfa.alerts.groups` turns alerts into incidents.
+
+A *target* is one check at one address. *Traffic* is a service's real requests, and a *part* is a tenant or a route.
 """
 
 from collections.abc import Collection
@@ -199,7 +201,7 @@ class Alert(msgspec.Struct, kw_only=True):
     earlier: list[Span] = []
     """The start and end of each of the service's previous alerts in the same open incident."""
     blip_seconds: float = 0.0
-    """The downtime of earlier blips, if the alert would not yet have fired without them."""
+    """The downtime of earlier outages that were too short to page, if it would not yet have fired without them."""
     traffic: FailingTraffic | None = None
     """Set if it is a standing or a joint alert (:mod:`cfa.alerts.joint`). ``counts`` are still those of its probes."""
     traffic_failed_at: Timestamp = NEVER
@@ -207,7 +209,10 @@ class Alert(msgspec.Struct, kw_only=True):
     failing: list[Scope] = []
     """With ``traffic``, the scope of each of its failures."""
     signs: list[str] = msgspec.field(default_factory=lambda: ["checks"])
-    """The sources that have seen it, and the parts that have failed. A failure with other signs is no return."""
+    """Who sees the failure (checks, servers or clients), and which parts fail: see :mod:`cfa.alerts.signs`.
+
+    A later failure with other signs is a new outage rather than a return of this one.
+    """
 
     @property
     def last_failure_at(self) -> float:
@@ -296,7 +301,8 @@ class Alert(msgspec.Struct, kw_only=True):
 
     def add_signs(self, signs: Collection[str]) -> None:
         """Record how the service fails now. If that is a new way, a return need not last before it pages."""
-        # Once the checks have announced a return, the counts of its first moment may well look healthy.
+        # A source that saw the earlier outage and is healthy now suggests another fault. That is ignored if checks have
+        # failed, because the traffic's counts lag behind them and may still look healthy.
         is_another_outage = are_new(failing_signs(signs) if self.targets else signs, self.signs)
         self.signs = sorted({*failing_signs(self.signs), *signs})
         if self.returns and is_another_outage:

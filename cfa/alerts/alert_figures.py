@@ -1,4 +1,8 @@
-"""Look up what describes an alert beyond its own counts: what still works, what got worse, and its downtime (pure)."""
+"""Look up what describes an alert beyond its own counts: what still works, what got worse, and its downtime (pure).
+
+While a service's real requests (its *traffic*) fail, one *joint* alert stands for them and for the alerts of its
+checks, which are its *members*. A *part* is a tenant or a route. Time is *watched* if there are results for it.
+"""
 
 from dataclasses import replace
 from typing import NamedTuple
@@ -67,6 +71,7 @@ def _with_downtime(
     for outage in recorder.outages_in(alert.service, alert.incident_id or "", since=alert.first_began_at):
         stretches += outage.stretches if outage.source == "checks" else outage.parts.get(part.name, ())
     watched = recorder.watched.while_watched(alert.service, Measurement(stretches, is_of_checks=False))
+    # Where stretches overlap, only the worst counts, so that no second is counted twice.
     return replace(part, downtime_seconds=sum(piece.seconds for _, piece in worst_of(watched.stretches)))
 
 

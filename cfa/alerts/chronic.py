@@ -27,7 +27,7 @@ MISSING_FAILURES = 10
 
 WORSE_FACTOR = 5
 WORSE_SHARE = 0.5
-"""After a page, a share of failures is news once it is ``WORSE_FACTOR`` times as high, or reaches this."""
+"""After a page, a share of failures counts as worse once it is ``WORSE_FACTOR`` times as high or reaches this."""
 
 
 class ChronicRule(msgspec.Struct, array_like=True):
@@ -183,6 +183,7 @@ def _seconds_to_confirm(votes: ServiceVotes, failure: Failure, now: float) -> fl
     # outage. Then wait for as long as its vote stays valid, which is ``unknown_seconds``.
     if vote and vote.is_down:
         return timing.unknown_seconds
+    # Otherwise wait until an outage or a location alert could have fired, whichever takes less time.
     seconds = min(votes.page_after(now), MIN_LOCATION_SECONDS)
     # The suspects are the targets that failed recently. If one is not up again, its retry may take until its timeout
     # to show an outage.

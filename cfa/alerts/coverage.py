@@ -26,11 +26,15 @@ from cfa.statistics.shares import evidence_of_difference, is_clearly_worse
 from fivenines_core.wire.marks import NEVER, Timestamp
 
 GROWN_FAILURES = 50
+"""A failure counts as having grown only if at least this many of its latest requests have failed."""
 GROWN_EVIDENCE = 12.0
-"""A share is compared at each tick for hours, and must not seem to have grown by chance."""
+"""The statistical evidence needed that a share has grown. It is high, as the test is repeated each tick for hours."""
 MANY_PARTS = 10
 SMALL_FRACTION = 0.1
-"""The reader of a page for so many parts expects that some small ones fail too, once they make requests."""
+"""A page for ``MANY_PARTS`` covers a further part that adds at most this fraction to their failed requests.
+
+Its reader expects that some small parts fail too, once they make requests.
+"""
 MAX_FURTHER_PARTS = 3
 CHECKS = "checks"
 """The key of the alert of a service's checks, beside those of its traffic's failures."""
@@ -43,7 +47,7 @@ class _Covered(msgspec.Struct):
     """The number of the news that it came with. That of the first page is zero."""
     share: float = 1.0
     requests: float = 0.0
-    """The lowest share that it has held since, and the requests that show this."""
+    """``share`` is the lowest that it has held since its page, and was measured over this many requests."""
     is_failing: bool = True
 
 
@@ -55,7 +59,7 @@ class Coverage(msgspec.Struct):
     covered: dict[str, _Covered] = {}
     recovered_at: dict[str, Timestamp] = {}
     passed_over_at: dict[str, Timestamp] = {}
-    """Until when a failure deserved no page: it was muted, or that of a lone client."""
+    """Until when a failure deserved no page: it was muted, or only one client had it."""
     zone: str | None = None
     """The zone to which the covered failures were last seen to be limited."""
     news_at: list[Timestamp] = []
@@ -118,7 +122,8 @@ class Coverage(msgspec.Struct):
                 covered.is_failing = False
             return True
         if failure.severity == "ticket":
-            # It takes about the time of a level to see that others fail beside a lone client.
+            # Only one client fails. Others may have begun to fail within the period that ``level`` covers without
+            # showing yet, so the failure is passed over only up to the start of that period.
             self.passed_over_at[failure.key] = failure.level.since
             return True
         return bool(failure.echo_of)
@@ -130,6 +135,7 @@ class Coverage(msgspec.Struct):
         covered = self.covered[failure.key]
         covered.is_failing = failure.is_failing
         level = failure.level
+        # Counts from around the page still show what it was about, so they raise the baseline and are not news.
         if level.since <= self._known_until(failure, told_at):
             covered.share = max(covered.share, level.at_least)
             covered.requests = max(covered.requests, level.requests)
@@ -165,6 +171,11 @@ class Coverage(msgspec.Struct):
     def _is_covered(
         self, failure: TrafficFailure, known: Sequence[TrafficFailure], told_at: float, dark_at: float
     ) -> bool:
+        """Return whether the latest page covers a failure that it did not report.
+
+        ``known`` are the failures that it covers already. ``dark_at`` is the latest time at which all checks were down
+        and no request succeeded.
+        """
         worked_at = max(failure.worked_at, self.passed_over_at.get(failure.key, NEVER))
         if worked_at > told_at:
             return False
@@ -185,6 +196,7 @@ class Coverage(msgspec.Struct):
         return has_lasted_as_return(failure.since, failure.until - failure.since, recovered_at)
 
     def _cover(self, failure: TrafficFailure, *, is_further: bool) -> None:
+        """Record that people know of a failure. With ``is_further``, a part not yet named joins ``further_parts``."""
         is_named = any(f"{source}/{failure.part}" in self.covered for source in ("servers", "clients"))
         if is_further and failure.part != WHOLE and not is_named:
             others = [part for part in self.further_parts if part != failure.part]
@@ -192,7 +204,11 @@ class Coverage(msgspec.Struct):
         self.covered[failure.key] = _Covered(len(self.news_at), failure.share, failure.level.requests)
 
     def _follow_checks(self, checks: TotalFailure, known: Sequence[TrafficFailure], told_at: float, now: float) -> None:
-        """Under a page for some tenants, checks are news even if only one address fails, or only some probes do."""
+        """Decide whether checks that have begun to fail are news, and record them as covered.
+
+        A page for a general failure covers them, since probes are requests like any other. After a page for only some
+        parts, they are news even if only one address fails, or only some probes do.
+        """
         are_like_any_request = any(failure.is_general for failure in known)
         if not are_like_any_request and not is_late_to_show(checks.since, checks.worked_at, told_at):
             if not has_lasted_as_return(checks.since, checks.seconds, self.recovered_at.get(CHECKS, NEVER)):

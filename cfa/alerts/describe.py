@@ -297,6 +297,7 @@ def _add_traffic(details: IncidentDetails, alerts: Sequence[Alert]) -> None:
     elif traffic and all("servers" in each.healthy_sources for each in traffic):
         details["servers"] = ServerAssessment(verdict="ok", detail="their own counts do not show it")
     if not do_checks_fail:
+        # Real requests fail but no check does, so the checks do not cover what is broken.
         details["finding"] = "not_covered"
 
 

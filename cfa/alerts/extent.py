@@ -1,6 +1,9 @@
 """Say how much of a service an alert is about: which checks are down everywhere, and whether most requests fail (pure).
 
 A *target* is one check at one address, and its *votes* are the latest results of each location.
+
+While real requests fail, the service's alert has ``traffic``, and the alerts of its checks are ``monitor.members``. A
+*source* of traffic is the service's servers or its clients, and a *part* is a tenant or a route.
 """
 
 from cfa.alerts.alert import Alert
@@ -30,6 +33,7 @@ def total_failures(monitor: ServiceMonitor, alert: Alert, now: float) -> list[To
         if not deciding or not all(target.is_down for target in deciding):
             continue
         since = max(target.down_since for target in deciding)
+        # Unlike ``down_since``, ``down_from`` starts anew after a gap in the results, which proves no downtime.
         proven_from = max(target.down_from for target in deciding)
         until = min(target.down_until for target in deciding)
         worked_at = max((vote.good_at for target in deciding for vote in target.votes.values()), default=NEVER)
@@ -83,7 +87,7 @@ def _widely_failing_with_traffic(monitor: ServiceMonitor, now: float) -> float |
 
 def wide_failures(monitor: ServiceMonitor) -> list[TrafficFailure]:
     """Return the failures of the sources that see half of the service's requests fail."""
-    # A part that is only suspected is still counted in the whole.
+    # The requests of a part whose failure is not yet due are still counted in the whole, and must not count twice.
     failures = [failure for failure in monitor.joint.failures if failure.is_due or failure.part == WHOLE]
     shares: dict[str, float] = {}
     for failure in failures:
@@ -92,7 +96,7 @@ def wide_failures(monitor: ServiceMonitor) -> list[TrafficFailure]:
 
 
 def totally_down(monitor: ServiceMonitor, now: float) -> list[Span]:
-    """Return the latest time in which every check was down at all of its addresses, if there was one."""
+    """Return the latest period in which every check was down at all of its addresses, as a list of one or none."""
     targets = [target for check in monitor.results.checks for target in _deciding_targets(monitor, check, now)]
     if not targets or any(target.down_until == NEVER for target in targets):
         return []

@@ -1,6 +1,6 @@
 """Turn the alerts of single services into incidents, so that alerts with a common cause share one (pure).
 
-Sharing an incident lets several services share a page, but does not settle it. :mod:`cfa.delivery.facts` decides for
+Services that share an incident may share a page, but do not always. :mod:`cfa.delivery.facts` decides for
 each destination whether an alert needs a page of its own.
 
 An alert joins an open incident only if that incident's page can stand for the alert's own page
@@ -250,6 +250,7 @@ class IncidentGroups:
     def _return(self, earlier_id: str, alerts: list[Alert], members: Members, at: float) -> list[IncidentEvent]:
         """Put alerts that have returned into their earlier incident, or into a new one if that is about others now."""
         for alert in alerts:
+            # Start from who saw the earlier outage and what failed in it, so that a different failure is noticed.
             alert.signs = list(self.state.resolved[alert.service].signs)
             alert.become_return()
         event_name: EventName = "reopened"
@@ -299,7 +300,7 @@ class IncidentGroups:
         return self._new_incident(detection, alerts[0])[-1].incident
 
     def _continue_in(self, incident: Incident, earlier_id: str) -> Group:
-        """Return a group for an incident of returns. Later returns from the earlier incident are compared with it."""
+        """Open a group for an incident of returns. Later returns from ``earlier_id`` then come to this incident."""
         for service, resolution in self.state.resolved.items():
             if resolution.incident_id == earlier_id:
                 self.state.resolved[service] = resolution._replace(incident_id=incident.id)
@@ -359,7 +360,7 @@ class IncidentGroups:
         everything = [*alerts, *ended]
         try:
             return self._writer.details(alerts, ended)
-        except Exception as error:  # noqa: BLE001 -- the barrier reports it
+        except Exception as error:  # noqa: BLE001 -- it is reported, and the page goes out with fewer details
             self._triage.faults.handle(f"service {everything[0].service}", error)
             return plain_details(everything)
 
