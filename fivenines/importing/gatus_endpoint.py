@@ -39,6 +39,7 @@ def translate_endpoint(entry: Entry, endpoint: Section, files: Files) -> Transla
     if kind == "http":
         check = reconcile_redirects(entry, _http(entry, endpoint, url, files) | expected.settings)
         if "min_days" in check and url.startswith("http://"):
+            # A condition on the certificate can hold for an http:// URL only if it redirects to https://.
             check["expect_url"] = "^https://"
     elif kind == "dns":
         check, timeout = _dns(endpoint, url, expected.settings), DNS_TIMEOUT_SECONDS
@@ -47,6 +48,7 @@ def translate_endpoint(entry: Entry, endpoint: Section, files: Files) -> Transla
     if kind != "http":  # Gatus reads these for HTTP only
         endpoint.ignore("method", "headers", "graphql", "body")
         client.ignore("ignore-redirect", "proxy-url", "oauth2", "insecure", "tls")
+    # Only ICMP checks use this key. An ignored key is not reported as "not imported".
     client.ignore("network")
     extra = [_address_check(entry, url, address) for address in expected.addresses]
     return Translation(kind, check, min(timeout, expected.max_seconds), extra)
@@ -109,6 +111,7 @@ def _dns(endpoint: Section, server: str, expectations: Settings) -> Settings:
     name, record_type = query.text("query-name").rstrip("."), query.text("query-type")
     if record_type == "PTR" and re.fullmatch(r"[0-9.]+", name):
         name = ".".join(reversed(name.split("."))) + ".in-addr.arpa"
+    # By default a DNS check needs one record. Here only the endpoint's conditions may require that.
     check = {"url": f"dns://{name}", "type": record_type, "server": server, "min_answers": 0}
     return check | expectations
 
@@ -127,6 +130,7 @@ def _connection(entry: Entry, endpoint: Section, kind: str, url: str, expected: 
     if kind == "starttls":
         check = {"url": f"tls://{address}", "starttls": "smtp"}
     if kind in ("tcp", "tls") and (body := _body(entry, endpoint)):
+        # Without a condition on the reply, any reply that is not empty passes.
         reply = all_of(expected.reply_patterns or ["(?s)."])
         check = {"url": f"tcp://{address}", **({"tls": True} if kind == "tls" else {}), "send": body, "expect": reply}
     elif expected.reply_patterns:
@@ -139,6 +143,7 @@ def _connection(entry: Entry, endpoint: Section, kind: str, url: str, expected: 
 
 
 def _address_check(entry: Entry, url: str, address: str) -> Settings:
+    """Return the DNS check that stands for the condition ``[IP] == address``."""
     host = re.split(r"[:/?#]", url.partition("://")[2].rpartition("@")[2])[0]
     entry.changes.append(f"[IP] == {address} became a DNS check, which accepts it at any place in the answer")
     return {"url": f"dns://{host}", "type": "AAAA" if ":" in address else "A", "expect": address}

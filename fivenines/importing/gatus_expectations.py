@@ -33,6 +33,7 @@ class Expectations:
     def __init__(self, entry: Entry, kind: str, texts: Sequence[str], record_type: str) -> None:
         """Translate the conditions ``texts``. Raises ``ValueError`` if no check can stand for them."""
         self._entry, self._kind, self._record_type = entry, kind, record_type
+        # Every HTTP status and DNS response code is accepted until a condition rules it out.
         self._statuses = _candidate_statuses(texts)
         self._rcodes = list(_RCODES)
         self._lists: dict[str, list[str]] = {}
@@ -86,7 +87,7 @@ class Expectations:
         return condition
 
     def _translate(self, condition: Condition) -> bool:
-        """Add the settings for one condition; return False if there are none."""
+        """Add the settings for one condition. Like its helpers, return False if it cannot be translated."""
         if condition.placeholder == "BODY":
             return self._body(condition)
         if condition.function or condition.path or has_variable(condition.value):
@@ -95,6 +96,7 @@ class Expectations:
             case "STATUS", "http":
                 self._statuses = {status for status in self._statuses if condition.holds(str(status))}
             case "STATUS", "ssh":
+                # Over SSH, [STATUS] is an exit status. A condition that accepts success needs no setting.
                 return condition.holds("0")
             case "DNS_RCODE", "dns":
                 self._rcodes = [rcode for rcode in self._rcodes if condition.holds(rcode)]
@@ -145,6 +147,7 @@ class Expectations:
         """Expect a DNS record. Its value ends the line, after the type, an MX priority or a quote mark."""
         key = "any" if condition.operator == "==" else "none"
         if not condition.value:
+            # "The body is not empty" means at least one record. "The body is empty" is not imported.
             self._settings["min_answers"] = 1
             return key == "none"
         pattern = _whole(condition, r'\tIN\t\w+\t(?:\d+ |")?', '"?$')
@@ -160,8 +163,10 @@ class Expectations:
         if not condition.value:
             self._add("lacks_pattern" if wanted else "expect_body_pattern", r"\S")
         elif part := re.fullmatch(r"\*([^*?\[\\]+)\*", condition.glob or ""):
+            # A glob of the form *text* is a plain search for the text.
             self._add("expect_body" if wanted else "lacks", part[1])
         elif wanted and condition.glob is None and condition.options == [condition.value]:
+            # The setting holds one value, so a second condition with another value is not imported.
             return bool(self._settings.setdefault("expect_whole_body", condition.value) == condition.value)
         else:
             self._add("expect_body_pattern" if wanted else "lacks_pattern", _whole(condition, r"^\s*", r"\s*$"))
@@ -196,6 +201,7 @@ class Expectations:
         return bool(spellings)
 
     def _presence(self, condition: Condition, path: str) -> bool:
+        """Translate ``has(…)``, unless the condition gives the same result whether or not the field is there."""
         if (wanted := condition.holds("true")) == condition.holds("false"):
             return False
         if condition.path:
@@ -205,8 +211,9 @@ class Expectations:
         return True
 
     def _body_length(self, condition: Condition) -> bool:
-        """Gatus counts the items of a JSON list, and the bytes of any other body."""
+        """Translate ``len([BODY])``. Gatus counts the items of a JSON list, and the bytes of any other body."""
         if not condition.holds("0") and condition.holds("1") and condition.operator in (">", ">=", "!="):
+            # The condition only asks for a length above zero, so reject an empty body and an empty list.
             self._add("lacks_pattern", r"\A(\[\s*\])?\Z")
             return True
         self._entry.changes.append(f"{condition.text} now needs a JSON body; of any other, Gatus counts the bytes")
@@ -239,7 +246,11 @@ def _candidate_statuses(texts: Sequence[str]) -> set[int]:
 
 
 def _alternatives(conditions: list[Condition]) -> list[Condition]:
-    """Join ``X == a || X == b`` into ``X == any(a, b)``; return nothing for any other alternatives."""
+    """Join alternatives into one ``X == any(a, b)``, or return an empty list if that is not possible.
+
+    Conditions on ``[STATUS]`` may have any operator, because all statuses can be listed. Others must all be ``==`` with
+    the same left side. None may use ``pat()``.
+    """
     first = conditions[0]
     if first.placeholder == "STATUS" and all(other.placeholder == "STATUS" for other in conditions):
         codes = sorted(_candidate_statuses([other.text for other in conditions]))

@@ -30,6 +30,7 @@ def import_kuma(text: str, file: str, findings: Findings) -> None:
     except (ValueError, KeyError, TypeError, RecursionError) as error:
         raise ValueError(f"{file} is a damaged backup of Uptime Kuma; export it again, or import kuma.db") from error
     findings.notes.append(f"{file}: history, tags, status pages and maintenance windows are not imported")
+    # Our reader of kuma.db sets this key if SQLite's write-ahead log was not beside the database.
     if backup.get("lacksLog"):
         findings.notes.append(f"{file}: if it was copied while Kuma ran, copy kuma.db-wal too, for the latest changes")
     monitors = _by_id(rows)
@@ -59,7 +60,7 @@ def _by_id(rows: list[object]) -> dict[str, Settings]:
 
 
 def _groups(row: Settings, monitors: dict[str, Settings]) -> Iterator[Settings]:
-    """Yield the groups that fail when a monitor does."""
+    """Yield the monitor's group, that group's parent, and so on. In Kuma, they all fail when the monitor does."""
     seen = set()
     while (key := str(row.get("parent"))) in monitors and key not in seen:
         seen.add(key)

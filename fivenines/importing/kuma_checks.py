@@ -32,7 +32,7 @@ _ACCEPT = "text/html,application/xhtml+xml,application/xml;q=0.9,*/*;q=0.8"
 """Kuma asks for HTML first, as a browser does, and many servers choose their response by that."""
 _PLAIN_PATH = re.compile(r"(\$|[A-Za-z_]\w*)(\.[A-Za-z_]\w*|\[\d+\])*")
 _ESCAPED_IN_JSON = re.compile(r"[^ -~]|[/<>&]")
-"""Python and PHP escape what is not ASCII, PHP also the slash, and Go the other three."""
+"""Characters that a server may escape in JSON: non-ASCII ones (Python, PHP), ``/`` (PHP), and ``<>&`` (Go)."""
 _HTML_TAG = re.compile(r"</?[A-Za-z!]")
 _NOTES = {
     "description": "its description is not imported",
@@ -44,13 +44,15 @@ _NOTES = {
 def translate_monitor(entry: Entry, monitor: Section, tokens: set[str]) -> None:
     """Give ``entry`` its check and its timing. Raises ``ValueError`` if no check can stand for the monitor.
 
-    ``tokens`` are those of the heartbeats so far. No two may share one.
+    ``tokens`` collects the push tokens of the monitors translated so far. No two heartbeats may share a token, so a
+    repeated one is replaced by a variable that the user must set.
     """
     kind, interval = monitor.text("type"), monitor.number("interval") or 60
     if monitor.number("upside_down") or monitor.text("expected_tls_alert") != "none":
         raise ValueError("it expects a failure, which no check can")
     if kind == "group":
         raise ValueError("it is a group; each of its monitors gets its notifications")
+    # Kuma notifies only after all retries have failed, which takes this many seconds.
     wait = monitor.number("maxretries") * (monitor.number("retry_interval") or interval)
     timeout = _timeout(monitor) or interval * 0.8
     if kind == "push":
@@ -67,6 +69,7 @@ def translate_monitor(entry: Entry, monitor: Section, tokens: set[str]) -> None:
     else:
         raise ValueError(f"a monitor of the type {kind} is not imported; a command under run can do it")
     monitor.ignore("ping_count")  # Kuma's form sets it for every type
+    # Kuma counts this interval in checks, not in seconds.
     if beats := monitor.number("resend_interval"):
         entry.settings["remind"] = duration_text(beats * interval)
     entry.notes += [note for column, note in _NOTES.items() if monitor.text(column, "0") != "0"]
@@ -93,6 +96,7 @@ def _http(entry: Entry, monitor: Section) -> Settings:
     has_other_login = "authorization" in map(str.lower, own) or monitor.text("auth_method") not in ("", "mtls")
     if has_other_login and without_login(url) != url:
         entry.changes.append("it has two logins, and the one in its URL is not sent")
+    # The monitor's own Authorization header wins over its login. A client certificate does not use that header.
     if monitor.text("auth_method") == "mtls" or "authorization" not in map(str.lower, own):
         check |= _login(entry, monitor)
     check |= {"status": _statuses(monitor), "follow": _at_most(entry, monitor, "maxredirects", 50) or False}
@@ -146,6 +150,7 @@ def _login(entry: Entry, monitor: Section) -> Settings:
 
 def _keyword(entry: Entry, monitor: Section) -> Settings:
     keyword = monitor.text("keyword")
+    # A quote mark next to JSON's punctuation suggests that the keyword is a piece of JSON.
     if re.search(r'"[:,]|[:,{\[]"', keyword):
         entry.changes.append("Kuma removes the spacing from JSON before it looks for the keyword; fivenines does not")
     if _ESCAPED_IN_JSON.search(keyword) and not _HTML_TAG.search(keyword):

@@ -19,6 +19,8 @@ _POSIX_CLASSES = {
     "word": r"\w",
     "xdigit": "0-9A-Fa-f",
 }
+# One token is a quoted text (\Q…\E), an escape, a character class, a variable, the start of a named group, a repeated
+# anchor (^+), or any other character.
 _GO_TOKEN = re.compile(r"(?s)\\Q.*?(?:\\E|\Z)|\\.|\[\^?\]?(?:\[:\w+:\]|\\.|[^\]])*\]|\$\{\w+\}|\(\?<|\^\+|.")
 _GLOB_TOKEN = re.compile(rf"(?s){VARIABLE.pattern}|\\.|\[\^?(?:\\.|[^\]])+\]|.")
 _FLAGS = re.compile(r"\(\?([ims]+)\)")
@@ -26,13 +28,15 @@ _FLAGS = re.compile(r"\(\?([ims]+)\)")
 
 def escape(text: str) -> str:
     """Escape only what a regular expression would misread, so that the result stays readable. Variables stay."""
+    # VARIABLE has two groups, so group 3 is the special character.
     return re.sub(rf"{VARIABLE.pattern}|([\\.^$*+?()\[\]{{}}|])", lambda m: f"\\{m[0]}" if m[3] else m[0], text)
 
 
 def from_go(pattern: str, *, multiline_text: bool = False) -> str:
     """Return the Python form of an RE2 expression. Raises ``ValueError`` if there is none.
 
-    Python's ``$`` also matches before a final line break, which matters only in ``multiline_text``.
+    Set ``multiline_text`` if the text to search may have line breaks. ``$`` is then translated too, because unlike
+    Go's, Python's also matches before a final line break.
     """
     spellings = {r"\z": r"\Z", "(?<": "(?P<", "^+": "^"}
     if multiline_text and not re.search(r"\(\?[is]*m", pattern):
@@ -72,7 +76,8 @@ def all_of(patterns: list[str]) -> str:
 
 
 def from_glob(glob: str, start: str = "^", end: str = "$") -> str:
-    """Return a pattern to search for in place of a glob that must match everything between ``start`` and ``end``."""
+    """Return a regular expression in which the glob matches everything between the patterns ``start`` and ``end``."""
+    # These are the patterns for the pieces between the glob's stars.
     parts = [""]
     for match in _GLOB_TOKEN.finditer(glob):
         piece = match[0]

@@ -16,11 +16,12 @@ SHARED_KEYS = ("every", "within", "page_after", "follow")
 """The settings that may move to ``defaults``."""
 # The empty key stands for a service that is written as a bare URL, or as a list of URLs.
 _TARGET_KEYS = (*METHOD_KEYS, "url", "checks", "")
+# New services may inherit these settings from the file's defaults without a note in the report.
 _HARMLESS_DEFAULTS = ("objective", "excerpt", "quorum", "remind", "runbook", "owner", "team")
 _CONNECTION_KEYS = ("verify", "ca_file", "proxy", "ip")
 """The settings of ``defaults`` that change a check's verdict, if the check does not have them."""
 _IMPLIED_KEYS = ("status", "expect_status", "expect", *_CONNECTION_KEYS)
-"""The settings whose absence from an imported check means something."""
+"""An imported check without one of these needs its default value, so a service that sets another differs from it."""
 
 Validate = Callable[[Settings], str | None]
 """Returns what is wrong with a configuration, or None."""
@@ -31,7 +32,7 @@ NameSecret = Callable[[Secret], str]
 def plan_additions(findings: Findings, existing: Settings, validate: Validate, name_secret: NameSecret) -> Settings:
     """Return the sections to add to a file that has the values ``existing``, and complete the entries' reports.
 
-    ``existing`` has every single value as text, as it is written.
+    All scalars in ``existing`` are text, even numbers and flags, so new settings are converted to text for comparison.
     """
 
     def with_paths(settings: Settings) -> Settings:
@@ -63,10 +64,12 @@ def plan_additions(findings: Findings, existing: Settings, validate: Validate, n
 def _definition(entry: Entry) -> Settings:
     """Return the entry as a service. A single check is written directly under it."""
     title = {"title": shorten(one_line(entry.settings["title"]), MAX_TITLE_CHARS)} if "title" in entry.settings else {}
+    # A GET expects status 200 by default, so that need not be written.
     checks = [
         {key: value for key, value in check.items() if (key, value) != ("status", 200) or "get" not in check}
         for check in entry.checks
     ]
+    # The title is merged twice: first to make it the first key, and last to replace the unshortened one.
     return title | (checks[0] if len(checks) == 1 else {"checks": checks} if checks else {}) | entry.settings | title
 
 
@@ -94,9 +97,11 @@ def _new_services(definitions: Mapping[Entry, Settings], existing: Settings) -> 
     claimed: set[str] = set()
     for entry, service in definitions.items():
         candidates = [name for name in by_targets.get(_targets(service), ()) if name not in claimed]
+        # Try shop, shop-2, shop-3 … until a name is free, or belongs to a service with the same targets.
         numbered = (entry.service if number == 1 else f"{entry.service}-{number}" for number in count(1))
         name = next(name for name in numbered if name in candidates or (name not in claimed and name not in services))
         if name not in services:
+            # The user may have renamed the service since an earlier import.
             renamed = (other for other in candidates if other not in wanted)
             name = next((other for other in renamed if not _differences(service, services[other], defaults)), name)
         entry.service, entry.present = name, name in services
@@ -115,6 +120,7 @@ def _inherits(entry: Entry, key: str, defaults: Settings) -> bool:
     if defaults.get(key, "true") == "true":
         return False
     checks = [check for check in entry.checks if key not in check]
+    # These two matter only to checks that may use TLS.
     if key in ("verify", "ca_file"):
         return any(not re.match("(tcp|icmp|dns|grpc)://", check.get("url", "")) or "tls" in check for check in checks)
     return bool(checks)
@@ -123,13 +129,18 @@ def _inherits(entry: Entry, key: str, defaults: Settings) -> bool:
 def _differences(service: Settings, written: Any, defaults: Settings) -> list[str]:
     """Return the keys that the file has with another value than ``service`` has or implies."""
     own = written if isinstance(written, dict) else {"url": written}
+    # A URL without a method is a GET.
     actual = {"get": own.get("url")} | defaults | own
     changed = [key for key, value in _as_text(service).items() if key != "title" and actual.get(key) != value]
     return changed + [key for key in _IMPLIED_KEYS if key not in service and own.get(key) not in (None, "200", "true")]
 
 
 def _common_settings(services: list[Settings]) -> Settings:
-    """Return the most frequent value of each setting that every service it applies to has, if several share it."""
+    """Return the settings to move to ``defaults``: the most frequent value of each, if several services share it.
+
+    Every probed service must have the setting, or one would inherit a value that its source did not have. The exception
+    is ``follow``, which only HTTP checks have. ``follow: false`` is the default already.
+    """
     probed = [service for service in services if "heartbeat" not in service]
     common = {}
     for key in SHARED_KEYS:
@@ -144,7 +155,8 @@ def _common_settings(services: list[Settings]) -> Settings:
 def _route(new: Mapping[Entry, Settings], existing: Settings, notes: list[str], *, is_first: bool) -> list[Settings]:
     """Return the new entries of the top-level ``notify``; give the other destinations to their services.
 
-    The top-level list gets every incident, so it takes only destinations that all services of the file have.
+    The top-level list gets every incident, so it takes only destinations that all services of the file have. It is
+    therefore extended only if the file has no services yet (``is_first``).
     """
     written = existing.get("notify") or []
     present = written if isinstance(written, list) else [written]

@@ -18,7 +18,11 @@ _SCRAPE_RESOURCES = ("ScrapeConfig", "ServiceMonitor", "PodMonitor")
 
 @dataclass(frozen=True, slots=True)
 class RequestedProbe:
-    """One probe that Prometheus asks for. If ``problem`` is set, it stands for targets that could not be listed."""
+    """One probe that Prometheus asks for. If ``problem`` is set, it stands for targets that could not be listed.
+
+    ``node`` is its place in the YAML file. ``address`` is the target to probe, ``exporter`` is the address of the
+    exporter that probes it, and ``module`` names the exporter's settings for that.
+    """
 
     job: str
     node: Node
@@ -52,6 +56,7 @@ def find_targets(
             section = Section(node, environ)
             if has_key(node, "job_name") and _asks_for_probes(node):
                 name = section.text("job_name")
+                # A job in a file of its own takes its global settings from the first main configuration found.
                 config = settings.get(node.file) or next(iter(settings.values()), node)
                 yield from _job_targets(section, Section(config, environ).section("global"), files, notes)
             elif (kind := node.get("kind")) and kind.value in ("Probe", "VMProbe") and has_key(node, "spec"):
@@ -79,7 +84,7 @@ def _asks_for_probes(node: Node) -> bool:
 
 
 def _parameter_labels(job: Section) -> Labels:
-    """Return the first value of each query parameter. A Probe lists them; the others have a mapping."""
+    """Return the first value of each query parameter. ``params`` is a list in a Probe resource, else a mapping."""
     if (node := job.node.get("params")) and isinstance(node.value, list):
         parameters = {each.text("name"): each.texts("values") for each in job.sections("params")}
     else:
@@ -144,7 +149,9 @@ def _relabelled(
     if labels is None or not labels.get("__metrics_path__", "/probe").endswith("/probe"):
         return
     parameters = {key.removeprefix("__param_"): value for key, value in labels.items() if key.startswith("__param_")}
+    # Labels can override the job's interval and timeout. Wrapping them in a Section lets it parse those durations.
     timing = job.wrap(replace(job.node, value={key: replace(job.node, value=text) for key, text in labels.items()}))
+    # Alerting rules select probes by the labels of the resulting metric, so work those out too.
     series = {"instance": labels.get("__address__", ""), "__name__": "probe_success"} | labels
     address, module = parameters.pop("target", ""), parameters.pop("module", DEFAULT_MODULE)
     yield replace(
@@ -161,6 +168,7 @@ def _relabelled(
 
 
 def _probe_targets(resource: Section) -> Iterator[RequestedProbe]:
+    """Yield the static targets of a Kubernetes resource of the kind Probe or VMProbe."""
     metadata, spec = resource.section("metadata"), resource.section("spec")
     name, namespace = metadata.text("name"), metadata.text("namespace", "default")
     template = _operator_target(name, spec)
@@ -234,11 +242,12 @@ def _helm_targets(monitor: Section) -> Iterator[RequestedProbe]:
 
 
 def _operator_target(name: str, spec: Section) -> RequestedProbe:
+    """Return the template for the probes of a Prometheus Operator resource: its timing, without an address."""
     interval = spec.seconds("scrapeInterval") or spec.seconds("interval", OPERATOR_INTERVAL_SECONDS)
     timeout = spec.seconds("scrapeTimeout", DEFAULT_TIMEOUT_SECONDS)
     return RequestedProbe(name, spec.node, interval_seconds=interval, timeout_seconds=timeout)
 
 
 def is_other_exporter(target: RequestedProbe) -> bool:
-    """Return True if the address suggests another exporter that also has a ``/probe`` path."""
+    """Return True if the exporter's address lacks blackbox_exporter's name and port. Others serve ``/probe`` too."""
     return not re.search(r"(?i)black-?box|:9115\b", target.exporter)

@@ -18,6 +18,7 @@ Meaning = Literal["down", "up", "certificate", "slow"]
 _SELECTOR = re.compile(r"""\{((?:[^{}"']|"(?:\\.|[^"\\])*"|'[^']*')*)\}""")
 _MATCHER = re.compile(r"""(\w+)\s*(=~|!~|!=|=)\s*(?:"((?:\\.|[^"\\])*)"|'([^']*)')""")
 _PRODUCT = r"\d[\d.]*(?:\*\d[\d.]*)*"
+# _LEFT is the time that a certificate has left, "… - time()". _UNIT is any divisors after it, such as "/ 86400".
 _LEFT, _UNIT = "probe_ssl_earliest_cert_expiry-time", r"(?:/\d[\d.]*)*"
 _UNEXPIRED = rf"{_LEFT}{_UNIT}>=?0"
 _SHAPES: tuple[tuple[Meaning, str], ...] = (
@@ -31,7 +32,11 @@ _SHAPES: tuple[tuple[Meaning, str], ...] = (
 
 @dataclass(frozen=True, slots=True)
 class Rule:
-    """An alerting rule. ``seconds`` is its ``for`` if it concerns success, or else its limit."""
+    """An alerting rule. ``meaning`` says what makes it fire.
+
+    For ``down`` and ``up``, ``seconds`` is how long that state must last (the rule's ``for``). For ``certificate`` and
+    ``slow``, it is the limit on the remaining validity or on the probe's duration.
+    """
 
     meaning: Meaning
     # Each matcher is a label's name, a pattern, and whether the label must match it (True) or must not (False).
@@ -56,8 +61,9 @@ def read_rules(nodes: Iterable[Node], notes: list[str]) -> list[Rule]:
             rules.append(rule)
         else:
             notes.append(f"{origin(node)}: the alert {node.mapping()['alert'].value} is not imported")
+    # An "up" rule with the same selector as a "down" rule only announces the recovery, so it is dropped.
     outages = {rule.matchers for rule in rules if rule.meaning == "down"}
-    return [rule for rule in rules if rule.meaning != "up" or rule.matchers not in outages]  # not recovery notices
+    return [rule for rule in rules if rule.meaning != "up" or rule.matchers not in outages]
 
 
 def _parse(rule: Section) -> Rule | None:
@@ -79,7 +85,7 @@ def _matcher(name: str, operator: str, double_quoted: str, single_quoted: str) -
 
 
 def apply_rules(entry: Entry, rules: Sequence[Rule], labels: Labels, *, timeout: float, has_tls: bool) -> None:
-    """Give the entry the thresholds at which the first rule that applies to it would fire."""
+    """Give the entry the thresholds of the rules that select it. Of several, the one that fires soonest counts."""
 
     def limits(meaning: Meaning) -> list[float]:
         return [rule.seconds for rule in rules if rule.meaning == meaning and rule.selects(labels)]
@@ -92,5 +98,6 @@ def apply_rules(entry: Entry, rules: Sequence[Rule], labels: Labels, *, timeout:
         entry.notes.append("no imported alert rule covers it, so page_after has its default")
     if (slow := limits("slow")) and 0 < min(slow) < timeout:
         entry.settings["slow"] = duration_text(min(slow))
-    if has_tls and any(expiry := limits("certificate")):  # an alert on an expired one leaves the default
+    # A limit of 0 fires only once the certificate has expired. If there is no other, min_days keeps its default.
+    if has_tls and any(expiry := limits("certificate")):
         entry.checks[0]["min_days"] = certificate_days(max(expiry))

@@ -29,6 +29,7 @@ def translate_provider(destination: Destination, kind: str, section: Section) ->
         _compare_encryption(destination, section)
     if "apprise" in destination.notify:
         destination.notes.append("it needs the optional library Apprise: python -m pip install apprise")
+    # A URL moves to a secret file (url_file), unless it contains a variable. Then it stays under url.
     if "url" in destination.notify.get("apprise", ()) and _spells_out_a_secret(section):
         destination.notes.append("its URL has a variable, so its key stays in the file; make that one too")
 
@@ -56,6 +57,7 @@ def _quoted(section: Section, key: str) -> str:
 
 
 def _url_part(value: str, safe: str = "") -> str:
+    """Percent-encode a value, unless it has a variable. ``$${`` is the escaped form of a literal ``${``."""
     return value if has_variable(value) else quote(value.replace("$${", "${"), safe=safe)
 
 
@@ -96,6 +98,7 @@ def _telegram(section: Section, kind: str) -> Settings:
 
 
 def _ntfy(section: Section, kind: str) -> Settings:
+    # These are Apprise's names for ntfy's priorities 1 to 5.
     priority = ("min", "low", "default", "high", "max")[min(max(section.number("priority") or 3, 1), 5) - 1]
     query = f"mode=private&priority={priority}"
     login = ""
@@ -150,7 +153,7 @@ def _email(section: Section, kind: str) -> Settings:
     if security := section.text("security"):
         mail["security"] = security
     elif port == _SMTPS_PORT and is_loopback(section.text("host")):
-        mail["security"] = "tls"  # on this machine, the default is plain on every port
+        mail["security"] = "tls"  # by default, mail to this machine is not encrypted on any port
     return {"mail": mail}
 
 
@@ -161,7 +164,7 @@ def _compare_encryption(destination: Destination, section: Section) -> None:
         return
     if is_loopback(section.text("host")):
         destination.changes.append("mail to this machine is not encrypted; if it must be, set security: starttls")
-    elif port != _SUBMISSION_PORT or "password" not in section:  # a server that takes logins there has STARTTLS
+    elif port != _SUBMISSION_PORT or "password" not in section:  # a login on port 587 implies STARTTLS
         destination.changes.append("the mail server must now offer STARTTLS; until now, that was optional")
 
 

@@ -45,7 +45,11 @@ def relabel(labels: Labels, rules: Iterable[Section]) -> Labels | None:
 
 
 def _expand(template: str, match: re.Match[str]) -> str:
-    """Fill in ``$1`` and ``${name}``. A ``${NAME}`` that is no group stays, as a variable."""
+    """Replace ``$1`` and ``${name}`` by the groups of ``match``, and ``$$`` by ``$``.
+
+    An unknown group becomes empty, but an upper-case ``${NAME}`` stays, because it is taken for an environment
+    variable.
+    """
     groups = {"0": match[0], **{str(index): text for index, text in enumerate(match.groups(), 1)}, **match.groupdict()}
 
     def group(reference: re.Match[str]) -> str:

@@ -68,7 +68,7 @@ def _table(items: Sequence[Item]) -> Iterator[str]:
 
 
 def _notes(findings: Findings) -> Iterator[str]:
-    """Yield each note once, after the items that it concerns."""
+    """Yield each note once, prefixed with the names of the items that it concerns, and then the general notes."""
     labels: dict[str, list[str]] = {}
     for item in (*findings.entries, *findings.destinations):
         for note in () if item.omission else dict.fromkeys(item.notes):

@@ -14,12 +14,16 @@ _USER_INFO = re.compile(r"(?<=://)([^/@:?#]*)(?::([^/?#]*))?@")
 
 
 def secret_setting(key: str, value: str, name: str) -> Settings:
-    """Return ``key`` itself if its value comes from a variable, or else ``key_file`` with a file to write."""
+    """Return the setting for a secret: ``key`` if the value has a variable, or else ``<key>_file``.
+
+    ``name`` suggests the name of the file to write. No variables are filled into that file, so the escape ``$${`` is
+    turned back into ``${``.
+    """
     return {key: value} if has_variable(value) else {f"{key}_file": Secret(name, value.replace("$${", "${"))}
 
 
 def http_request(entry: Entry, method: str, url: str, headers: Mapping[str, str], body: str = "") -> Settings:
-    """Return a request in shorthand."""
+    """Return the settings of a request, such as ``{"get": url}``. Secret headers and passwords go into files."""
     target = without_login(url)
     check: Settings = {method.lower(): target} if method.lower() in METHOD_KEYS else {"url": target, "method": method}
     for name, value in headers.items():
@@ -101,7 +105,7 @@ def database_check(service: str, url: str) -> Settings:
 
 
 def heartbeat_settings(entry: Entry, token: str, interval: float, grace: float) -> Settings:
-    """Return a heartbeat. A variable replaces a token that is too short for a ping URL."""
+    """Return a heartbeat's settings. A variable replaces a token whose length or characters do not suit a ping URL."""
     if not re.fullmatch(r"[\w-]{16,128}|.*\$\{.*", token, re.ASCII):
         variable = re.sub(r"\W", "_", f"PING_TOKEN_{entry.service}").upper()
         entry.notes.append(f"a ping URL needs a long token of its own; set {variable} to `openssl rand -hex 16`")
@@ -114,11 +118,12 @@ def heartbeat_settings(entry: Entry, token: str, interval: float, grace: float) 
 def address_label(url: str) -> str:
     """Return a name for the target that holds no secret."""
     address = re.sub(r"^\w+://([^/]*@)?|[?#].*", "", url)
+    # Tokens in a path are masked only within a URL, so add a dummy scheme.
     return without_secrets(f"x://{address}").removeprefix("x://").rstrip("/")
 
 
 def with_scheme(target: str) -> str:
-    """Return ``target`` as a URL. A leading variable that is all of it, or precedes the path, holds the scheme."""
+    """Prefix ``http://`` unless ``target`` has a scheme. In ``${URL}`` or ``${URL}/path``, the variable has it."""
     has_scheme = re.match(r"(?i)[a-z][a-z0-9+.-]*://|\$\{[^}]*\}($|[/?])", target)
     return target if has_scheme else f"http://{target}"
 

@@ -31,6 +31,7 @@ def read_sources(named: Sequence[str], found: Sequence[str], files: Files, envir
     findings = Findings()
     nodes: list[Node] = []
     queue = list(dict.fromkeys((*named, *found)))
+    # The queue grows during the loop, as files refer to others.
     for file in queue:
         try:
             text = files.read(file)
@@ -57,7 +58,11 @@ def read_sources(named: Sequence[str], found: Sequence[str], files: Files, envir
 
 
 def _read_other(text: str, file: str, findings: Findings) -> list[Node]:
-    """Import a list of URLs, or say what else the file is. Return its mappings, which other files may need."""
+    """Read a file that the user named, but that belongs to no known tool.
+
+    A list of URLs is added to ``findings``. For YAML or JSON, the mappings are returned, because other files may need
+    them. Anything else raises ``ValueError``.
+    """
     kind = next((name for form, name in _OTHER_FORMATS.items() if re.match(form, text, re.MULTILINE)), "")
     if not kind and not file.endswith((".yaml", ".yml")):
         if entries := read_url_list(text, file):

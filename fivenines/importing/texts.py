@@ -11,14 +11,14 @@ from typing import Any
 from fivenines_core.io.quantities import parse_duration
 
 MAX_SERVICE_CHARS = 44
-"""Leaves room for the suffixes of the names of its checks and destinations."""
+"""The longest service name. It leaves room for the suffixes that name the service's checks and destinations."""
 ALL_STATUSES = range(100, 600)
 VARIABLE = re.compile(r"(?<!\$)\$\{([A-Za-z_]\w*)(?::-([^}]*))?\}")
 _GO_DURATION = re.compile(r"(?:(?:\d+\.?\d*|\.\d+)(?:ms|s|m|h))+")
 
 
 def service_name(text: str) -> str:
-    """Return a valid service name. A digest stands for letters that have no ASCII form, and for a long name's end."""
+    """Return a valid service name. If it is cut short or loses non-ASCII letters, a digest tells it from others."""
     letters = "".join(
         char for char in unicodedata.normalize("NFKD", text.casefold()) if not unicodedata.combining(char)
     )
@@ -39,7 +39,7 @@ def duration_text(seconds: float) -> str:
 
 
 def go_seconds(text: str) -> float | None:
-    """Return the seconds of a duration in Go's syntax, which has no days, or None if it is none."""
+    """Return the seconds of a duration in Go's syntax, which has no days, or None for any other text."""
     return parse_duration(re.sub(r"(?<![\d])\.", "0.", text)) if _GO_DURATION.fullmatch(text) else None
 
 
@@ -69,7 +69,10 @@ def status_setting(codes: Collection[int]) -> Any:
 
 
 def json_spellings(value: str) -> list[str]:
-    """Return the JSON values that equal ``value`` for a tool that compares them as text."""
+    """Return the values that equal ``value`` for a tool that compares JSON as text: ``1`` gives ``1`` and ``"1"``.
+
+    They are spelled for a condition under ``require``, where a plain word needs no quote marks.
+    """
     if re.fullmatch(r"true|false|\[\]|\{\}|-?(0|[1-9][0-9]*)(\.[0-9]*[1-9])?", value):
         return [value, f'"{value}"']
     if re.fullmatch(r"[A-Za-z][A-Za-z_]*", value) and value.lower() not in ("null", "none", "true", "false"):
@@ -93,7 +96,7 @@ def has_variable(text: str) -> bool:
 
 
 def scalars(value: Any, key: str = "") -> Iterator[tuple[str, Any]]:
-    """Yield each scalar in nested mappings and lists, after the nearest key above it."""
+    """Yield ``(key, scalar)`` for each scalar in nested mappings and lists, with the nearest key above it."""
     if isinstance(value, dict | list):
         for name, child in value.items() if isinstance(value, dict) else ((key, item) for item in value):
             yield from scalars(child, name)

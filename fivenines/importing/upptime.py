@@ -46,7 +46,7 @@ def import_upptime(nodes: Sequence[Node], environ: Mapping[str, str], findings: 
 
 
 def _with_variables(entry: Entry, site: Node) -> Node:
-    """Respell ``$NAME``, which Upptime fills from the repository's secrets."""
+    """Rewrite ``$NAME``, which Upptime fills from the repository's secrets, as ``${NAME}``. Escape a stray ``${``."""
 
     def respell(match: re.Match[str]) -> str:
         name = match[1] or match[2] or match[3]
@@ -61,7 +61,7 @@ def _with_variables(entry: Entry, site: Node) -> Node:
 
 
 def _interval(entry: Entry, schedule: str) -> float:
-    """Return the shortest time between two runs of a cron schedule."""
+    """Return the shortest time between two runs of a cron schedule, among 400 runs from a fixed date."""
     from cronsim import CronSim, CronSimError  # noqa: PLC0415 -- other commands do not need it
 
     try:
@@ -85,6 +85,7 @@ def _site(entry: Entry, site: Section) -> None:
     if entry.name != entry.service:
         entry.settings["title"] = entry.name
     site.ignore(*_UNRELATED_KEYS)
+    # Upptime does not probe a hosted site itself, but leaves that to the Globalping service.
     hosted = site.text("type") == "globalping"
     if hosted:
         entry.notes.append("it is probed from your canaries, not from Globalping's locations")

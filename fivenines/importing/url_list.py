@@ -12,10 +12,11 @@ from fivenines.importing.requests import address_label, database_check, http_req
 from fivenines.importing.texts import literal, service_name
 
 _URL_HEADINGS = (r"(\w+[ _-]?)?ur[li]s?(\W.*)?", r"(web ?)?(site|address|link|target|endpoint|host|hostname|domain)s?")
-"""The likelier comes first."""
+"""Patterns for the heading of the column of URLs. A column that matches the first pattern is preferred."""
 _NAME_HEADING = re.compile(r"(\w+[ _-])?name|title|service|site|monitor")
 _URL = re.compile(r"""(?i)\b[a-z][a-z0-9+]{1,15}://[^\s<>"“”]+""")
 _HOST = re.compile(r"(([\w-]+\.)+[^\W\d_][\w-]+|\d+(\.\d+){3}|localhost)(:\d+)?([/?]\S*)?")
+# These characters are stripped from both ends of an address or a name.
 _DECORATION = " \t\"'“”\u2018\u2019`<>,;|"
 
 
@@ -30,17 +31,20 @@ class _Row(NamedTuple):
 
 def read_url_list(text: str, file: str) -> list[Entry]:
     """Return an entry for each row, or none if the text is no such list. Raises ``ValueError``."""
+    # Remove zero-width spaces, byte order marks and the DOS end-of-file mark.
     text = re.sub(r"[\u200b\ufeff\x1a]", "", re.sub(r"\r\n?", "\n", text))
     try:
         tables = [_cells(text, delimiter) for delimiter in ",;\t|"]
     except csv.Error as error:
         raise ValueError(f"{file} is not a list of URLs: {error}") from error
+    # The delimiter is taken to be the one that splits the most rows.
     table = max(tables, key=lambda lines: sum(len(cells) > 1 for cells in lines.values()))
     rows = list(_below_heading(table))
     if not rows:
         if not file.lower().endswith((".csv", ".tsv")):  # a comma may be part of a URL
             table = _cells(re.sub(r'[,;|](?= |"|\w+://)', "\t", text), "\t")
         rows = list(_without_heading(table))
+        # If fewer than half of the rows have an address, this is some other text.
         if sum(bool(row.address) for row in rows) * 2 < len(rows):
             return []
     return [_entry(row, file) for row in rows]
@@ -48,6 +52,7 @@ def read_url_list(text: str, file: str) -> list[Entry]:
 
 def _cells(text: str, delimiter: str) -> dict[int, list[str]]:
     """Return the cells of each row by its line, without empty rows and comments."""
+    # Markdown fences and Excel's "sep=" line go too. A # directly before a delimiter is a heading, not a comment.
     text = re.sub(r"(?m)^[ \t]*(#(?![,;\t])|//|```|sep=).*", "", text)
     reader = csv.reader(io.StringIO(text), delimiter=delimiter, skipinitialspace=True)
     rows = ((reader.line_num, row) for row in reader if re.search(r"\w", "".join(row)))
@@ -55,7 +60,7 @@ def _cells(text: str, delimiter: str) -> dict[int, list[str]]:
 
 
 def _below_heading(table: dict[int, list[str]]) -> Iterator[_Row]:
-    """Yield the rows, if one before the first address names the column of URLs."""
+    """Yield the rows below the heading, or nothing without one. The heading must come before the first address."""
     headings: list[str] = []
     column, has_begun = 0, False
     for line, cells in table.items():
@@ -76,6 +81,7 @@ def _without_heading(table: dict[int, list[str]]) -> Iterator[_Row]:
     """Yield every address. The first other text in its row is its name."""
     for line, cells in table.items():
         plain = [re.sub(r"\[(.*?)\]\((\S+)\)", r"\1 \2", cell) for cell in cells]  # a link in Markdown
+        # Remove a list's bullet or number, and a trailing comment.
         plain = [re.sub(r"^([-*•]|\d+[.)])\s+|\s+#\s.*", "", cell).strip(_DECORATION) for cell in plain]
         addresses = _URL.findall(" ".join(plain)) or list(filter(_HOST.fullmatch, plain))
         texts = (_URL.sub("", cell).strip(_DECORATION + ":-") for cell in plain if cell not in addresses)
@@ -111,6 +117,7 @@ def _entry(row: _Row, file: str) -> Entry:
             entry.checks = [http_request(entry, "GET", url, {}) | {"follow": True}]
             entry.notes.append("redirects are followed, and the last status must be 200")
         else:
+            # This suits any other scheme too: it only moves a password from the URL into a file.
             entry.checks = [database_check(entry.service, url)]
         entry.changes += [f"the column {heading} is not imported" for heading in others]
     return entry

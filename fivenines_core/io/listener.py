@@ -26,8 +26,8 @@ from fivenines_core.model.listening import ListenAddress
 logger = logging.getLogger("fivenines")
 
 SERVING_PATH = "/healthz"
-"""Every listener responds here with 200, for orchestrators. A component is needed most when its peers, its disk or the
-monitored services fail, so none of these may take it out of service."""
+"""Every listener responds here with 200, for the health checks of orchestrators such as Kubernetes. The response does
+not depend on the component's peers, its disk or the monitored services, because it is needed most when those fail."""
 KEEPALIVE_SECONDS = 75.0
 LONG_READ_SECONDS = 1.0
 """A GET or HEAD that takes longer is a long poll or has a slow client. It may be evicted if no connection is idle."""
@@ -58,6 +58,7 @@ class ListenerOptions:
     decompress: bool = True
     """False if the handlers decompress request bodies themselves."""
     cancel_on_hangup: bool = False
+    """True if a handler is cancelled when its client disconnects."""
     on_dropped: Callable[[str], None] = lambda _reason: None
     """Called with the reason when a connection is closed as ``idle`` or refused as ``too_many``."""
     on_response: Callable[[web.BaseRequest, int], None] = lambda _request, _status: None
@@ -121,7 +122,7 @@ async def _report_serving(request: web.Request, handler: Handler) -> web.StreamR
     if request.path != SERVING_PATH or request.method not in READ_METHODS:
         return await handler(request)
     response = json_response({"serving": True})
-    response.force_close()  # a client without a token holds no connection
+    response.force_close()  # this path needs no token, so it must not let a client keep a connection open
     return response
 
 
@@ -156,6 +157,7 @@ class _Connection(web.RequestHandler):
         if self._head_bytes > ALL_HEADERS_BYTES_MAX:
             self.drop()
             return
+        # Bytes that arrive while no body is outstanding belong to the next request's headers.
         if self._latest_body is None or self._latest_body.is_eof():
             self._head_bytes += len(data)
         super().data_received(data)
@@ -180,6 +182,7 @@ class _Connection(web.RequestHandler):
         self._listener.connections.discard(self)
         super().connection_lost(exc)
 
+    # aiohttp calls this after every response.
     def log_access(self, request: web.BaseRequest, response: web.StreamResponse, time: float | None) -> None:  # noqa: ARG002
         self._listener.options.on_response(request, response.status)
 
@@ -253,6 +256,7 @@ class _Listener:
     def _evict_connection(self) -> bool:
         """Close the connection that has waited longest for its client. Return False if none can be closed."""
         long_ago = self.loop.time() - LONG_READ_SECONDS
+        # Prefer connections that are idle or still sending a body. Without any, take a long-running GET or HEAD.
         evictable = [
             connection
             for connection in self.connections
@@ -270,7 +274,7 @@ class _Listener:
         return bool(evictable)
 
     def sweep(self) -> None:
-        """Close the connections that have been idle for too long, and run again when the next one can be."""
+        """Close the connections that have been idle for too long, and schedule the next sweep."""
         now, next_in = self.loop.time(), min(self.options.request_seconds, KEEPALIVE_SECONDS)
         for connection in [connection for connection in self.connections if connection.request is None]:
             if (remaining := connection.since + connection.idle_seconds - now) < 0:
@@ -295,6 +299,7 @@ class _Listener:
 
     @web.middleware
     async def _track(self, request: web.Request, handler: Handler) -> web.StreamResponse:
+        """Mark the connection as busy during a request, and turn :class:`RequestRejected` into its response."""
         connection = cast("_Connection", request.protocol)
         connection.begin(request)
         try:

@@ -27,7 +27,7 @@ class BackgroundWriter(io.RawIOBase):
     """A binary stream that passes its bytes to ``send`` in a thread of its own.
 
     ``send`` works like ``os.write``: it may block, write only a part, or raise ``OSError``. Lines that it refuses are
-    dropped, and so are the oldest beyond ``BACKLOG_BYTES``. The next output begins with their number.
+    dropped, and so are the oldest beyond ``BACKLOG_BYTES``. The next output first says how many were lost.
     """
 
     name = "<output>"
@@ -52,10 +52,12 @@ class BackgroundWriter(io.RawIOBase):
         with self._changed:
             self._backlog += data
             if (excess := len(self._backlog) - BACKLOG_BYTES) > 0:
+                # Drop up to the end of a line, or everything if no line ends after the excess.
                 end = self._backlog.find(b"\n", excess - 1) + 1 or len(self._backlog)
                 self._lost_lines += self._backlog.count(b"\n", 0, end)
                 del self._backlog[:end]
-            if not self._has_thread:  # not earlier, because the heap is tuned before the first thread starts
+            # The thread starts only now, because the process must configure malloc before its first thread starts.
+            if not self._has_thread:
                 with contextlib.suppress(RuntimeError):  # out of threads: the next write tries again
                     threading.Thread(target=self._run, name="output", daemon=True).start()
                     self._has_thread = True
@@ -68,7 +70,8 @@ class BackgroundWriter(io.RawIOBase):
             return self._changed.wait_for(lambda: not self._backlog and not self._is_sending, seconds)
 
     def _run(self) -> None:
-        signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGTTOU})  # under `stty tostop`, it stops a background job
+        # Under `stty tostop`, SIGTTOU would stop the whole process when it writes to the terminal from the background.
+        signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGTTOU})
         while True:
             with self._changed:
                 self._changed.wait_for(lambda: self._backlog)
@@ -128,7 +131,8 @@ def text_stream(writer: BackgroundWriter, encoding: str = "utf-8") -> io.TextIOW
 def make_output_optional() -> None:
     """Put ``sys.stdout`` and ``sys.stderr`` on background writers for the rest of the process's life.
 
-    A long-running command calls this before it prints anything or loads a check. Replaced streams are left alone.
+    A long-running command calls this before it prints anything or loads a check. A stream that other code has
+    already replaced is left alone.
     """
     writers: dict[tuple[int, int], DescriptorWriter] = {}
     for name in ("stdout", "stderr"):
@@ -141,7 +145,8 @@ def make_output_optional() -> None:
             file = (status.st_dev, status.st_ino)  # one writer for each file keeps the two streams' lines in order
             writers[file] = writers.get(file) or DescriptorWriter(stream.fileno())
             setattr(sys, name, text_stream(writers[file], stream.encoding))
-            atexit.register(getattr(sys, name).flush)  # an unfinished line; this runs before _finish_output
+            # Flush an unfinished last line. Exit handlers run in reverse order, so this precedes _finish_output.
+            atexit.register(getattr(sys, name).flush)
             os.register_at_fork(after_in_child=partial(setattr, sys, name, stream))  # a fork has no writing thread
 
 
@@ -154,5 +159,6 @@ def is_behind(stream: IO[str]) -> bool:
 @atexit.register
 def _finish_output() -> None:
     deadline = time.monotonic() + EXIT_SECONDS
-    for writer in reversed(_writers):  # a log reports its own failure on standard error
+    # Wait for the oldest writers last: a log file's writer, created later, reports its failures on standard error.
+    for writer in reversed(_writers):
         writer.wait_until_idle(deadline - time.monotonic())

@@ -37,7 +37,7 @@ class SchemaShape:
 
     ``setting`` is the nearest enclosing key that the schema names. For a duration, ``per_second`` is the number of the
     setting's units in a second (1000 for ``_ms``); otherwise it is None. If only certain texts are allowed, ``words``
-    has them by their lower case.
+    maps the lower-case form of each to its proper spelling.
     """
 
     def __init__(self, choices: Iterable[_Choice] = (), definitions: Schema | None = None, setting: str = "") -> None:
@@ -51,6 +51,7 @@ class SchemaShape:
         self.is_ratio = any(map(is_ratio, schemas))
         texts = [schema for schema in schemas if schema.get("type") == "string"]
         words = [word for schema in texts for word in schema.get("enum", [schema.get("const")])]
+        # An alternative that allows any text has put None into ``words``.
         self.words: dict[str, str] = {word.lower(): word for word in words} if all(words) else {}
 
     def _flatten(self, choice: _Choice) -> Iterator[_Choice]:
@@ -86,7 +87,10 @@ class SchemaShape:
         return self._children[name]
 
     def _choices_below(self, name: str | None) -> list[_Choice]:
-        """Return the alternatives for a key ("" for any other) or a list entry. Without a schema, they keep the marks."""
+        """Return the alternatives for the key ``name``, for any unnamed key (""), or for a list entry (None).
+
+        If the schema does not describe that position, they allow anything, but still inherit the marks from above.
+        """
         other = "items" if name is None else "additionalProperties"
         described = [
             _Choice(below, marks)

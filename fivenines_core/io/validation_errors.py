@@ -66,10 +66,9 @@ def format_error_list(lines: Iterable[str]) -> str:
 
 def explain_errors(errors: Sequence[Mapping[str, Any]], tree: Node, shape: SchemaShape) -> str:
     """Return one line for each of pydantic's ``errors`` about the values in ``tree``."""
+    # Skip the error about a list that is too short only because its entries are invalid.
     parent_locations = {error["loc"][:length] for error in errors for length in range(len(error["loc"]))}
-    relevant = (
-        error for error in errors if error["type"] != "too_short" or error["loc"] not in parent_locations
-    )  # skip lists that are too short only because their entries are invalid
+    relevant = (error for error in errors if error["type"] != "too_short" or error["loc"] not in parent_locations)
     return format_error_list(_format_error(error, tree, shape) for error in relevant)
 
 
@@ -115,6 +114,7 @@ def _format_error(error: Mapping[str, Any], tree: Node, shape: SchemaShape) -> s
 
 def _unknown_key_message(location: KeyPath, value: Node, parent: SchemaShape) -> str:
     key = str(location[-1])
+    # The location is services.NAME.KEY. The schema knows the key, but only for a service written as a single check.
     if location[:1] == ("services",) and len(location) == 3 and key in parent.keys:
         return "this is a setting of one check; move it into an entry of checks"
     if location[:1] == ("services",) and re.fullmatch("(?i)(en|dis)abled?|paused?|active|skip", key):
@@ -128,7 +128,11 @@ def _unknown_key_message(location: KeyPath, value: Node, parent: SchemaShape) ->
 
 
 def _with_variables_as_written(message: str, node: Node) -> str:
-    """Put ``${NAME}`` where the message repeats a variable's value, and name the variables of a single value."""
+    """Put ``${NAME}`` where the message repeats a variable's value, which may be secret.
+
+    If ``node`` is a scalar, also name its variables. If it is a mapping or a list, very short values are left alone,
+    because they may occur in the message by chance.
+    """
     filled = {name: value for _, leaf in node.leaves() for name, value in (leaf.filled or {}).items() if value}
     for name, value in sorted(filled.items(), key=lambda item: -len(item[1])):
         if node.filled or len(value) >= MIN_EMBEDDED_CHARS:
@@ -157,6 +161,7 @@ def _error_message(error: Mapping[str, Any], shape: SchemaShape) -> str:
 
 
 def _describe_pattern(pattern: str) -> str:
+    """Put a pattern for names, such as ``^[a-z0-9][a-z0-9-]{0,63}$``, into words. Quote an unknown pattern."""
     name = re.fullmatch(r"\^(\[[\w-]+\])?\[(A-Z)?a-z0-9([._-]+)\](?:\*|\{\d+,(\d+)\})\$", pattern)
     if not name:
         return _PATTERNS.get(pattern, f"write a text like /{pattern}/")
@@ -169,6 +174,7 @@ def _describe_pattern(pattern: str) -> str:
 @lru_cache(maxsize=256)
 def _suggest_key(key: str, keys: frozenset[str]) -> str:
     known, lowered = sorted(keys - {key}), key.lower()
+    # First look for a key whose last word was left out, as in "deadline" for "deadline_seconds".
     close = [candidate for candidate in known if candidate.rpartition("_")[0] == lowered]
     close += [
         candidate for candidate in _KEYS_OF_OTHER_TOOLS.get(lowered.removesuffix("_seconds"), ()) if candidate in known

@@ -9,17 +9,21 @@ from fivenines_core.model.masking import SECRET_NAME, Secret
 from fivenines_core.model.settings import Holds
 
 _POSSIBLE_SECRET = re.compile(r"(?is).{8,}|(?=.*[a-z])(?=.*\d).{3,}")
-"""Such a value is masked everywhere, whatever its name. Another, such as ``prod`` or ``200``, only in its own URL."""
+"""Matches a value that is taken for a secret whatever its name: it is long, or it mixes letters and digits.
+
+Values such as ``prod`` and ``200`` do not match, because masking them everywhere would garble other text.
+"""
 _ABBREVIATED_NAME = re.compile(r"(?i)(^|_)(pw|pin|otp)($|_)")
 _URL = re.compile(r"\w+://(?:(?P<login>[^/?#]*)@)?(?P<host>[^/?#]*)(?P<path>[^?#]*)\??(?P<query>.*)", re.DOTALL)
 
 
 def secrets_of(use: Use, text: str) -> Iterator[Secret]:
-    """Yield the secrets among the value of ``use``, which is part of the setting ``text``."""
+    """Yield the secrets in the value of one variable. ``text`` is the whole setting, with that value filled in."""
     if not use.value or use.shape.is_public:
         return
     is_all_secret = not use.shape.marks.isdisjoint({Holds.SECRET, Holds.SECRET_URL})
-    names = (use.name, *[key for key in use.path if isinstance(key, str)][-1:])  # users name headers and fields
+    # The nearest key can reveal a secret as well as the variable's name can, as with a header called X-Api-Key.
+    names = (use.name, *[key for key in use.path if isinstance(key, str)][-1:])
     is_named = any(SECRET_NAME.search(name) or _ABBREVIATED_NAME.search(name) for name in names)
     is_secret = is_named or bool(_POSSIBLE_SECRET.fullmatch(use.value))
     url = _URL.fullmatch(text)
@@ -45,6 +49,8 @@ def _url_secrets(url: re.Match[str], use: Use, *, is_secret: bool) -> Iterator[S
         elif part == "host":
             yield from (Secret(re.sub(r":\d+$", "", value)),) if "secret" in use.name.lower() else ()
         else:
+            # A piece of a path or query is masked only where it follows the same host and path. If it is the variable's
+            # whole value and looks secret, it is masked everywhere.
             before = url.string[url.start("host") : begin] + "/" * value.startswith("/")
             yield Secret(value.removeprefix("/"), after=before)
             if is_secret and value == use.value and not value.startswith("/"):

@@ -21,7 +21,11 @@ _BEFORE_PARAMETER = re.compile(r"(?:\w+://|/)[^\s?]*\?(?:\S*&)?[^\s=&]+=")
 
 @dataclass(frozen=True, slots=True)
 class Use:
-    """One use of a variable. ``value`` is the text that was filled in, after the text ``before``."""
+    """One use of a variable, in the scalar ``node`` at the keys ``path``.
+
+    ``shape`` is what the schema allows there. ``value`` is the text that was filled in, and ``before`` is the part of
+    the scalar that precedes it.
+    """
 
     name: str
     path: KeyPath
@@ -81,6 +85,7 @@ def _fill_text(
         text += written[position : match.start()]
         name, position = match["name"], match.end()
         if name is None:
+            # This is the escape $${, or a ${ that begins no valid reference.
             text += "${"
         elif match["default"] is not None and not environ.get(name):
             text += match["default"]
@@ -96,6 +101,7 @@ def _fill_text(
             text += stand_in(use)
     variables.warnings += [node.message(path, warning) for warning in _warnings(written, shape, environ)]
     result = replace(node, value=text + written[position:], filled=filled if "${" in written else None)
+    # A variable that is empty or says "null" gives a text, not YAML's null, so treat the scalar as quoted.
     return replace(result, plain=False) if filled and result.is_null else result
 
 
@@ -120,9 +126,11 @@ def _warnings(written: str, shape: SchemaShape, environ: Mapping[str, str]) -> l
             warnings.append(f"{name} is not set, so {match[0]} stays as written; set it, or write ${match[0]}")
         elif environ.get(name) == "":
             warnings.append(f"{name} is set but empty; if that is meant, write ${{{name}:-}}")
+    # Warn about $NAME without braces. In the middle of a word, it counts only if such a variable is set.
     for match in () if is_command else re.finditer(r"(\w)?(?<!\$)\$([A-Z][A-Z0-9_]{2,})\b", written):
         if match[2] in environ or not match[1]:
-            name = match[2] if match[2] in environ or "_" in match[2] else "NAME"  # it may be a password
+            # Repeat the name only if it looks like a variable's. Otherwise it may be part of a password.
+            name = match[2] if match[2] in environ or "_" in match[2] else "NAME"
             warnings.append(f"${name} stays as written; for the variable, write ${{{name}}}")
     return warnings
 

@@ -23,9 +23,8 @@ _OTHER_TAGS = {"int", "float", "bool", "null", "map", "seq"}
 
 def parse_documents(text: str, file: str) -> list[Node]:
     """Parse ``text`` and return its non-empty documents. Raises :class:`FileError`."""
-    text = re.sub(r"(?m)^\ufeff", "", text).rstrip(
-        "\x1a"
-    )  # byte order marks of concatenated files; the DOS end-of-file mark
+    # Remove byte order marks, which concatenated files have in the middle too, and the DOS end-of-file mark.
+    text = re.sub(r"(?m)^\ufeff", "", text).rstrip("\x1a")
     if control := yaml.reader.Reader.NON_PRINTABLE.search(text):
         line = text.count("\n", 0, control.start()) + 1
         raise FileError(file, line, f"not YAML: the control character U+{ord(control[0]):04X}; remove it")
@@ -54,6 +53,7 @@ def _normalize_spaces(text: str) -> str:
     if not _UNICODE_SPACE.search(text):
         return text
     text = re.sub(r"(?m)^\s+", lambda indent: _UNICODE_SPACE.sub(" ", indent[0]), text)
+    # Replace them all so that the text can be scanned, then put the original text of each scalar back.
     plain = list(_UNICODE_SPACE.sub(" ", text))
     for token in yaml.scan("".join(plain), _FAST_LOADER):
         if isinstance(token, yaml.ScalarToken):
@@ -92,6 +92,7 @@ class _Composer:
         self._lines = text.splitlines()
         self._file = file
         self._anchors: dict[str, Node] = {}
+        # The total size that aliases may add. Without a limit, nested aliases can expand a small file exponentially.
         self._alias_budget = 100_000 + len(text)
 
     def documents(self) -> list[Node]:
@@ -108,7 +109,9 @@ class _Composer:
         if tag and tag not in _TEXT_TAGS | _OTHER_TAGS:
             raise node.error("not YAML that fivenines reads: a tag", "put a value that begins with ! in quotes")
         if isinstance(event, yaml.ScalarEvent):
+            # For the alias budget, each 100 characters count as one more node.
             node.value, node.size = event.value, 1 + len(event.value) // 100
+            # A plain scalar may later be read as a number or a flag. Its tag decides that, or else the lack of quotes.
             node.plain = tag in _OTHER_TAGS if tag else not event.style
             node.unfolded = self._unfold(event)
             if node.plain and re.fullmatch("[“„‘].*[”“’]", event.value):

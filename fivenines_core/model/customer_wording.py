@@ -1,4 +1,8 @@
-"""Word the list of customers the same way in the console and the terminal (pure)."""
+"""Word the list of customers the same way in the console and the terminal (pure).
+
+A *row* is one customer in one period of their contract (SLA). It has a *line* of figures for each service, or part of
+one, that the contract covers. Its state is that of the period's report, and is ``running`` until that can be sent.
+"""
 
 from collections import Counter
 from collections.abc import Sequence
@@ -44,7 +48,10 @@ def state(row: CustomerRow) -> str:
 
 
 def lacks_data(row: CustomerRow, line: CustomerLine) -> bool:
-    """Return whether too little was watched. For most of a running period, that is to be expected."""
+    """Return whether a line has too little data for a verdict.
+
+    Much of a running period may still lie ahead, so there it is enough to have any uptime figure.
+    """
     if line.lacks_requests:
         return True
     if row.state == "running":
@@ -105,7 +112,10 @@ def summary(rows: Sequence[CustomerRow]) -> str:
 
 
 def _sending_progress(rows: Sequence[CustomerRow]) -> str:
-    """Return a further sentence once sending has begun. The first rows may look sent while a quota holds the rest."""
+    """Return a sentence that counts the reports by state, or "" if sending has not begun.
+
+    The top of a long list can mislead: its reports may be sent while a mail quota holds back the rest.
+    """
     states = Counter(row.state for row in rows)
     counts = [f"{states[name]:,} {words}" for name, words in _PROGRESS.items() if states[name]]
     return f" Reports: {', '.join(counts)}." if counts else ""

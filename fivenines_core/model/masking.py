@@ -22,7 +22,8 @@ SECRET_NAME = re.compile(r"(?i)key|token|secret|pass|pwd|auth|sig|cookie|session
 """Matches part of the name of a header, parameter or field whose value is secret."""
 
 _LONG_WORD = re.compile(r"(?<![!#-~])[!#-~]{500,}")
-"""Such a string is unreadable, and slow to search."""
+"""500 or more ASCII characters without a space or ``"``. They are cut out, being unreadable and slow to search."""
+# The three alternatives are a login after ://, user:password@ without a scheme, and a password that contains spaces.
 _LOGIN = re.compile(
     r"""
       (?<=://)(?!(?:[\w-]+(?:\.[\w-]+)+|localhost)(?::\d+)?/)\S{1,500}@  # an @ after a host name is part of the path
@@ -33,6 +34,7 @@ _LOGIN = re.compile(
 )
 _QUERY = re.compile(r"""(://(?:(?!://)[^\s'"?])*\?)[^\s'"]+|([?#])[\w-]+=[^\s'"]+""")
 _URL_PATH = re.compile(r"://[^\s/'\"]*(/[^\s\"]*)")
+# Matches "password": "value", token=value and Bearer value. The one group that matches holds the value.
 _ASSIGNED = re.compile(
     r"""(?ix) (?:passw(?:or)?d|pwd|secret|token|api[_-]?key|authorization|cookie)
     (?: ["']\s*[:=]\s*(?:"((?:[^"\\]|\\.)+)|'([^']+)) | =["']?([^\s&;,"']+) )

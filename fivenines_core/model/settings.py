@@ -2,7 +2,8 @@
 
 A mark is written as ``Annotated[str, Holds.SECRET]``. It covers everything below the setting, unless a nearer mark of
 the same class replaces it. :func:`walk` finds the marks of a validated model, and ``SchemaShape`` those of a file that
-has only been parsed. Backup, masking, ``config check``, reload and joined canaries ask nothing else.
+has only been parsed. Backup, masking, ``config check`` and reload find the settings that concern them by these marks.
+So does the code that sends settings to *joined* canaries, which run on other machines.
 """
 
 from collections.abc import Iterator, Mapping
@@ -46,6 +47,7 @@ class Holds(Mark):
     FIELDS = auto()
     """A document, a form or an environment, whose keys the user chooses."""
     BODY = auto()
+    """Text that a check sends to the probed service."""
     COMMAND = auto()
     EXPECTATION = auto()
     """Text that is compared with the response, and never sent."""
@@ -74,7 +76,7 @@ class File(Mark):
     LOCATION_TOKENS = auto()
     """The path is a folder, in which each file holds the token of a location."""
     MENTIONED = auto()
-    """The setting is a text, such as a command, and those of its words that name a file count."""
+    """The setting is a text, such as a command, in which some words may be the names of files."""
     NONE = auto()
     """The path is a folder, a socket or a log, and so no part of the configuration."""
 
@@ -113,13 +115,16 @@ class Reload(Mark):
     """The effect of a reload on a changed setting."""
 
     REFUSED = auto()
-    """Stored data depends on it, or restarting its component would be an outage."""
+    """The change is refused: stored data depends on the setting, or restarting its component would be an outage."""
     RESTARTS_CANARY = auto()
-    """It belongs to a canary's hosts, links or servers. Its other settings change in place."""
+    """The canary restarts, because this sets up its hosts, links or servers. Its other settings change in place."""
 
 
 class SentWith(Mark):
-    """The targets with which a joined canary gets a setting of ``canary``. Without this mark, it keeps its own."""
+    """Marks a setting of ``canary`` that is sent to joined canaries. Without this mark, each keeps its own value.
+
+    The setting is sent along with targets of any kind (``ANY``), or only with DynamoDB endpoints (``DYNAMODB``).
+    """
 
     ANY = "general"
     DYNAMODB = "dynamodb"
@@ -130,6 +135,7 @@ class Inherited(Mark):
 
     IF_EMPTY = auto()
     IF_NOT_WRITTEN = auto()
+    """Only if the check lacks the key. Unlike with ``IF_EMPTY``, an explicit false or null is kept."""
 
 
 Public = Annotated[str, Holds.PUBLIC]
@@ -158,7 +164,7 @@ class Setting(NamedTuple):
 
     @property
     def file(self) -> Path | None:
-        """The file, or the folder of tokens, that it names and that the user supplies."""
+        """The path, if the setting names a file or a folder of tokens that the user supplies; otherwise None."""
         return self.value if isinstance(self.value, Path) and File.NONE not in self.marks else None
 
 

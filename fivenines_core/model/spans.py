@@ -28,12 +28,12 @@ class Stretch(NamedTuple):
 
     @property
     def seconds(self) -> float:
-        """The downtime."""
+        """The downtime, weighted by the share: a minute in which half of the requests failed counts as 30 s."""
         return (self.end - self.start) * self.share
 
 
 def whole_second(at: float) -> float:
-    """Round a time to the second. Successes carry only their second, so downtime is no more exact than that."""
+    """Round a time to the second. Successes are recorded by the second, so downtime is no more exact than that."""
     return float(round(at))
 
 
@@ -98,7 +98,10 @@ def stretches_between(stretches: Sequence[Stretch], start: float, end: float) ->
 
 
 def added_up(stretches: Iterable[Stretch]) -> list[Stretch]:
-    """Add the shares of stretches, in any order, that are about different requests."""
+    """Combine stretches, in any order, by adding their shares where they overlap, up to 1.
+
+    They must be about different requests. If they may count the same failures, use :func:`worst_of`.
+    """
     changes: defaultdict[float, float] = defaultdict(float)
     for start, end, share in stretches:
         changes[start] += share

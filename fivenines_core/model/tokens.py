@@ -25,6 +25,7 @@ _FORMATS = re.compile(
     """,
     re.ASCII | re.VERBOSE,
 )
+# _RUN and _BASE64 find the candidates for the test of randomness. A run may have +, / and = in percent-encoded form.
 _RUN = re.compile(r"(?:[\w+-]|%(?:2[BFbf]|3[Dd])){10,}={0,2}", re.ASCII)
 _BASE64 = re.compile(r"(?<![\w+/.:-])[A-Za-z0-9+][A-Za-z0-9+/]{31,}={0,2}", re.ASCII)
 _CHUNK = re.compile(r"[A-Za-z0-9]+")
@@ -56,6 +57,7 @@ def _are_random(chunks: list[str]) -> bool:
     mixed = [pieces for chunk in chunks if len(pieces := _PIECE.findall(chunk)) > 1 or len(chunk) >= 20]
     switches = sum(len(pieces) - 1 for pieces in mixed)
     noise = sum(len(piece) for pieces in mixed for piece in pieces if not _WORD.fullmatch(piece.lower())) / len(text)
+    # A short text, or one with separators as in a slug, needs stronger evidence than one long chunk.
     if len(text) < MIN_RANDOM_CHARS:
         has_all_kinds = all(any(map(is_kind, text)) for is_kind in (str.isupper, str.islower, str.isdigit))
         return has_all_kinds and switches >= 4 and noise >= 0.7

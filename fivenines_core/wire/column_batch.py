@@ -164,7 +164,10 @@ class Texts:
 
 @dataclass(frozen=True, slots=True)
 class Frame:
-    """A decoded frame: its header, its arrays as views of the received bytes, and the offset of the next frame."""
+    """A decoded frame. Its arrays may be views of the received bytes, and ``end`` is the offset of the next frame.
+
+    A :class:`Names` frame has ``numbers`` and ``columns``. The other kinds have only ``increments``.
+    """
 
     header: Header
     numbers: Numbers
@@ -179,6 +182,8 @@ class Frame:
 def encode(header: Header, arrays: Sequence[NDArray[Any] | bytes]) -> bytes:
     """Encode a frame from ``header`` and its arrays, which must be in the order that the header describes."""
     body = _ENCODER.encode(header)
+    # The first part is a placeholder for the prefix, which needs the total length. ``-n % 8`` pads n to a multiple of
+    # 8.
     parts: list[bytes | memoryview] = [b"", body, bytes(-len(body) % 8)]
     for array in arrays:
         data = array if isinstance(array, bytes) else np.ascontiguousarray(array).data.cast("B")

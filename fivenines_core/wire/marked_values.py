@@ -1,4 +1,8 @@
-"""Change the marked values in decoded JSON or msgpack, guided by the type that the data was encoded from (pure)."""
+"""Change the marked values in decoded JSON or msgpack, guided by the type that the data was encoded from (pure).
+
+A *mark* is an annotation that says what a value means, such as a timestamp or a service's name (``marks.py``). With it,
+all stored times can be moved after the clock was set back, and all stored names changed after a service was renamed.
+"""
 
 from collections.abc import Callable, Mapping
 from functools import cache
@@ -23,6 +27,7 @@ def change_marked(data: Any, data_type: Any, changes: Changes) -> Any:
         change = changes.get(arguments[1])
         return change(data) if change else data
     if origin in (Union, UnionType):
+        # A union is taken to be ``X | None``: only its first type other than None is followed.
         present_type = next(each for each in arguments if each is not NoneType)
         return change_marked(data, present_type, changes)
     if origin is dict:
@@ -35,6 +40,7 @@ def change_marked(data: Any, data_type: Any, changes: Changes) -> Any:
         return [change_marked(item, arguments[0], changes) for item in data]
     if origin is tuple:
         return _change_row(data, arguments, changes)
+    # What remains is a record, stored as a mapping or as a list, or else a scalar without a mark.
     if origin is None and isinstance(data, dict):
         field_types = stored_fields(data_type)
         return {name: change_marked(value, field_types.get(name, Any), changes) for name, value in data.items()}

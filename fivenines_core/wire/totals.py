@@ -40,7 +40,8 @@ class TotalKey(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=
 
     ``vantage`` says who counted: a canary, a customer's client or a server. ``at_node`` means that a storage node
     counted. ``recused`` means that the counting host had marked its results as untrusted. ``excluded`` means that an
-    operator removed the counts from the statistics.
+    operator removed the counts from the statistics. ``level`` says what was counted, such as single attempts or whole
+    calls with their retries.
     """
 
     vantage: Vantage
@@ -151,6 +152,7 @@ def sum_rows(kind: str, rows: Iterable[IntervalRow]) -> Totals:
         key = key_of(kind, row.series, recused=row.recused, excluded=row.excluded)
         outcomes = (row.counts.get(outcome, 0) for outcome in OUTCOMES)
         latency = row.latency or (0,) * BUCKETS
+        # The slice drops the latency buckets for the kinds that have only outcomes.
         counts = latency if kind == "latency" else (*outcomes, *latency)[: len(KINDS[kind])]
         records.append((keys.setdefault(key, len(keys)), row.start, row.version, *counts))
     if not records:
@@ -191,10 +193,10 @@ def sort_order(key: Ints, start: Ints) -> Ints:
 
 
 def sum_groups(counts: Ints, order: Ints, group_starts: Ints) -> Ints:
-    """Reorder the columns of ``counts`` by ``order``, and sum each group that begins at one of ``group_starts``.
+    """Reorder each counter's values by ``order``, and sum each group that begins at one of ``group_starts``.
 
-    This works row by row, because numpy blocks other threads while it adds, which would take seconds for the millions
-    of columns of a report.
+    ``counts`` has one array for each counter. They are summed one at a time, because numpy blocks other threads while
+    it adds, and a single call for the millions of values of a report would take seconds.
     """
     if not len(group_starts):
         return np.zeros((len(counts), 0), dtype=np.int64)

@@ -52,6 +52,7 @@ class _DurableState:
             append = self.pending_appends.pop(0)
             self.promised = max(self.promised, append.promised)
             if append.entries:
+                # An append replaces all entries from its first LSN on.
                 first = append.entries[0].lsn
                 while self.entries and next(reversed(self.entries)) >= first:  # the entries are in LSN order
                     self.entries.popitem()
@@ -116,6 +117,8 @@ class DurabilityChecker:
             )
         held = {entry.lsn: entry.ballot for entry in recovered.entries}
         for lsn, ballot in stored.certain_entries().items():
+            # An applied entry need not be in the log any more, and an entry of a higher ballot may replace an older
+            # one.
             if lsn > max(recovered.applied, stored.applied_lsn) and held.get(lsn, NO_BALLOT) < ballot:
                 last = recovered.entries[-1].lsn if recovered.entries else recovered.applied
                 self._record_violation(

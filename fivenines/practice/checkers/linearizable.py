@@ -72,6 +72,7 @@ def _to_step(operation: Operation, slots: tuple[str, ...]) -> SearchStep | None:
         return None
     needs = tuple((slots.index(sk), value) for sk, value in sorted(operation.seen.items()))
     if operation.kind not in WRITES or operation.outcome is OperationOutcome.CONDITION_FALSE:
+        # A write whose condition was false changed nothing, so it counts as a read of the value that it saw.
         return None if unknown else SearchStep(operation.called_at, operation.returned_at, needs, of=operation)
     slot = slots.index(operation.sk)
     if operation.kind is OperationKind.PUT_IF:
@@ -99,6 +100,7 @@ def _resolve_unknown_writes(steps: list[SearchStep]) -> list[SearchStep]:
             for _, value in step.needs:
                 if value is not None:
                     seen_at[value] = min(seen_at.get(value, UNRETURNED), until)
+    # The puts that nobody saw are left out. A delete has no unique value that could prove it, so it stays optional.
     resolved += [step for step in steps if not step.optional or step.value is None]
     return sorted(resolved, key=lambda step: (step.called_at, step.returned_at))
 
@@ -116,6 +118,8 @@ def _search(steps: list[SearchStep], state: State) -> tuple[State, list[int]] | 
     while stack:
         done, first, state = stack.pop()
         done, first, candidates = _apply_reads(steps, done, first, state)
+        # An optional step never returned, so it holds no later step back. If all candidates are optional, every
+        # required step has therefore been applied.
         if all(steps[i].optional for i in candidates):
             return None
         if (done, state) in visited:

@@ -47,6 +47,7 @@ class SplitChecker:
         for change in changes_of(entry.payload):
             position = (change.hash, change.partition_key, change.sort_key)
             if not split_rows.is_copied(position):
+                # The only rows that a child does not inherit are the split's own, such as the markers.
                 marks.append(change.body)
             elif change.body is None:
                 rows.pop(position, None)

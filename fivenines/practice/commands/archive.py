@@ -147,6 +147,7 @@ def _check_restore_time(settings: Config, restore_time: float | None) -> None:
 
 
 def _summary(restored: Restored, name: str, at: str, count: int) -> dict[str, Any]:
+    """Return the result for ``--json``. ``restored.references`` holds the rebuilt contents of each partition."""
     return {
         "table": restored.table.name,
         "as": name,

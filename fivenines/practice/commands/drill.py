@@ -208,6 +208,7 @@ async def _run_all(config: Config, scenarios: list[Scenario], seed: int) -> list
                 verdict = await run_scenario(scenario, environment, seed=seed, progress=progress)
             except (DrillFailed, ControlError, ExceptionGroup) as error:
                 reason = first_cause(error)
+                # One drill that cannot run must not stop the others. An unforeseen error stops them all.
                 if len(scenarios) == 1 or not isinstance(reason, DrillFailed | ControlError):
                     raise
                 verdict = could_not_run(scenario, seed, str(reason))

@@ -31,9 +31,9 @@ ATTEMPTS = 20
 PAUSE_SECONDS, PAUSE_SECONDS_MAX = 0.05, 2.0
 ACTIVE_TIMEOUT_SECONDS = 60.0
 FILL_UNITS = 4000
-"""The write capacity of a table and its indexes during the restore."""
+"""Lower write limits of a table and its indexes are raised to this many units during the restore."""
 SMALL_TABLE_SECONDS = 60
-"""The write capacity is not raised if it can fill the table within this time, because burst capacity is enough."""
+"""A table without indexes keeps its write capacity if that can fill it within this time: burst capacity is enough."""
 _RETRYABLE_ERRORS = ("ProvisionedThroughputExceeded", "Throttling", "RequestLimitExceeded")
 
 
@@ -87,6 +87,7 @@ class StoreWriter:
             async with self._session.post(f"{self._url}/", data=body, headers=headers) as response:
                 return response.status, await response.json(content_type=None)
         except (aiohttp.ClientError, TimeoutError, OSError, ValueError):
+            # Treat a missing or unreadable response as "unavailable", so that the caller retries.
             return 503, {}
 
     async def create(self, table: Table, name: str) -> None:
@@ -220,6 +221,7 @@ def _with_raised_limits(table: Table, items: Sequence[Item]) -> Table:
         return table
 
     def raised(units: int) -> int:
+        # A value that is not positive means that no limit is set, so there is none to raise.
         return max(units, FILL_UNITS) if units > 0 else units
 
     def raised_index(index: Index) -> Index:

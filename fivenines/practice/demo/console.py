@@ -58,7 +58,7 @@ class DrillPanel(Extension):
             router.add_post(f"/demo/drills/{name}", partial(self._press, drill, find_user))
 
     def guest(self, request: web.Request, /) -> Guest | None:
-        """Treat a browser on this machine as an operator, unless the console has a login."""
+        """Treat a browser on this machine as an operator, unless the console restricts who may read it."""
         console = self._config.console
         if console.private or console.read_token_file or console.login or not _is_local_browser(request):
             return None
@@ -78,6 +78,7 @@ class DrillPanel(Extension):
             is_flapping=any(map(_is_flapping, incidents)),
             seconds_left=self._seconds_left(),
             messages=messages,
+            # This message is shown expanded.
             unfolded=next((each for each in messages if each.first_line.startswith(("PAGE", "RESOLVED"))), None),
             console_url=f"{cfa.console_url.rstrip('/')}/",
             grafana_command=GRAFANA_COMMAND,
@@ -89,7 +90,10 @@ class DrillPanel(Extension):
         return max(0, math.ceil(self._ends_at - time.monotonic()))
 
     def _is_busy(self, incidents: list[Incident]) -> bool:
-        """Return whether an outage is under way. A flapping incident stays open for too long to wait for."""
+        """Return whether an outage is under way, so that no drill may start.
+
+        A flapping incident does not count once its service works again, because it stays open long after that.
+        """
         if self._seconds_left() > 0:
             return True
         # ``works_since`` is set if the service works again, although its incident is still open.
@@ -134,6 +138,7 @@ async def run(config: Config) -> None:
 
 
 def _is_flapping(incident: Incident) -> bool:
+    """Return whether the failure of any affected part has come back; ``returns`` is None until it does."""
     return any(each.returns for each in incident.affected)
 
 

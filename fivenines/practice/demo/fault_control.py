@@ -55,6 +55,7 @@ class FaultControl:
         self._supervisor = supervisor
         self._headers = {"Authorization": f"Bearer {admin_token}"} if admin_token else {}
         self._active: dict[str, ActiveFault] = {}
+        # The tasks that end faults, by fault id. A fault of the sample shop has no id, and is its own key.
         self._timers: dict[str, asyncio.Task[None]] = {}
         self._ids = count(1)
 

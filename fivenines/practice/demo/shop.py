@@ -21,6 +21,7 @@ from fivenines.practice.demo.shop_counter import RequestCounter
 from fivenines.practice.demo.shop_customers import TENANTS
 from fivenines.practice.demo.shop_faults import BROKEN_TENANT, DROPPED_ONE_IN, ShopFault
 
+# Takes an operation's name and parameters, and returns the body of the store's response, or None if the call fails.
 StoreCall = Callable[[str, dict[str, Any]], Awaitable[bytes | None]]
 CUSTOMER_PATHS = ("/login", "/account", "/products")
 PRODUCTS = ("tea", "coffee", "cocoa")
@@ -36,7 +37,7 @@ LOGIN_FORM = """<!doctype html><html lang="en"><title>Demo shop</title><h1>Demo 
 
 
 class Shop:
-    """The shop's pages, its faults and its job. ``visited`` is set by the first login."""
+    """The shop's pages, its faults and its job. ``visited`` is set by the first attempt to log in."""
 
     def __init__(self, call: StoreCall) -> None:
         self._call = call
@@ -108,6 +109,7 @@ class Shop:
 
     async def _account(self, request: web.Request) -> web.Response:
         cookie = request.cookies.get("shop_session", "")
+        # The cookie is "slot.secret". It comes from the client, so limit the length of what goes into the key.
         slot = cookie.partition(".")[0][:8]
         reply = await self._store("GetItem", Key=_key(f"login-{slot}"), ConsistentRead=True)
         if reply is None:

@@ -3,8 +3,8 @@
 ``fivenines demo`` and drills use this. It needs no setup: secrets, certificates and settings are generated.
 
 Processes start in two waves. The first has the store, the collector, the alarm engine (``cfa``) and the console. The
-second has the canaries and the sample traffic, which need the first. A witness region, which only votes in replication,
-runs the store alone.
+second has the canaries and the sample traffic, which need the first. If the traffic process also serves the sample
+shop, it starts in the first wave. A witness region, which only votes in replication, runs the store alone.
 """
 
 import asyncio
@@ -89,6 +89,7 @@ class Stack:
 
     async def _wait_for_first_wave(self, progress: Progress) -> None:
         children = self.supervisor.children
+        # The alarm engine and the console become ready only with results from the canaries, which start later.
         waiting = {
             name
             for name, child in children.items()
@@ -107,6 +108,7 @@ class Stack:
             if child.spec.wave == 1:
                 await self.supervisor.start(name)
         progress("starting canaries and sample traffic; waiting for every cell's first answer")
+        # A cell is one kind of probe that the canaries send repeatedly.
         url = f"{listener_url(self.config.console.host, self.config.console.port)}/api/health"
         while await http_status(url) != 200:
             self._raise_if_failed()
@@ -215,6 +217,7 @@ def _assemble(config: Config, topology: Topology) -> Stack:
         tasks.add(task)
         task.add_done_callback(tasks.discard)
 
+    # A process that restarts has forgotten the faults that were sent to it.
     supervisor.on_ready = resend_faults
     return stack
 

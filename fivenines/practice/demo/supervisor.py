@@ -105,7 +105,7 @@ class Supervisor:
         self._spawn_task(self._limit_log(child, child.process))
 
     async def _limit_log(self, child: ChildProcess, process: asyncio.subprocess.Process) -> None:
-        """Rotate the log while the process runs. It keeps the file open, so the file is copied and emptied."""
+        """Rotate the log while the process runs. The process keeps it open, so copy and empty the file."""
         path = self._logs_dir / f"{child.spec.name}.log"
         while process.returncode is None:
             await asyncio.sleep(LOG_POLL_SECONDS)
@@ -206,6 +206,7 @@ class Supervisor:
         process = child.process
         if process is None or process.returncode is not None:
             return
+        # A frozen process cannot handle SIGTERM, so resume it first.
         _signal(child, signal.SIGCONT)
         _signal(child, signal.SIGTERM)
         try:

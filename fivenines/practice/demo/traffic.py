@@ -85,6 +85,7 @@ class SampleApplication:
         else:
             self.calls["failed"] += 1
         if sink is not None:
+            # The call as a whole is reported with the last attempt's result, and timed from the first attempt.
             request.at = at
             sink.call(set_latency(request, began))
         return reply if request.status == 200 else None
@@ -137,7 +138,11 @@ def _error_code(reply: bytes) -> str | None:
 
 
 def event_sink(table: str, index: int, config: TrafficConfig) -> EventSink | None:
-    """Return the reporter for an application: alternately client-side monitoring and the botocore hook."""
+    """Return the object that reports an application's calls to the collector, or None if it has no address.
+
+    The applications alternate between the two ways of reporting: the AWS SDKs' client-side monitoring (CSM), and our
+    hook for botocore.
+    """
     name = f"{table}-service"
     if index % 2 == 0:
         return SdkMonitor(f"{name}/{table}", (config.csm_host, config.csm_port)) if config.csm_port else None
@@ -258,6 +263,7 @@ async def run(config: TrafficConfig, console_url: str | None = None) -> None:
                     group.create_task(shop.run_job(session, f"{console_url}/ping/{JOB_TOKEN}"))
                     group.create_task(customers.run())
                 await send_steady_traffic(config, applications)
+                # This is reached only if there is no traffic to send. Keep serving until cancelled.
                 await asyncio.Event().wait()
         finally:
             await admin.close()

@@ -114,6 +114,7 @@ def _canary_config(config: Config, topology: Topology, state_dir: Path) -> Canar
 def _canary_values(config: Config, topology: Topology, state_dir: Path) -> dict[str, Any]:
     """Return the ``canary`` settings for probing the bundled store: its endpoints, routers, CA and key."""
     cluster, secrets = config.cluster, secrets_dir(state_dir)
+    # If all routers share 127.0.0.1, each has its own port. Port 0 makes the canaries look it up in DNS (SRV).
     port = 0 if topology.single else cluster.https_port
     hops = tuple(
         PathHop(address=str(router.https), router=router.name, zone=router.zone) for router in topology.routers
@@ -160,6 +161,7 @@ def stack_components(config: Config, topology: Topology) -> tuple[ComponentSpec,
         return zones
     dns = ComponentSpec("dns", "dns", None, f"http://{topology.dns_admin}/ready", 0, (topology.dns, topology.dns_admin))
     traffic = ListenAddress(config.traffic.admin_host, config.traffic.admin_port)
+    # Components start in two waves, 0 and 1. The canaries are in wave 1.
     traffic_wave = 0 if has_shop(config) else 1  # the shop must listen before the canaries probe it
     return (
         dns,

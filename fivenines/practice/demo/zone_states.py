@@ -31,7 +31,11 @@ def admin_headers(config: Config) -> dict[str, str]:
 
 
 def scrub_verdict(groups: dict[str, Any]) -> str:
-    """Summarize the scrub results of all groups: ``clean``, or a list of differences and incomplete scrubs."""
+    """Summarize the scrub results of all groups: ``clean``, or a list of differences and incomplete scrubs.
+
+    A row is ``undecided`` if it was left unrepaired because none of its copies had a majority. A scrub is
+    ``complete`` if it compared all of the group's storage replicas.
+    """
     differences = [
         f"{name}: {result['mismatches']} differ, {result['repaired']} repaired, {result['undecided']} undecided"
         for name, result in sorted(groups.items())

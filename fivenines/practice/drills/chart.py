@@ -100,6 +100,7 @@ class _ChartLayout:
     def _draw_legend(self, figure: MeasuredFigure) -> Iterator[str]:
         x = _PLOT_LEFT + (len(figure.name) + 2) * _CHARACTER_WIDTH
         for line, colour in zip(figure.lines, cycle(_COLOURS)):
+            # A figure that is not split by a label has one line with an empty name, which needs no legend.
             if line:
                 width = (len(line) + 3) * _CHARACTER_WIDTH
                 if x + width > _WIDTH:

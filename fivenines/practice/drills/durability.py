@@ -135,6 +135,7 @@ def find_lost_writes(operations: Iterable[Operation], epoch: float) -> list[Lost
     )
     # If no delete explains a missing item, the read saw the state from before the first write.
     is_initial_state = read_value is None and not sources
+    # A value that no write explains is not reported here, but by find_unwritten_values.
     lost = [
         write
         for write in acknowledged

@@ -114,6 +114,7 @@ class _SelectorReader:
         self.name, self._matchers = parse_selector(text)
         self._figure = figure
         self._last: dict[str, dict[object, float]] = {}
+        # This becomes True once any server has the metric, even if no sample matches the selector's labels.
         self.exists = False
 
     def read(self, scrape: MetricsByServer) -> dict[str, float]:
@@ -146,6 +147,7 @@ class _SelectorReader:
                         yield labels, sample.value
 
 
+# The name of a sample is that of its metric family plus one of these suffixes, by the family's type.
 _SUFFIXES = {"counter": ("_total",), "histogram": ("_bucket", "_count", "_sum")}
 
 
@@ -200,6 +202,8 @@ class FigureRecorder:
 
 def _check_bounds(expected: ExpectedFigure, line: str, points: list[WeightedSample]) -> FigureCheck:
     start, end, low, high = expected.start, expected.end, expected.at_least, expected.at_most
+    # Samples are not taken exactly on the second. A rate covers the second before its sample, so the one at ``start``
+    # lies outside the range.
     inside = [point for point in points if start < round(point.at) and (end is None or round(point.at) <= end)]
     name = f"{expected.name} ({line})" if line else expected.name
     until = "the end" if end is None else f"{end:g} s"

@@ -169,6 +169,7 @@ class _PowerOffDrill:
                 await self.power.run()
                 self.progress("all have power; waiting until every replication group is whole")
                 missing, recovered_after = await self._wait_for_recovery()
+                # Keep the traffic going for the rest of the scenario's duration.
                 await asyncio.sleep(max(0.0, began + (self.scenario.lasts or 0.0) - time.monotonic()))
                 stop.set()
                 watching.cancel()
@@ -190,6 +191,7 @@ class _PowerOffDrill:
         )
 
     def _check_history(self, began: float, ended: float) -> Durability:
+        """Return the findings that follow from the recorded operations. The caller fills in the others."""
         history, workload = self.workload.history.operations, self.workload
         outcomes = [operation.outcome for operation in history if operation.kind in WRITES]
         keys = durability.group_by_key(history)

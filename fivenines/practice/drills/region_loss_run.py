@@ -18,6 +18,7 @@ from fivenines.practice.drills.scenario import Scenario
 from fivenines.practice.drills.verdict import DrillObservations, Verdict, evaluate_drill
 from fivenines.practice.drills.watch import AlarmWatcher, DrillFailed, Progress, wait_until_steady
 
+# The canaries report the eventually consistent global table under this service name.
 SERVICE = SERVICES["eventual"]
 POLL_SECONDS = 1.0
 WRITES_BEFORE_OUTAGE = 10
@@ -76,6 +77,7 @@ async def run(scenario: Scenario, environment: DrillEnvironment, *, seed: int, p
 def _find_target_region(name: str | None, environment: DrillEnvironment) -> DrillEnvironment:
     if not environment.others:
         raise DrillFailed(NEEDS_REGIONS)
+    # A scenario can say "second" for the second configured region, whatever its name is.
     candidates = {"second": environment.others[0]} | {other.region: other for other in environment.others}
     if name not in candidates:
         raise DrillFailed(
@@ -130,7 +132,8 @@ async def _write_during_outage(
 ) -> float | None:
     """Write to the surviving region during the outage, overwriting half of the failed region's items.
 
-    Return the seconds after which the failed region's status was never OK again, or None if it was OK at the end.
+    Return the seconds until the failed region's alarm engine, which the fault spares, stopped reporting OK for the
+    rest of the outage. Return None if it reported OK at the end.
     """
     noticed, number = None, WRITES_BEFORE_OUTAGE // 2
     while time.time() - outage_began_at < outage_seconds:

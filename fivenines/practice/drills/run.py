@@ -148,6 +148,7 @@ class _FaultScheduler:
         self.over_at = time.time()
 
     async def _run_fault(self, scheduled: ScheduledFault) -> None:
+        # Sleep until the fault is due, but wake up if the drill finishes first.
         with contextlib.suppress(TimeoutError):
             await asyncio.wait_for(self._finished.wait(), scheduled.at)
         if self._finished.is_set():
@@ -158,6 +159,7 @@ class _FaultScheduler:
         self.in_force_at = min(at, self.in_force_at or at)
         self._progress(f"in force: {scheduled.fault.model_dump(mode='json', by_alias=True, exclude_defaults=True)}")
         with contextlib.suppress(TimeoutError):
+            # A version fault simulates a deployment. It ends early if the deployment gate decides to roll it back.
             if (version := scheduled.fault.version) and version in self._scenario.expect.gate:
                 await asyncio.wait_for(self._pipeline.wait_for_rollback(version, at, self._finished), scheduled.lasts)
             else:
@@ -166,6 +168,7 @@ class _FaultScheduler:
         self._progress(f"taken away: {scheduled.fault.kind}")
 
     async def _remove(self, fault_id: str) -> None:
+        # The stack may not have the fault: a mitigation may have removed it, and a restart leaves nothing to remove.
         if fault_id in self._installed and fault_id in {fault["id"] for fault in await self._control.faults()}:
             await self._control.remove(fault_id)
         self._installed.discard(fault_id)
@@ -205,6 +208,7 @@ async def _watch_until_settled(
         has_settled = is_settled(scenario, watcher, faults.in_force_at, faults.over_at, now)
         if has_settled and time.monotonic() - started >= (scenario.lasts or 0.0):
             return
+        # A fault without a duration ends once it has caused the expected incidents, so that they can close.
         if faults.in_force_at and _has_open_ended_fault(scenario) and _all_expected_raised(scenario, watcher):
             faults.finish()
         await asyncio.sleep(poll_seconds)

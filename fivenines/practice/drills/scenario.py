@@ -1,7 +1,7 @@
 """The schema and YAML parser of drill scenarios (pure).
 
 A scenario lists the faults to inject and the incidents and pages that must follow. A *scope* is the set of labels that
-names the affected part of the system, such as ``{zone: az1}``. ``verdict`` compares a run with the scenario.
+names the affected part of the system, such as ``{zone: az1}``. ``verdict.py`` compares a run with the scenario.
 """
 
 from typing import Annotated, Literal, Self
@@ -240,6 +240,7 @@ def parse(text: str, name: str) -> Scenario:
         tree = parse_document(text, name)
     except FileError as error:
         raise ScenarioError(str(error)) from error
+    # The file spells its faults differently from the model, so the shape must allow the keys of both forms.
     shape = shape_of(Scenario | _Faults)
     values = values_of(tree, shape)
     fault_indexes, random_index = _fault_indexes(values.get("faults"))

@@ -245,6 +245,7 @@ def _count_problems(scenario: Scenario, observed: DrillObservations) -> list[str
     expect, pages = scenario.expect, page_count(observed.pages)
     limit = expect.pages_at_most
     if limit is None:
+        # With "incident: any", every number of pages is allowed.
         limit = pages if expect.incident == "any" else sum(expected.severity == "page" for expected in expect.expected)
     problems = [f"{pages} pages, at most {limit} expected"] if pages > limit else []
     tickets = [incident for incident in observed.incidents if incident["severity"] == "ticket"]

@@ -85,6 +85,7 @@ def holds_up_drills(incident: dict[str, Any]) -> bool:
     They do not wait for an incident of the demo's sample shop, which stays open for minutes after a second outage.
     """
     scope = incident.get("scope", {})
+    # An incident about one of the shop's customers has a scope such as {"table": "shop/NAME"}.
     is_about_a_tenant = scope.get("table", "").startswith(f"{SERVICE}/")
     return scope != {"service": SERVICE} and not is_about_a_tenant
 
@@ -111,6 +112,7 @@ async def wait_until_steady(zones: ZoneAdminApi, alarm_engine: AlarmEngineApi, p
     reported, reported_at = "", 0.0
     while True:
         problem, failed_probes = await asyncio.to_thread(_find_problem, alarm_engine)
+        # The count covers 30 days, so only a change in it shows a new failure. The first reading is the baseline.
         if problem is None and failed_probes != failed_before:
             if failed_before != _UNKNOWN_COUNT:
                 problem = "probes fail"

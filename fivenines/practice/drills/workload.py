@@ -1,6 +1,6 @@
 """The workload of a power-off drill: write and read unique values, record the history, read everything back (shell).
 
-``durability`` checks the recorded history afterwards.
+``durability.py`` checks the recorded history afterwards.
 """
 
 import asyncio
@@ -78,6 +78,7 @@ class RecordingWorkload:
                     task = group.create_task(self._send_random_operation())
                     in_flight.add(task)
                     task.add_done_callback(in_flight.discard)
+                # Requests over the in-flight limit are dropped, not sent later.
                 sent = due
                 await asyncio.sleep(0.02)
 
@@ -90,6 +91,7 @@ class RecordingWorkload:
         await self._send(kind, key, next(self._urls))
 
     async def _send(self, kind: OperationKind, key: str, url: str) -> tuple[Operation, StoreResponse]:
+        # "witness" is only this client's name in the history. It has nothing to do with a witness region.
         operation = self.history.begin("witness", kind, pk=key, sk=SORT_KEY, at=time.monotonic())
         if kind in (OperationKind.PUT, OperationKind.PUT_IF):
             operation.value = f"{self._run}-{operation.number}"
@@ -104,6 +106,7 @@ class RecordingWorkload:
         parameters: dict[str, Any] = {"TableName": self._traffic.table}
         if operation.kind in (OperationKind.READ, OperationKind.EVENTUAL_READ):
             return "GetItem", parameters | {"Key": key, "ConsistentRead": operation.kind is OperationKind.READ}
+        # Each write returns the value that it replaced, which shows the checker the order of the writes.
         parameters |= {"ReturnValues": "ALL_OLD"}
         if operation.kind is OperationKind.DELETE:
             return "DeleteItem", parameters | {"Key": key}

@@ -56,6 +56,7 @@ class ScrapedMetricsRegistry(CollectorRegistry):
     def register(self, collector: Collector) -> None:
         """Register a metric with the unfiltered registry, and with this one only if it is scraped."""
         self.unfiltered.register(collector)
+        # A collector without ``describe`` counts as having no metrics.
         if any(metric.name in SCRAPED_METRICS for metric in getattr(collector, "describe", list)()):
             super().register(collector)
 
@@ -93,10 +94,11 @@ class NetworkedRegion(World):
         self.sockets.serve_datagrams(
             self.topology.dns.host, self.topology.dns.port, partial(self.dns.respond, tcp=False)
         )
+        # The router only hands its TLS context on to the simulated listener, so it need not be a real one.
         self._certificates = cast("ssl.SSLContext", _RouterCertificates(self.topology, self.faults))
 
     def ports(self) -> Ports:
-        """Return the ports of :class:`World`, plus listeners for the routers and the nodes' metrics."""
+        """Return the I/O dependencies of :class:`World`, plus listeners for the routers and the nodes' metrics."""
         return dataclasses.replace(
             super().ports(), front=lambda _config, _topology: self._serve, metrics=self._serve_node_metrics
         )

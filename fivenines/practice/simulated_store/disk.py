@@ -50,6 +50,7 @@ class SimulatedDisk:
         """Cut the power: unsynced data may be lost and the current job half done. The node must then be closed."""
         if self.off:
             return
+        # Half of the time, the job in progress makes up to five of its file changes before the power is gone.
         if self.current_work is not None and self._rng.random() < 0.5:
             self.fail_after(self._rng.randrange(6))
             with contextlib.suppress(OSError, apsw.Error):
@@ -143,6 +144,7 @@ class SimulatedDisk:
         """Rename a file durably."""
         self._before_change()
         self._directory.files[new] = self._directory.files.pop(old)
+        # The sync is a step of its own, so that the power can fail between the change and its sync.
         self._before_change()
         self._directory.sync()
 
@@ -177,6 +179,7 @@ class SimulatedDisk:
     def database(self, name: str, blank: bytes) -> apsw.Connection:
         """Open a SQLite database for writing, creating it from ``blank`` if it does not exist."""
         if name not in self.names(""):
+            # Remove what an earlier database left: its WAL, and the mark file that says how much of that is durable.
             self.remove(f"{name}-wal")
             self.remove(f"{name}-mark")
             self.replace(name, blank)

@@ -47,7 +47,9 @@ class SimulatedNetwork:
         self._rng, self._trace = rng, trace
         self._loop = asyncio.get_running_loop()
         self._carriers = {zone: _Carrier(self, zone) for zone in zones}
+        # A link is a pair of zones. Faults can overlap, so count how many are breaking each link.
         self._break_counts: dict[frozenset[str], int] = {}
+        # Each new connection gets a new id, so that the frames and timers of an earlier one can be ignored.
         self._connection_ids: dict[frozenset[str], int] = {}
         self._last_connection_id = 0
         self._sent = 0
@@ -85,6 +87,7 @@ class SimulatedNetwork:
         self._connection_ids[link] = self._last_connection_id
         self._trace.note(self._loop.time(), "link", f"{' and '.join(sorted(link))} are connected")
         for here, there in permutations(sorted(link)):
+            # ``met`` records which data formats the peer reads, and returns whether it can read this zone's data.
             if not self._carriers[here].formats.met(there, self._carriers[there].formats.reads):
                 self._cut(link, "older_version")
                 return
@@ -128,7 +131,8 @@ class SimulatedNetwork:
         connection_id = self._connection_ids.get(link)
         if connection_id is None:
             return "unreachable"
-        if frame.kind == FrameKind.FORMAT:  # As on TCP, nothing overtakes it.
+        # News about the data format is delivered at once, so that, as on TCP, no later frame overtakes it.
+        if frame.kind == FrameKind.FORMAT:
             self._carriers[to].arrive(frame)
             return None
         self._sent += 1

@@ -36,6 +36,7 @@ class SimulatedRegions:
         for number, name in enumerate(names):
             table = TableConfig.model_validate({"name": TABLE, "partitions": 1 if number else 2, "global": mode})
             region_config = config.model_copy(update={"tables": (table,)}).in_region(name)
+            # Each region of each run gets a different seed.
             self.worlds[name] = World(len(NAMES) * seed + number, options, recorder, region_config, self.network)
         self.zones = config.zones
         self.serving = [name for name in names if name != config.witness]
@@ -57,6 +58,7 @@ class SimulatedRegions:
     async def powered_off(self, name: str) -> AsyncIterator[None]:
         """Cut a region's power for the duration of the block."""
         world = self.worlds[name]
+        # In the trace, "strike" marks the start of a fault and "relief" its end.
         world.note("strike", f"{name} loses its power")
         await world.zones_off(*self.zones)
         yield

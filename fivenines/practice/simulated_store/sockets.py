@@ -1,9 +1,11 @@
 """Simulated TCP, TLS and UDP between hosts, which replace real sockets on the virtual event loop (shell).
 
-Bytes arrive intact and in order, a fraction of a millisecond later. The delay is fixed per connection, so the order of
-sending does not matter when many connections close at once. A host can be *frozen* (its kernel still accepts
-connections and bytes, but nothing reads them) or *killed* (its connections close and new ones are refused). A TLS
-handshake only checks the certificate, and rejects an expired one as OpenSSL would; nothing is encrypted.
+Bytes arrive intact and in order, a fraction of a millisecond later. The delay is drawn once per connection, not per
+message, so the order in which many connections close does not change their delays.
+
+A host can be *frozen* (its kernel still accepts connections and bytes, but nothing reads them) or *killed* (its
+connections close and new ones are refused). A TLS handshake only checks the certificate, and rejects an expired or
+untrusted one as OpenSSL would; nothing is encrypted.
 """
 
 import asyncio
@@ -46,6 +48,7 @@ class ConnectionEnd(asyncio.Transport):
     ) -> None:
         super().__init__({"peername": (host, 0), "sockname": (host, 0)})
         self.host, self.protocol = host, protocol
+        # The peer's end. ``SimulatedSockets.connect`` sets it once both ends exist.
         self.other: ConnectionEnd = self
         self.handshake: asyncio.Future[str | None] | None = None
         self.certificates: tuple[CertificateSource, ProtocolFactory] | None = None
@@ -162,7 +165,7 @@ class SimulatedSockets:
         self._listening: dict[tuple[str, int], tuple[SimulatedListener, ProtocolFactory, CertificateSource | None]] = {}
         self._datagrams: dict[tuple[str, int], Respond] = {}
         self._ends: dict[str, dict[ConnectionEnd, None]] = {}
-        """The server ends of open connections, by host."""
+        """The server ends of open connections, by host. Unlike a set, a dict has the same order in every run."""
         self._frozen: dict[str, list[tuple[str, str, Callable[..., None], tuple[object, ...]]]] = {}
         """For each frozen host, the deliveries that wait for its thaw: (sender, receiver, callback, arguments)."""
         self._free_port = 40000
@@ -205,6 +208,7 @@ class SimulatedSockets:
             raise ConnectionRefusedError(errno.ECONNREFUSED, os.strerror(errno.ECONNREFUSED))
         _, accept, certificates = listening
         protocol = factory()
+        # The client's end has no host, so only the server's side can be frozen or killed.
         client_end, server_end = ConnectionEnd(self, "", protocol, latency), ConnectionEnd(self, host, None, latency)
         client_end.other, server_end.other = server_end, client_end
         self.note("connect", f"{host}:{port}")

@@ -68,6 +68,7 @@ def build_config(size: RegionOptions) -> ClusterConfig:
         default_partitions=1,
         archive=ArchiveConfig(seal_seconds=4.0, seal_entries=40, snapshot_segments=3),
         timing=FAST_TIMING if size.quick else DEFAULT_TIMING,
+        # Every second scrub also compares with the archive (the "reference"). The pages are those of SQLite's files.
         scrub=ScrubConfig(
             every_seconds=size.scrub_seconds, reference_every=2, pages_every_seconds=2 * size.scrub_seconds
         ),
@@ -215,6 +216,7 @@ class World:
             gateway_carrier=lambda _config, _topology, name: self.inter_region_network.carrier(name),
             formats=self._formats,
             disk=lambda _config, node, _faults: self.disks[node],
+            # Only a storage node's worker has a disk to wait for.
             worker=lambda name: SimulatedWorker(self.disks[name]) if name in self.disks else InlineWorker(),
             object_store=lambda _config: self.archive,
             front=None,
@@ -282,6 +284,7 @@ class World:
         del self._graceful_stops[name]
         if stopping.cancelled():
             await zone.components.stop(name, crash=True)
+            # The interrupted stop may have left the node's database open.
             if self.disks[name].in_use:
                 await node.close(crash=True)
         else:
@@ -295,6 +298,8 @@ class World:
                 await self._start_node(zone, name)
 
     async def _start_node(self, zone: SimulatedZone, name: str) -> None:
+        # The zone may have lost power while the caller was waiting, so check that this process is still the current
+        # one.
         if not self._down_counts.get(name) and self.zones.get(zone.zone.name) is zone:
             await zone.components.start(name)
 

@@ -107,6 +107,8 @@ class BankWorkload:
             if self._now() < until - 15.0 and self._rng.random() < 0.15:
                 timeout = self._rng.uniform(0.0, self._rng.choice([0.03, 0.3]))
             async with asyncio.timeout(timeout):
+                # The entry is the idempotency token. A retry is always the same request, so its fingerprint can be
+                # empty.
                 await router.transact_write(actions, entry, b"")
 
         for _ in range(self._rng.randint(1, 6)):
@@ -150,6 +152,7 @@ class BankWorkload:
         accounts = {number: parse_account(item) for number, item in items.items()}
         for promise, text in self._model.problems(accounts, before, complete=len(accounts) == len(ACCOUNTS)):
             self._world.verdict.record_violation(promise, self._now(), text)
+        # A write that one read has seen must be seen by every later read, even if it was never acknowledged.
         self._model.happened.update(entry for state in accounts.values() for entry in state.entries)
 
 
@@ -175,6 +178,7 @@ async def build_balance_update(router: RouterBack, number: int, amount: int, ent
         },
     }
     table, key = await locate_account(router, number)
+    # With ``shows=False``, the response leaves out the old and the new item.
     return Action(table, key, WriteRequest(operation="UpdateItem", parameters=parameters, shows=False))
 
 

@@ -150,7 +150,7 @@ async def _try_fast_path(begin: Callable[[ResultCallback], None]) -> Any:
 
 
 async def _put(router: RouterBack, name: str, operation: Operation) -> None:
-    """Put an item. Every second put takes the slow path, which also returns the previous value."""
+    """Put an item. About half of the puts try the fast path first. Only the slow path returns the previous value."""
     table = await _table_of(router, name)
     item = {"pk": {"S": operation.pk}, "sk": {"S": operation.sk}, "v": {"S": operation.value}}
     done = operation.number % 2 == 0 and await _try_fast_path(

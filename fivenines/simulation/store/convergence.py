@@ -66,6 +66,7 @@ async def _find_archive_problem(world: World) -> str | None:
                 return f"the archive of {name} is damaged: {error}"
             if reference.lsn != group.replica.applied_lsn:
                 return f"{name} is applied up to {group.replica.applied_lsn} and archived up to {reference.lsn}"
+            # ``rows`` returns only the first page of about 1 MB, which is enough for a simulated partition.
             if reference.ordered() != node.items.rows(name, None)[0]:
                 return f"{name}: the archive gives other items than {node.name} holds"
     return None
@@ -109,6 +110,7 @@ def _find_membership_problem(world: World, name: str, replicas: list[HostedGroup
     if leader is None:
         return f"{name} has no leader"
     members = leader.replica.members
+    # A recovered group has as many members as there are zones, and all of them store the items, not just the log.
     if not len(storage(members)) == len(members) == len(world.config.zones):
         return f"{name} is not whole: {members}"
     unhealthy = [

@@ -119,6 +119,7 @@ class GlobalRun:
         async with self.regions.powered_off(name):
             await traffic
         for operation in self._history.operations:
+            # A conflict with another region's write to the same item is a regular response, not an outage.
             is_conflict = operation.reason.startswith("replicated_conflict")
             served = is_conflict or operation.outcome in (OperationOutcome.OK, OperationOutcome.CONDITION_FALSE)
             if self._region_of[operation.client] != name and not served:
@@ -147,6 +148,7 @@ class GlobalRun:
     async def _check_convergence(self) -> None:
         """Check that every region has recovered, has replicated all its writes, and agrees with the others."""
         for name, world in self.regions.worlds.items():
+            # With an empty history and no keys, this checks only the replicas. The items are read below.
             await convergence.check_recovery(world, History(), self._clients[0], keys=0, calm_at=0.0)
             if any(backlog := self.regions.metric(name, "store_replication_backlog_items")):
                 self._record_violation("regions_equal", f"{name} has not shipped {backlog} items")
@@ -155,6 +157,7 @@ class GlobalRun:
         if self._strong:
             consistency.check_history(self._history, SLOTS, self._recorder.verdict, self._recorder.now())
         for comparison in await self.regions.scrub():
+            # ``in_flight`` counts differences that a write on its way could explain. By now, none may be on its way.
             if not comparison["clean"] or comparison["in_flight"]:
                 self._record_violation("regions_equal", f"the scrub finds {comparison}")
 
@@ -166,6 +169,7 @@ class GlobalRun:
         if self._strong:  # These reads may complete a write whose proposer crashed.
             reads += [await client.perform(OperationKind.READ, pk, sk, zone) for client in readers]
             await asyncio.sleep(0.5)
+        # Of the strong reads, only the last must agree: an earlier one may have come before such a completion.
         final = [await client.perform(OperationKind.EVENTUAL_READ, pk, sk, zone) for client in readers] + reads[-1:]
         if failed := [read for read in reads + final if read.outcome is not OperationOutcome.OK]:
             self._record_violation("calm_serves", f"in the end a read is not answered: {failed[0]}")

@@ -117,7 +117,8 @@ class IndexWorkload:
         return True
 
     async def _create(self, router: RouterBack) -> bool:
-        """Create the table with as many partitions as the main test table, so that some runs merge two partitions."""
+        """Create the table with as many partitions as the main test table, so that some index reads span two."""
+        # Given no existing tables, ``missing`` returns new definitions of all configured ones.
         model = catalogue.missing(self._world.config, (), at=self._world.wall_clock(), nonce=NAME)[0]
         await router.create_table(replace(model, name=NAME, hash_key=_PK, range_key=_SK, indexes=_INITIAL_INDEXES))
         return True
@@ -143,6 +144,7 @@ class IndexWorkload:
         if node.metrics.registry.get_sample_value("store_scrub_index_repaired_total"):
             self._record_difference(node.name, "the scrub had to repair an index, and no fault damages one")
         try:
+            # Rows without a partition key are the store's own records, not items.
             items = [msgspec.msgpack.decode(row.body) for row in node.items.rows(group, None)[0] if row.partition_key]
             for index in table.indexes:
                 response, _ = read_index(node.items, ReadIndex(group, index.id, _FULL_RANGE, PAGE_BYTES))
