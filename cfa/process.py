@@ -94,7 +94,7 @@ def _connect(config: CfaConfig, urls: Sequence[str], stack: AsyncExitStack) -> d
 def look_after_engine(
     engine: Engine, database: EngineDatabase, committer: Committer, stack: AsyncExitStack
 ) -> dict[str, Work]:
-    """Return the background tasks that announce the troubles of fivenines itself, and rebuild lost statistics."""
+    """Return the background tasks that report fivenines' own problems, such as a full disk, and rebuild statistics."""
     config, faults = engine.config, FaultReporter(TROUBLES)
     engine.evaluator.faults.handler = faults.record
     clients = _connect(config, (*config.feed_urls, *config.ledger_urls), stack)
@@ -207,6 +207,7 @@ async def build(
         clocks = {"clock": ports.clock, "monotonic": ports.monotonic}
         engine = await Engine.open(config, database, feed, ports.evaluator_class, routes, **clocks)
         background = BackgroundTasks(ports.clock)
+        # ``permit`` returns the seconds for which this engine may still send. In a pair, that ends with its lease.
         permit = pair.lease_seconds_left if pair is not None else lambda: math.inf
         paces, sign = build_pacers(config), (await _build_signer(config, database)).sign
         outbox = Outbox(
@@ -222,6 +223,7 @@ async def build(
         delivery_metrics = DeliveryMetrics(outbox, monitor, heartbeat, alone=pair is None)
         registry = _build_registry(PROCESS, metrics, delivery_metrics, background)
 
+        # The API calls this only when it serves a request. By then ``features``, which needs the API, has been built.
         def delivery() -> Delivery:
             return replace(
                 monitor.view,
@@ -276,7 +278,7 @@ async def build(
 
 
 async def _record_terms(config: CfaConfig, database: EngineDatabase, now: float) -> TermsHistory:
-    """Store the objectives and contracts that have changed since the last start, and return those of all times."""
+    """Store the objectives and contracts that have changed since the last start, and return their whole history."""
     renames = config.inventory.renames
     recorded = await database.run(database.terms)
     changed = list(TermsHistory(recorded, renames).changes(config, now))
@@ -286,6 +288,7 @@ async def _record_terms(config: CfaConfig, database: EngineDatabase, now: float)
 
 
 async def _build_signer(config: CfaConfig, database: EngineDatabase) -> LinkSigner:
+    """Build the signer of acknowledgement links. Only the destinations that people read get such links."""
     names = {name for name, each in destinations_by_name(config.destinations).items() if each.traits.reader == "people"}
     return LinkSigner(await database.run(database.signing_key), names)
 

@@ -13,13 +13,18 @@ from fivenines_core.model.subject import STORE, service_of
 
 
 class Place(NamedTuple):
-    """The wording for a scope that has all of ``keys``. The texts are templates for the scope's values."""
+    """The wording for a scope that has all of the space-separated ``keys``.
+
+    A scope says where requests fail, such as ``{"zone": "az1"}``. ``where`` and the ``steps`` that the reader should
+    take are templates for its values.
+    """
 
     keys: str
     where: str
     steps: tuple[str, ...]
 
 
+# In these scopes only certain canaries see failures, so the fault is likely to be theirs and not the store's.
 _OBSERVERS = ("observer", "observer_zone")
 PLACES = (
     Place("observer", "only from canary {observer}", ("check the network, clock and load of {observer}",)),
@@ -94,6 +99,7 @@ def describe_store(situation: Situation) -> Description:
         problem = f"{phrase}{where}"
     else:
         problem = f"{operations} fail{where}" + (f" ({phrase})" if phrase else "")
+    # For these failures the reason says more about what to do than the place does, so its step comes first.
     needs_own_step = incident.finding == "correctness" or reason.startswith(("dns_", "certificate_", "tls_"))
     return Description(
         subject=f"{name}{where.replace(' only ', ' ')}",
@@ -112,6 +118,7 @@ def describe_store(situation: Situation) -> Description:
 
 def _lead(situation: Situation, place: Place) -> str:
     incident = situation.incident
+    # ``failed`` is the failing fraction of the probes in the scope, and ``extent`` the scope's fraction of all probes.
     failed, extent = incident.evidence.share, incident.blast_radius.share_of_region
     start = f"Failing{' again' if incident.earlier else ''} {situation.since}"
     if not incident.evidence.attempts:
@@ -120,12 +127,13 @@ def _lead(situation: Situation, place: Place) -> str:
         incident.connection or "", ""
     )
     is_partial = place.where and 0 < extent < 1 and place.keys not in _OBSERVERS and services_in(incident) == (STORE,)
+    # The total is rounded to a whole percent, unless that would make it 0.
     overall = f" ({percent(round(failed * extent, 2) or failed * extent)} of the store's total)" if is_partial else ""
     return f"{start}: {percent(failed)} of probes{connections}{f' {place.where}' if is_partial else ''}{overall}."
 
 
 def dependent_facts(situation: Situation) -> Iterator[Fact]:
-    """Yield the services that this page may stand for. It is usually sent before their own failure is certain."""
+    """Name the services that need the failing tables. The page usually goes out before their own failure is certain."""
     inventory = situation.inventory
     owners = {owner_of_table(table, inventory) for table in situation.incident.blast_radius.tables}
     if names := [name for name in inventory.services if owners & inventory.dependencies_of(name)]:

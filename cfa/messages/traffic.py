@@ -41,7 +41,10 @@ def how_requests_fail(traffic: FailingTraffic) -> str:
 
 
 def named_parts(traffic: FailingTraffic, names: Sequence[str], count: int = 0) -> str:
-    """Return a text such as ``tenants birch and elm``, or ``12 tenants`` if the ``count`` of them all is high."""
+    """Return a text such as ``tenants birch and elm``, or ``12 tenants`` if they cannot all be named.
+
+    ``count`` is the number of all failing parts, of which ``names`` may be only the worst.
+    """
     label = _label(traffic)
     count = max(count, len(names))
     if count > min(MAX_NAMES, len(names)):
@@ -53,7 +56,7 @@ def named_parts(traffic: FailingTraffic, names: Sequence[str], count: int = 0) -
 
 
 def _only_parts(traffic: FailingTraffic) -> Sequence[FailedShare]:
-    """Return the worst of the parts to which a failure is limited."""
+    """Return the worst of the parts to which a failure is limited, or nothing if the whole service fails."""
     if traffic.only_part:
         return [part for part in traffic.worst_parts if part.name == traffic.only_part]
     is_limited = traffic.is_limited_to_parts or traffic.is_standing
@@ -76,7 +79,7 @@ def how_much_fails(traffic: FailingTraffic) -> str:
 
 
 def who_sees_it(traffic: FailingTraffic) -> str:
-    """Return a text such as ``clients; servers and checks see nothing``. Sources that disagree have their shares."""
+    """Return a text such as ``clients; servers and checks see nothing``. If sources differ, add their shares."""
     sources = sorted(traffic.sources, key=lambda source: ALL_SOURCES.index(source.name))
     names = [source.name for source in sources]
     if traffic.share > STANDS_OUT_FACTOR * traffic.sources[-1].share:
@@ -119,6 +122,7 @@ def traffic_facts(traffic: FailingTraffic) -> Iterator[Fact]:
 def _failed_later(traffic: FailingTraffic) -> Sequence[str]:
     """Return the parts that failed after the first page, without those that are known to work again."""
     failing = [part.name for part in _only_parts(traffic)]
+    # Only if ``failing`` is the complete list does a part's absence from it show that the part works.
     if failing and len(failing) == traffic.part_count:
         return [name for name in traffic.further_parts if name in failing]
     return traffic.further_parts

@@ -61,7 +61,7 @@ class AcknowledgementReader:
         self._others_in_pagerduty = in_pagerduty - {name}
 
     def hold_back(self, tracked: TrackedIncident, service: str, due_at: float) -> bool:
-        """Return whether a service's escalation or reminder must wait for an answer, and see that it gets one."""
+        """Return whether a service's escalation or reminder must wait for PagerDuty's answer; if so, ask now."""
         now = self._monotonic()
         must_wait = False
         for page in pages_to_ask_about(tracked, self._name, service):
@@ -85,6 +85,7 @@ class AcknowledgementReader:
     def start_due(self, questions: asyncio.TaskGroup) -> None:
         """Start the questions that are due."""
         now = self._monotonic()
+        # Give each new page a schedule, and forget the pages that have been acknowledged or have ended.
         self._schedules = defaultdict(Schedule, {page: self._schedules[page] for page in self._unacknowledged_pages()})
         self._waits = {page.incident: self._waits.get(page.incident, {}) for page in self._schedules}
         for page, schedule in self._schedules.items():
@@ -97,7 +98,8 @@ class AcknowledgementReader:
 
     async def close(self) -> None:
         """Close the connections."""
-        # A reload may remove the key. If it does not, the next reader reports the trouble before its ticket closes.
+        # Withdraw any report that the API key fails, because a reload may have removed that key. If it is still there
+        # and still fails, the next reader reports it again before the ticket about it closes.
         self._key_status.withdraw_report()
         await self._client.close()
 
@@ -129,6 +131,7 @@ class AcknowledgementReader:
                 continue
             result = await self._apply(page, seen, acknowledgement)
             if result in (CATCHING_UP, QUEUE_FULL, OUTDATED):
+                # The engine could not apply the acknowledgement just now. The next answer will bring it again.
                 schedule.ask_soon()
                 return
         schedule.record_finished(asked_at)
@@ -143,6 +146,7 @@ class AcknowledgementReader:
         """Return the page's acknowledgements, or none if the question fails."""
         key = dedup_key(self._engine.config.dedup_prefix, page.incident, page.suffix)
         tracked = self._planner.tracked.get(page.incident)
+        # Another destination may have sent the same key. The client must then check whose page was acknowledged.
         is_shared = tracked is None or not self._others_in_pagerduty.isdisjoint(tracked.records)
         try:
             acknowledgements = await self._client.acknowledgements(key, names, is_shared=is_shared)
@@ -155,7 +159,7 @@ class AcknowledgementReader:
     # --- Applying an answer ---
 
     async def _apply(self, page: Page, seen: Notification, acknowledgement: Acknowledgement) -> ActionResult | None:
-        """Acknowledge the alerts that the reader of ``seen`` has taken. Return None if there are none."""
+        """Acknowledge the alerts that the person knew of from the message ``seen``. Return None if there are none."""
         action = self._action(page, seen, acknowledgement)
         if action is None:
             return None

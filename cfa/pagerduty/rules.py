@@ -61,9 +61,9 @@ def pages_to_ask_about(tracked: TrackedIncident, destination: str, service: str)
 def last_message_seen(
     page: Page, deliveries: Sequence[tuple[float, Notification]], acknowledgement: Acknowledgement
 ) -> Notification | None:
-    """Return the page's last message before an acknowledgement, or None if that is older than the page.
+    """Return the page's last message before an acknowledgement, or None if the acknowledgement came first.
 
-    It can be older, because PagerDuty may group a page into an incident that somebody has taken already. ``deliveries``
+    That happens when PagerDuty groups a page into an incident that somebody has acknowledged already. ``deliveries``
     has the destination's messages in order, each with the time at which PagerDuty accepted it.
     """
     seen = None
@@ -113,10 +113,10 @@ def worse_since(seen: Notification, tracked: TrackedIncident, renames: Renames) 
 
 def _has_news(alert: AlertStatus, known: Reported, failing_at: str) -> bool:
     """Return whether something has happened since ``known`` that would have ended an acknowledgement given then."""
-    # A return keeps no ``worse_checks`` until it pages, so any change in where it fails may be for the worse.
+    # Until a return pages, nothing records whether it has got worse. So any change in where it fails counts as news.
     has_return_changed = known.stage == "returned" and failing_at != known.failing_at
     if has_return_changed:
         return True
-    # Whoever acknowledges a return knows that it may last.
+    # Whoever acknowledges a return knows that it may last, so the one page which says that it has lasted is no news.
     has_only_stayed_down = alert.reason == STAYS_DOWN and alert.pages == known.pages + 1
     return alert.pages != known.pages and not has_only_stayed_down

@@ -45,6 +45,7 @@ async def add_part_counts(counts: PartCounts, ledger: LedgerSource, book: Uptime
         counts.add_sums(sums)
         counts.add_dead_time((since, until), sums)
         failing = await ledger.totals("tables", since, until, "failing")
+        # Servers count our own probes as requests. The totals by check say how many to take off.
         if any(counts_own_probes(key, inventory) for key in failing.keys):
             by_check = await ledger.totals("checks", since, until, "large")
             failing = without_own_probes(_with_probes(failing, by_check), inventory, book.refused_times)
@@ -54,7 +55,11 @@ async def add_part_counts(counts: PartCounts, ledger: LedgerSource, book: Uptime
 
 
 async def _read_gaps(counts: PartCounts, ledger: LedgerSource, book: UptimeBook) -> None:
-    """Find out whether the parts that seem dead had a success between their failures."""
+    """Find out whether the parts that seem dead had a success between their failures.
+
+    A part seems dead if all its requests failed in several intervals. The ``failing`` totals do not show whether it
+    was idle or healthy in the gaps between those. A *line* is the index of one part's counts by one source.
+    """
     lines_by_gap = defaultdict(list)
     for service in counts.services:
         for part in counts.parts_of(service):
@@ -69,7 +74,7 @@ async def _read_gaps(counts: PartCounts, ledger: LedgerSource, book: UptimeBook)
 
 
 async def _read_activity(counts: PartCounts, ledger: LedgerSource, book: UptimeBook, period: Span) -> None:
-    """Find out which parts had requests around each outage that no part explains."""
+    """Find out which parts had requests around each outage that no part explains. Only they are charged for it."""
     times: list[Span] = []
     for service in counts.services:
         times += map(active_time, unexplained_outages(book, service, period))

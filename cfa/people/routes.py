@@ -27,7 +27,7 @@ from fivenines_core.wire.api_subscriptions import SUBSCRIBERS_PATH
 from fivenines_core.wire.people import SESSION_SCHEME, LinkedPage, LinkRequest, SignIn, User
 
 OWN_PROOF_PATHS = ("/v1/sign-in", "/v1/session", "/v1/acknowledge")
-"""These routes check a link or a session themselves."""
+"""These routes need no token, because they check a link or a session themselves."""
 MAX_FAILURES_PER_MINUTE = 10
 _LINK_PROBLEMS = {
     "unknown": (404, "This sign-in link is not valid: it was cut off, altered or withdrawn"),
@@ -72,6 +72,7 @@ class PeopleApi:
         elif (user := await self._user(request)) and request.method not in READ_METHODS:
             if user.role != "operator":
                 raise RequestRejected(403, "viewer", f"{user.name} is a viewer, and may only read")
+            # Every change names its author in ``by``, and nobody may act under another person's name.
             by = request.query.get("by") if request.method == "DELETE" else (await json_body(request, _Author)).by
             if by != user.name:
                 raise RequestRejected(403, "other_name", f"by must be the name of the signed-in user, {user.name}")
@@ -110,7 +111,8 @@ class PeopleApi:
             self._database.open_link, body.link, self._engine.real_time(), confirm=body.confirm
         )
         if isinstance(result, str):
-            # A valid link always works: it cannot be guessed, and a stranger must not lock out who is on call.
+            # A string says what is wrong with the link. Only bad links are rate-limited: a valid one cannot be guessed,
+            # and a stranger's attempts must not lock out whoever is on call.
             if sum(at - failed_at < 60 for failed_at in self._failures) >= MAX_FAILURES_PER_MINUTE:
                 raise RequestRejected(429, "too_many", "Too many sign-ins have failed. Try again in a minute.")
             self._failures.append(at)
@@ -122,13 +124,14 @@ class PeopleApi:
         if _session_of(request):
             return json_response(await self._user(request))
         self._access.check_write(request)
+        # A caller who may write without a session, as with the token, is an operator without a name.
         return json_response(User("", "operator"))
 
     async def _sign_out(self, request: web.Request) -> web.Response:
         await self._database.run(self._database.end_session, _session_of(request))
         return json_response({})
 
-    # --- One tap ---
+    # --- Acknowledging through the link in a page ---
 
     async def _acknowledge(self, request: web.Request) -> web.Response:
         """Show a link's message, or acknowledge its alerts as the signed-in user or else as the destination."""
@@ -163,8 +166,10 @@ class PeopleApi:
         return describe_incident(narrowed(incident, services, now), context, now)
 
     async def _open_link(self, text: str) -> tuple[Notification, list[AlertStatus]]:
+        """Return the message that carried an acknowledgement link, and the alerts that the link still covers."""
         database, engine = self._database, self._engine
         link = LinkSigner(await database.run(database.signing_key), ()).verify(text)
+        # A link's first four fields identify its message: the incident, the kind, the number and the destination.
         if link is None or (sent := await database.run(database.notification, *link[:4])) is None:
             raise RequestRejected(404, "link_unknown", "This link is not valid: it was cut off, altered or withdrawn.")
         # The message was dated by the collector's clock, which may be ahead of this machine's.

@@ -26,6 +26,7 @@ from fivenines_core.model.status_page import is_part
 from fivenines_core.model.subject import owner_of, part_of
 from fivenines_core.wire.traffic import OTHER
 
+# The number of requests that may read incidents or outages from the database at once.
 MAX_LISTINGS = 2
 
 
@@ -50,6 +51,7 @@ class ReportsApi:
         database = self._database
         async with self._ordering(report, period) as order:
             extra = {"time_to_page": summary(await database.run(database.times_to_page, period.start, period.end))}
+            # ``content`` is set if the report is public or limited. It must not show all services' times to page.
             body = await run_in_child("as_json", order, {} if report.content else extra)
         return web.Response(body=body, content_type="application/json")
 
@@ -95,7 +97,10 @@ class ReportsApi:
 
     @asynccontextmanager
     async def _ordering(self, report: ReportConfig, period: Period) -> AsyncIterator[Order]:
-        """Yield the order for a report. Only one is computed at a time, because it reads weeks of stored counts."""
+        """Yield the order, which holds what a child process needs to compute a report.
+
+        Only one report is computed at a time, because each reads weeks of stored counts.
+        """
         if self._computing.locked():
             raise web.HTTPServiceUnavailable(text="another report is being computed; try again in a minute")
         async with self._computing:

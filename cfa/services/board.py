@@ -138,6 +138,7 @@ class ServiceBoard:
         return timeline.uptime(start, end, objective=1.0 - float(self._allowed_failure_ratio[number]))
 
     def _needs_ledger(self, number: int, timeline: Timeline, start: float) -> bool:
+        """Return whether the record is not enough. It lacks scattered failed requests, and all before its start."""
         return self.book.counts_traffic(self.names[number]) or self._was_probed_before_record(number, timeline, start)
 
     def _was_probed_before_record(self, number: int, timeline: Timeline, start: float) -> bool:

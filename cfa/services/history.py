@@ -109,7 +109,7 @@ def uptime_by_step(timeline: Timeline, starts: range) -> list[Uptime]:
         end = start + starts.step
         # A graph shows no budget, so any objective does.
         step = timeline.uptime(start, end, objective=1.0) if end > watched_from else Uptime()
-        # Counts lag behind the checks, which must not look like a recovery.
+        # Request counts arrive later than the results of checks. A step that still lacks them must not look healthy.
         is_unknown = start >= awaits_counts_from and not step.downtime_seconds
         steps.append(Uptime() if is_unknown else step)
     return steps
@@ -121,7 +121,8 @@ def with_uptime(graph: Graph, timeline: Timeline, starts: range) -> Graph:
     return replace(
         graph,
         uptime=[step.uptime for step in steps],
-        # Scattered failures are spread over their whole interval, also over a short step in which everything failed.
+        # Failed requests outside outages are spread over their five minutes, even over a short step that was down
+        # throughout. The cap keeps that step's downtime from exceeding its length.
         downtime_seconds=[step.downtime_seconds and min(step.downtime_seconds, step.watched_seconds) for step in steps],
         uptime_estimated=any(step.uptime_estimated for step in steps),
     )

@@ -129,7 +129,7 @@ class LiveUptime:
         return self._ledgers
 
     def counts_valid_until(self, read_at: float) -> float:
-        """Return the time up to which counts that were read for a book of ``read_at`` still hold."""
+        """Return the time before which no counts have been added to the ledger since it was read at ``read_at``."""
         return self._engine.evaluator.recorder.counts_valid_until(read_at)
 
     async def close(self) -> None:
@@ -170,6 +170,7 @@ class LiveUptime:
         with_counters |= {name for name, service in inventory.services.items() if service.part_labels}
         with_counters |= evaluator.recorder.watched.traffic.keys()
         basis = _Basis(self._exclusions, has_counted_services=bool(with_counters))
+        # These are the past times whose requests were read afterwards from a log or Prometheus. New ones force a read.
         read_back = deepcopy(evaluator.recorder.watched.read_back)
         is_unchanged = basis == self._basis and self._shares is not None and read_back == self._shares.read_back
         if is_unchanged and time.monotonic() - self._counted_at < COUNTS_REFRESH_SECONDS:

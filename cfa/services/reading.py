@@ -61,7 +61,7 @@ async def add_totals(book: UptimeBook, ledger: LedgerSource, tables: Totals) -> 
 
     These totals show in which intervals any check of a service failed. How much downtime that was depends on how many
     locations saw it. So the larger totals by check and location are read as well, but only for those intervals.
-    They are also read where servers failed whose counts include our own probes.
+    They are also read for the failing intervals of servers that count our own probes, so that those can be taken off.
     """
     if not len(tables.start):
         return

@@ -1,4 +1,8 @@
-"""Describe a service's sources for the API: each one's figures and graph, and whether it can be read now (pure)."""
+"""Describe a service's sources for the API: each one's figures and graph, and whether it can be read now (pure).
+
+A *source* is a service's checks, its servers or its clients. A *target* is a metrics page, a Prometheus query or a log
+from which the request counts of servers or clients are read.
+"""
 
 from math import ceil, inf
 
@@ -65,6 +69,7 @@ def _targets_of(evaluator: Evaluator, service: str, source: str) -> list[ScrapeS
 
 
 def _are_servers_read(target: ScrapeState) -> list[bool]:
+    """Return for each server behind a target whether it can be read. Only a Prometheus has ``instances``."""
     if target.up and target.instances and target.instances.total:
         unreadable = len(target.instances.unreadable)
         return [False] * unreadable + [True] * (target.instances.total - unreadable)
@@ -72,5 +77,6 @@ def _are_servers_read(target: ScrapeState) -> list[bool]:
 
 
 def _pending_sources(evaluator: Evaluator, service: str) -> dict[str, float]:
+    """Return since when each source has seen a failure that goes on, but is not on record as an outage yet."""
     outages = evaluator.traffic.pending_outages() if evaluator.traffic else []
     return {outage.source: outage.started_at for outage in outages if outage.service == service and outage.is_ongoing}

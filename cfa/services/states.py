@@ -39,7 +39,7 @@ from fivenines_core.model.subject import is_check
 from fivenines_core.wire.marks import NEVER
 
 RECENT_SECONDS = 20
-"""A service without checks whose probes have all failed for this long is degraded, even before an incident opens."""
+"""A probed database whose probes have all failed for this long is degraded, even before an incident opens."""
 UNCOUNTED_SECONDS = 60.0
 """Once no source of a service's traffic has been readable for this long, its last counts say nothing about it."""
 DEFAULT_CADENCE_SECONDS = 20.0

@@ -40,7 +40,7 @@ class Follower:
         self._session = http_session(tls)
         self._started_at = monotonic()
         self.synced_at: float | None = None
-        """Monotonic time at which the peer last responded and had no changes left to send."""
+        """Monotonic time at which the peer last responded and had nothing newer left to send."""
         self.problem: str | None = None
 
     def ready_to_lead(self, timeout_seconds: float) -> bool:
@@ -70,6 +70,7 @@ class Follower:
         changes = await self._fetch_changes(
             position.seq if position.source else 0, wait=WAIT_SECONDS if position.source else 0.0
         )
+        # Both engines may be standbys, as after a start. Within one epoch, only the active one's data is taken.
         newer = changes.epoch > position.epoch or (changes.active and changes.epoch == position.epoch)
         if not newer:
             await asyncio.sleep(0.2)  # the peer has nothing newer
@@ -77,6 +78,7 @@ class Follower:
             # It is the same database, and its log still has every deletion that this copy lacks.
             await self._fetch_and_apply(changes, full_copy=False)
         else:
+            # A full copy starts at change 0. If no database was followed so far, ``changes`` starts there already.
             logger.info("copying the other alarm engine's state")
             await self._fetch_and_apply(
                 changes if not position.source else await self._fetch_changes(0, wait=0.0), full_copy=True
@@ -92,7 +94,7 @@ class Follower:
         while changes.rows and changes.rows[-1][0] < changes.newest:
             changes = await self._fetch_changes(changes.rows[-1][0], wait=0.0)
             rows += changes.rows
-            size += 1024 * len(changes.rows)
+            size += 1024 * len(changes.rows)  # a rough estimate of 1 KiB a row
             if size > MAX_COPY_BYTES:
                 raise ValueError("the other alarm engine's state is too large")
         if rows or full_copy:

@@ -81,7 +81,7 @@ class PairMember(Collector):
 
     @property
     def active(self) -> bool:
-        """True while this engine leads and its lease is valid, which may have expired while the process was frozen."""
+        """True while this engine leads and its lease is valid. The lease can expire while the process is frozen."""
         return self._is_leader and self._lease.remaining() > 0
 
     @property
@@ -132,6 +132,7 @@ class PairMember(Collector):
             self._follower = None
 
     def _note_namesake(self, *, is_taken: bool) -> None:
+        """Report or clear the mistake that both engines are configured with the same name."""
         self._name_problem = f"the other alarm engine is also named {self._pair.name}" if is_taken else None
         if self._name_problem:
             TROUBLES.report(TroubleKind.ENGINE_NAME_TAKEN, "alarm engine", self._name_problem)
@@ -186,6 +187,7 @@ class PairMember(Collector):
             writes = self._database.write_count()
             changes = await self._database.run(self._database.changes, after, active=self.active)
             left = deadline - asyncio.get_running_loop().time()
+            # A peer that is ahead of ``newest`` has followed another database, and must learn that without waiting.
             if changes.rows or after > changes.newest or left <= 0:
                 return web.Response(body=msgspec.msgpack.encode(changes), content_type="application/msgpack")
             while self._database.write_count() == writes and asyncio.get_running_loop().time() < deadline:

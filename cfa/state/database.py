@@ -5,8 +5,8 @@ the notifications to send.
 
 All effects of one batch of feed entries are written in one transaction. The file uses WAL with ``synchronous=NORMAL``:
 kill -9 loses nothing. A power cut may lose the newest transactions, and the feed is then read again from the older
-cursor. A job's ping cannot be read again, so its transaction is synced to the disk. While the file is
-full or damaged, :mod:`cfa.state.file` stands in for it.
+cursor. A job's ping cannot be read again, so its transaction is synced to the disk. While the disk is full or the file
+is damaged, :mod:`cfa.state.file` provides a copy in memory.
 """
 
 import asyncio
@@ -72,6 +72,7 @@ CREATE INDEX IF NOT EXISTS incidents_open ON incidents (id) WHERE closed_at IS N
 CREATE TABLE IF NOT EXISTS merged (number INTEGER PRIMARY KEY, feed TEXT NOT NULL, cursor INTEGER NOT NULL);
 PRAGMA user_version = 7;
 """
+# These are created after ``_create_schema`` has added the column ``origin``, which an older file lacks.
 _LATER_INDEXES = """
 CREATE INDEX IF NOT EXISTS outbox_second_route ON outbox (incident) WHERE origin IS NOT NULL;
 CREATE INDEX IF NOT EXISTS incidents_over ON incidents (COALESCE(closed_at, 9e18));
@@ -123,7 +124,7 @@ class Commit:
 class EngineDatabase(OutboxRows, ActionRows, FeatureRows, PeopleRows, SubscriptionRows, CustomerRows, ReplicaRows):
     """The database, accessed on its own thread so that a slow disk delays neither the API nor a delivery.
 
-    Its methods block; call them as ``await store.run(store.apply, …)``.
+    Its methods block; call them as ``await database.run(database.apply, …)``.
     """
 
     def __init__(self, path: Path) -> None:
@@ -132,7 +133,7 @@ class EngineDatabase(OutboxRows, ActionRows, FeatureRows, PeopleRows, Subscripti
         self._file = StateFile(path, _create_schema)
         self._db = self._file.db
         self._polled: dict[Callable[..., Any], tuple[object, Any]] = {}
-        """The latest result of each polled query, after the arguments and the revision that it is valid for."""
+        """For each polled query, ``((arguments, revision), result)`` of its latest run."""
 
     @property
     def is_in_memory(self) -> bool:
@@ -158,7 +159,8 @@ class EngineDatabase(OutboxRows, ActionRows, FeatureRows, PeopleRows, Subscripti
         result: T
         valid_for, result = self._polled.get(query, _NOT_POLLED)
         with contextlib.suppress(sqlite3.ProgrammingError):  # the thread has just replaced the connection
-            if valid_for == (args, self._revision()) and not self.is_in_memory:  # only a call retries the disk
+            # The copy in memory is always queried, because only a call on the thread tries to write it to the disk.
+            if valid_for == (args, self._revision()) and not self.is_in_memory:
                 return result
         result, revision = await self.run(lambda: (query(*args), self._revision()))
         self._polled[query] = (args, revision), result
@@ -270,7 +272,7 @@ class EngineDatabase(OutboxRows, ActionRows, FeatureRows, PeopleRows, Subscripti
         return 0.0 if row is None else float(row[0])
 
     def mark_restored(self, now: float) -> None:
-        """Record that this database came from a backup, and so lacks whatever happened since, such as a user's removal."""
+        """Record that this database came from a backup. End all sessions and links: users may have left since."""
         self._end_all_access()
         self._db.executemany("INSERT OR REPLACE INTO meta VALUES (?, ?)", [("restored_at", now), ("restore_unseen", 1)])
 

@@ -67,7 +67,10 @@ class StateFile:
         return database
 
     def _start_in_memory(self, error: Exception) -> None:
-        """Read a file that cannot be opened for writing. One that merely cannot be read is not given up."""
+        """Load into memory a file that is damaged or cannot be opened for writing.
+
+        If it may not even be read, this raises, so that an empty database never replaces data that may be intact.
+        """
         if _code(error) in _DAMAGED or isinstance(error, UnicodeDecodeError):
             self._repair(_connect_for_reading(self._path), str(error))
         elif _code(error) in _UNWRITABLE:
@@ -203,6 +206,7 @@ def _connect_for_reading(path: Path) -> sqlite3.Connection:
     See https://www.sqlite.org/wal.html#noshm. Raises ``OSError`` if the file may not be read.
     """
     os.close(os.open(path, os.O_RDONLY))
+    # ``immutable`` keeps SQLite from creating any file, but would also make it ignore an existing write-ahead log.
     has_log = Path(f"{path}-wal").exists()
     database = _connect(f"{path.absolute().as_uri()}?immutable={int(not has_log)}", uri=True)
     database.execute("PRAGMA locking_mode = EXCLUSIVE")
@@ -210,6 +214,7 @@ def _connect_for_reading(path: Path) -> sqlite3.Connection:
 
 
 def _give_up_if_locked(status: int, _remaining: int, _total: int) -> None:
+    """Abort a backup whose target is locked, which Python would otherwise retry for ever."""
     if status in (sqlite3.SQLITE_BUSY, sqlite3.SQLITE_LOCKED):
         raise OSError("another program has locked it")
 

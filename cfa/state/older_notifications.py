@@ -39,6 +39,7 @@ _HELD_AFTER: dict[Stage, tuple[str, ...]] = {
 def decode_notification(body: bytes) -> Notification:
     """Return the notification in a row of the outbox."""
     stored = msgspec.json.decode(body)
+    # Release 7a433890 stored no ``events``, and release 85ce5e7f no ``latest_page``.
     if stored.get("events") is None:
         return complete_older(msgspec.convert(stored | {"events": []}, Notification))
     notification = msgspec.convert(stored, Notification)
@@ -105,7 +106,7 @@ def _reported_alerts(notification: Notification, stage: Stage) -> tuple[Reported
             stage,
             at=incident.paged_at or notification.at,
             reminded_at=notification.at if notification.reason == REMINDER else NEVER,
-            woken_for=0,
+            woken_for=0,  # the page was for the first failure, and not for a return after a recovery
             page_sent_at=incident.paged_at or NEVER,
         )
         for alert in alerts_of(incident)

@@ -44,7 +44,11 @@ class OutboxRows:
         return is_new
 
     def _withdraw_before(self, ending: Notification, now: float) -> None:
-        """Abandon a false alarm's undelivered messages, so that only its ``ending`` is sent. Earlier episodes' stay."""
+        """Abandon a false alarm's undelivered messages, so that only its ``ending`` is sent.
+
+        The alarm was raised while fivenines' own machine had no network. Messages from before the incident last
+        reopened are about another outage, and are kept.
+        """
         self._db.execute(
             f"UPDATE outbox SET abandoned_at = ?, last_error = 'withdrawn: false alarm' WHERE {_IS_PENDING} "  # noqa: S608
             "AND incident = ? AND destination = ? AND at >= ? AND number < last_insert_rowid()",
@@ -54,8 +58,9 @@ class OutboxRows:
     def latest_notifications(self, incident: str, destinations: Sequence[str]) -> list[Notification]:
         """Return each destination's latest notification about an incident, the newest last.
 
-        One that will never be delivered does not count, so what it said is owed again. ``destinations`` still exist.
-        One that waits has no address: it goes to its destination's name, whatever that stands for by then.
+        ``destinations`` names those that are still configured. A notification that was abandoned, or that waits for any
+        other destination, will never be delivered. It is ignored, so that its news is sent again. One that still waits
+        is returned without its address, because it will go to whichever address its destination has by then.
         """
         rows = self._db.execute(
             "SELECT body, MAX(number), delivered_at FROM outbox WHERE incident = ? AND abandoned_at IS NULL AND (delivered_at IS NOT NULL "
@@ -77,7 +82,8 @@ class OutboxRows:
     def notification_counts(self, incident: str) -> dict[str, Counter[str]]:
         """Return the latest number of each kind of notification about an incident, by destination.
 
-        A restored database lacks the numbers that were used after its backup, so they go on from the restore's time.
+        A restored database does not know which numbers were used after its backup. So that none is used twice, the
+        numbers of an older incident continue from the Unix time of the restore, which is far above any of them.
         """
         rows = self._db.execute(
             "SELECT destination, notify, MAX(n), (SELECT value FROM meta WHERE key = 'restored_at' AND value > "
@@ -92,7 +98,10 @@ class OutboxRows:
         return counts
 
     def waiting(self, destination: str, limit: int = 200) -> list[PendingNotification]:
-        """Return all pending notifications of up to ``limit`` incidents, those with a page first, in their order."""
+        """Return all pending notifications of up to ``limit`` incidents, in the order in which they were queued.
+
+        If there are more incidents, those without a pending ``resolve`` are preferred, and then those due soonest.
+        """
         rows = self._db.execute(
             f"SELECT {_PENDING_COLUMNS} FROM outbox WHERE destination = ?1 AND {_IS_PENDING} AND incident IN "  # noqa: S608
             f"(SELECT incident FROM outbox WHERE destination = ?1 AND {_IS_PENDING} GROUP BY incident "
@@ -123,7 +132,8 @@ class OutboxRows:
     ) -> bool:
         """Record a failed attempt, and return True if the notification is so old that it is now abandoned.
 
-        A page is never abandoned while its incident is open. ``left`` replaces the notification with the part of it that still has to be sent.
+        A page is never abandoned while its incident is open. ``left`` replaces the notification with the part of it
+        that still has to be sent.
         """
         self._db.execute(
             f"UPDATE outbox SET {_COUNT_ATTEMPT}, last_error = ?, next_at = ?, body = COALESCE(?, body), "  # noqa: S608
@@ -154,8 +164,8 @@ class OutboxRows:
     def last_delivered(self, destination: str, since: float) -> list[tuple[float, Notification]]:
         """Return the last notification delivered to ``destination`` about each incident, unless it ended by ``since``.
 
-        Each comes after the time of its delivery. One is left out if its address has since been notified under another
-        name, as after a reload.
+        The items are pairs of delivery time and notification. One is left out if its address has since been notified
+        under another name, as after a reload.
         """
         rows = self._db.execute(
             "SELECT told.body, MAX(number), i.closed_at, delivered_at "
@@ -183,7 +193,7 @@ class OutboxRows:
     def with_deliveries(self, incidents: Sequence[dict[str, Any]]) -> list[dict[str, Any]]:
         """Add to each incident's JSON its escalations and fallbacks, on the timeline, and the field ``told``.
 
-        That has its destinations other than the log, each with the time of the first delivery or None.
+        ``told`` maps each destination other than the log to the time of its first delivery, or to None.
         """
         names = (msgspec.json.encode([incident["id"] for incident in incidents]).decode(),)
         selected = "FROM outbox WHERE destination != 'log' AND incident IN (SELECT value FROM json_each(?))"

@@ -64,6 +64,7 @@ class ReplicaRows:
         names = [row[0] for row in self._db.execute("SELECT name FROM sqlite_master WHERE type = 'table'")]
         self._keys = {}
         for name in names:
+            # In a row of ``table_info``, field 1 is the column's name, and field 5 is non-zero for the primary key.
             keys = [row[1] for row in self._db.execute(f"PRAGMA table_info({name})") if row[5]]
             if name.startswith("sqlite_") or name in _UNTRACKED_TABLES or len(keys) != 1:
                 continue
@@ -72,6 +73,7 @@ class ReplicaRows:
 
     def _resume_tracking(self) -> None:
         """Track a repaired database under a new id, so that the standby makes a full copy."""
+        # ``_keys`` exists only after ``track_changes``, which an engine without a peer never calls.
         if hasattr(self, "_keys"):
             self.track_changes()
             self.become_primary(self._epoch)
@@ -79,7 +81,8 @@ class ReplicaRows:
     def _track_table(self, name: str, key: str) -> None:
         with self._db:
             for event, side in (("INSERT", "NEW"), ("UPDATE", "NEW"), ("DELETE", "OLD")):
-                # No REPLACE: the conflict clause of the statement that fires a trigger would be used instead.
+                # The trigger deletes and then inserts. With INSERT OR REPLACE, SQLite would apply the conflict clause
+                # of the statement that fired the trigger instead, such as OR IGNORE.
                 self._db.execute(
                     f"CREATE TRIGGER IF NOT EXISTS {name}_{event.lower()} AFTER {event} ON {name} "  # noqa: S608 -- our own tables' names
                     f"BEGIN DELETE FROM changes WHERE tbl = '{name}' AND pk = {side}.{key}; "
@@ -162,6 +165,7 @@ class ReplicaRows:
         if row is None:
             self._db.execute(f"DELETE FROM {name} WHERE {self._keys[name]} = ?", (key,))  # noqa: S608
             return
+        # The peer may run another release, so columns that this file lacks are dropped.
         known = {column[1] for column in self._db.execute(f"PRAGMA table_info({name})")}
         columns = [column for column in row if column in known]
         marks = ", ".join("?" * len(columns))

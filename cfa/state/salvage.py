@@ -46,7 +46,8 @@ def copy_readable_rows(source: sqlite3.Connection, target: sqlite3.Connection) -
                 if table in _BODY_TYPES:
                     msgspec.json.decode(row[columns.index("body")], type=_BODY_TYPES[table])
                 target.execute(insert, row)
-    # The number of a lost row may be in flight. If it were used again, another notification would be marked as sent.
+    # A notification whose row was lost may be on its way right now. If its number were used again, another one would
+    # be marked as sent. So the numbers continue from the time in microseconds, which is above all earlier ones.
     target.execute("DELETE FROM sqlite_sequence WHERE name = 'outbox'")
     target.execute("INSERT INTO sqlite_sequence VALUES ('outbox', ?)", (time.time_ns() // 1_000,))
 
@@ -57,10 +58,11 @@ def _readable_rows(source: sqlite3.Connection, table: str, columns: list[str], k
     select_keys = f"SELECT {key} FROM {table}"  # noqa: S608 -- our own tables
     keys = {row[0] for order in ("ASC", "DESC") for row in _scan(source, f"{select_keys} ORDER BY 1 {order}")}
     for index in list(_scan(source, f"PRAGMA index_list({table})")):
+        # ``index[1]`` is the index's name, and ``column[2]`` a column's name, or None for an expression.
         first = [column[2] for column in _scan(source, f"PRAGMA index_info({index[1]})")][:1]
         order = f"ORDER BY {first[0]}" if first and first[0] else ""
         keys |= {row[0] for row in _scan(source, f"{select_keys} INDEXED BY {index[1]} {order}")}
-    # A scan reads one row ahead, and so loses the last row before the damage.
+    # A scan reads one row ahead, and so loses the last row before the damage. Trying each key's neighbours finds it.
     keys |= {each + step for each in keys if isinstance(each, int) and abs(each) < 2**62 for step in (-1, 1)}
     for each in keys:
         yield from _scan(source, f"{select} WHERE {key} = ?", each)

@@ -32,8 +32,8 @@ SIDES = ("read", "write")
 MAX_NODES_PER_PATH = 18
 """The most scopes that one path belongs to.
 
-A path has one scope of each kind. Its router and its storage node may be in different zones, which adds a second scope
-of the kinds ``zone``, ``zone_endpoint`` and ``zone_service``.
+A path has at most one scope of most kinds. Its router and its storage node may be in different zones, which adds a
+second scope of the kinds ``zone``, ``zone_endpoint`` and ``zone_service``.
 """
 
 EXTRA_NODES_FOR_VIA = 3
@@ -85,6 +85,7 @@ def path_of(series: Series, failure: Observation | None = None) -> AttemptPath:
         source.router_zone or series.router_zone,
         source.node or series.node,
         source.node_zone or series.node_zone,
+        # A version from a check's response header gets no scope, because two services may have the same number.
         None if version and version.startswith(HEADER_VERSION_PREFIX) else version,
     )
 
@@ -110,6 +111,7 @@ def nodes_of(path: AttemptPath, region: str, via: Mapping[str, str]) -> list[Nod
         nodes.append(("partition", (path.table, path.partition)))
     nodes += [("router", (path.router,))] if path.router else []
     nodes += [("node", (path.node,))] if path.node else []
+    # The kind "path" is the network between a router's zone and a storage node, and not an ``AttemptPath``.
     nodes += [("path", (path.router_zone, path.node))] if path.router_zone and path.node else []
     nodes += [("version", (path.version,))] if path.version else []
     return [*nodes, ("observer", (path.host,)), ("observer_zone", (path.observer_zone,))]

@@ -51,6 +51,7 @@ RATE_SECONDS = 600.0
 
 def alternatives(allowed: float) -> list[float]:
     """Return the alternative failure ratios p_k to test against p0 = ``allowed``, each in (p0, 0.999]."""
+    # Each entry of GRID is a multiple of p0 if it is ``relative``, and otherwise a failure ratio as it stands.
     return [min(0.999, max(value * allowed if relative else value, 2 * allowed)) for value, relative in GRID]
 
 
@@ -175,6 +176,7 @@ class SequentialTest:
         r = np.minimum((1 + _by_row(self._r).take(rows, axis=0)) * factor, CEILING)
         rise = np.log(factor)
         if count > 1:
+            # All failures after the first are part of a burst. At most 100 are applied, to keep the power in range.
             r = np.minimum(_repeat_update(r, burst_factor, min(count - 1, 100)), CEILING)
             rise += (count - 1) * np.log(burst_factor)
         _by_row(self._r)[rows] = r
@@ -197,6 +199,7 @@ class SequentialTest:
         nodes, states, failed = rows // 2, _by_row(self._r), _by_row(self._failed)[:, host]
         n, after_failure = flat.take(rows).astype(np.float64)[:, None], failed.take(rows)[:, None]
         good, before = self._success_factor.take(nodes, axis=0), states.take(rows, axis=0)
+        # The first success after a failure has a factor of its own. The ``left`` others have the usual one.
         if after_failure.any():
             r, left = (
                 np.where(after_failure, (1 + before) * self._success_after_failure_factor.take(nodes, axis=0), before),

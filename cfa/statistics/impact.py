@@ -35,7 +35,7 @@ RESULTS_COMPLETE_SECONDS = 3.5
 """The age after which a second is unlikely to get another failure: an attempt's deadline, one batch and a margin."""
 
 FAIL_OVER_SECONDS = 5.0
-"""The gap after which a failure counts as a new one; a leader fail-over takes 3-5 s [lease]."""
+"""The gap after which a failure counts as a new one; a leader fail-over takes 3–5 s."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -84,6 +84,8 @@ def latest_failure_run(
     failing = bad > 0
     if not failing.any():
         return None
+    # ``goods`` and ``bads`` have a count for each second from ``base`` on. The run lasts from the second ``first`` to
+    # ``last``, and its attempts are counted in the settled seconds from ``start`` to ``until``.
     base = int(at.min())
     second = at.astype(np.int64) - base
     bads = np.bincount(second, bad).astype(int).tolist()
@@ -187,7 +189,8 @@ def decide_severity(inputs: SeverityInputs) -> SeverityDecision:
 def _decide_by_gates(inputs: SeverityInputs) -> SeverityDecision:
     """Return page for evidence and materiality, ticket for evidence alone, and watch for materiality alone.
 
-    Wrong answers are decided by their count alone.
+    Wrong answers need no evidence: enough of them page, as do any that two hosts got. A scope whose kind never pages,
+    such as a single canary host, gets at most a ticket.
     """
     kind = KINDS[inputs.kind]
     if inputs.wrong >= WRONG_ANSWERS_PAGE or inputs.wrong_hosts > 1:

@@ -105,7 +105,11 @@ class CanaryStatistics:
             self._add_for_scan([*groups, *confirmations], entry, trusted=trusted)
 
     def _add_for_scan(self, groups: list[AttemptGroup], entry: FeedEntry, *, trusted: bool) -> None:
-        """Update what only the detector of tables reads. There, checks only help to decide when to trust a host again."""
+        """Update the recent attempts and the evidence, which only the detector for DynamoDB tables reads.
+
+        Checks add no evidence. Their attempts are kept only to decide when a host can be trusted again. Late results
+        are skipped, because nobody is paged for the past.
+        """
         now = entry.received_at
         recent = [group for group in groups if group.at >= now - BACKFILL_SECONDS]
         for group in recent:
@@ -119,6 +123,7 @@ class CanaryStatistics:
         A check is a probe of anything else, such as a URL or a port. Checks have a detector of their own, and add
         nothing to the evidence.
         """
+        # A row's ``place`` is the index of its path.
         is_check = self.cube.is_check.take(rows["place"])
         return rows.compress(~is_check) if is_check.any() else rows
 

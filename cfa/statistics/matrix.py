@@ -21,6 +21,7 @@ SECONDS = 60
 OLD_SLOTS = 64
 """The number of seconds in the dense array that snapshots up to version 11 hold."""
 BUCKETS = len(LATENCY_BOUNDS_MS) + 1
+# The columns of a cell's counts. The latency buckets begin at LATENCY.
 GOOD, BAD, EXCLUDED, UNOBSERVED, LATENCY = range(5)
 ROW_WIDTH = 1 + LATENCY + BUCKETS
 """A row holds a cell's index, its four counts and its latency buckets."""
@@ -44,7 +45,7 @@ class StatusMatrix:
     """
 
     stored_type = Any
-    """Its state has no names, and :meth:`set_back` moves its times."""
+    """Declares no service names or times to be rewritten in a snapshot. :meth:`set_back` moves the times instead."""
 
     def __init__(self, rare_operations: Mapping[str, float] | None = None) -> None:
         self._rare_operations = dict(rare_operations or {})

@@ -39,7 +39,7 @@ class Objective:
     def allowed(self, table: str | None = None) -> float:
         """Return the allowed failure ratio of a table or service, or the default one.
 
-        A service component such as ``shop/checkout`` inherits its service's objective.
+        A part of a service, such as ``shop/checkout``, inherits its service's objective.
         """
         if table is None:
             return 1.0 - self.default
@@ -57,6 +57,7 @@ def _exact_fraction(allowed: float) -> tuple[int, int]:
 
     In floating point 1 − 0.9999 is less than 0.0001, so a service exactly at its objective would appear to miss it.
     """
+    # A ratio so small that it rounds to 0 is taken unrounded.
     return (Fraction(str(round(allowed, 15))) or Fraction(allowed)).as_integer_ratio()
 
 

@@ -3,6 +3,9 @@
 A broken canary host must not raise an alarm about a healthy service. A host therefore becomes untrusted when its
 self-check fails, or when it reports failures that another host in its zone does not see. Its results are still stored,
 but not used. Stored fields and the API call an untrusted host ``recused``.
+
+``rows`` are the recent attempts. The ``cube`` tells from a row's ``place`` which scopes it belongs to, and each host
+has the scope ``("observer", (host,))``. ``node`` is the index of such a scope.
 """
 
 from dataclasses import dataclass

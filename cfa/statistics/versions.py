@@ -60,7 +60,10 @@ def oldest_slot(at: float) -> int:
 
 
 class _StoredState(TypedDict):
-    """The parts of the state that hold times or names. Each witness is a service, its observer, and a length."""
+    """The parts of the state that hold times or names.
+
+    Each entry of ``witnesses`` has a service, the three fields of an observer, and the number of that observer's cells.
+    """
 
     witnesses: list[tuple[ServiceName, str, str, str, int]]
     swept_at: Timestamp
@@ -101,6 +104,7 @@ class VersionHistory:
             source, series.host, (series.software_version or UNNAMED).removeprefix(HEADER_VERSION_PREFIX)
         )
         if (cells := observers.get(observer)) is None:
+            # To bound the memory, versions beyond the limit are counted as unnamed.
             if len({other.version for other in (*observers, observer)} - {UNNAMED}) > 2 * VERSIONS_MAX:
                 observer = observer._replace(version=UNNAMED)
             cells = observers.setdefault(observer, array("q"))
@@ -109,6 +113,7 @@ class VersionHistory:
                 _add(cells, first_cell + column, count)
         _add(cells, first_cell + UNTIMED, reading.counts.get(Outcome.SUCCESS, 0) - sum(reading.latency))
         if failed := sum(count for outcome, count in reading.counts.items() if outcome in BAD):
+            # Throttled requests (HTTP 429) are not held against a version.
             throttled = sum(failure.status == 429 and failure.outcome in BAD for failure in reading.failures)
             _add(cells, first_cell + FAILED, failed - throttled)
 
@@ -124,7 +129,7 @@ class VersionHistory:
                 del self.services[service]
 
     def retract(self, host: str, since: float, keep: Container[str | None] = ()) -> None:
-        """Drop a canary host's counts from ``since`` on, except for some services, because it is no longer trusted."""
+        """Drop the counts of a canary host that has lost trust, from ``since`` on, except for the ``keep`` services."""
         for observers in (observers for name, observers in self.services.items() if name not in keep):
             for observer, cells in observers.items():
                 if observer.host == host:
@@ -150,6 +155,7 @@ class VersionHistory:
 
     def state(self) -> dict[str, Any]:
         """Return the state for a snapshot. All cells are delta-encoded in one array, since most deltas are equal."""
+        # If not all services fit, those that report versions are the ones to keep.
         versioned_first = sorted(
             self.services.items(), key=lambda item: not any(observer.version for observer in item[1])
         )

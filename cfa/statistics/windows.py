@@ -67,7 +67,7 @@ class RollingWindows:
     """Rolling counts for all scopes; ``sums[window, node, side, kind]`` is current as of the last :meth:`advance`."""
 
     stored_type = Any
-    """Its state has no names, and :meth:`set_back` moves its times."""
+    """Declares no service names or times to be rewritten in a snapshot. :meth:`set_back` moves the times instead."""
 
     def __init__(self) -> None:
         self.capacity = 64
@@ -83,7 +83,10 @@ class RollingWindows:
         self._columns_used = 1
 
     def _columns_for(self, nodes: NDArray[np.intp] | slice, needed: NDArray[np.bool_] | np.bool_) -> NDArray[np.intp]:
-        """Return the ``[row, side, kind]`` columns of ``nodes``, adding those that are ``needed``; rings may move."""
+        """Return the ``[row, side, kind]`` columns of ``nodes``, adding those that are ``needed``.
+
+        This may replace the rings with wider arrays, so take a view of a ring only afterwards.
+        """
         columns = self._columns[nodes]
         missing = needed & (columns == 0)
         if count := int(np.count_nonzero(missing)):
@@ -200,6 +203,7 @@ class RollingWindows:
             held = self._rings[i][slots, self._columns[nodes]].astype(np.int64)
             before = held.copy()
             for kind in (BAD, GOOD):
+                # The first term excludes where ``counts`` is positive, and the second undoes where it is negative.
                 moved = _apportion(held[..., kind], counts[..., kind]) - _apportion(
                     held[..., EXCLUDED], -counts[..., kind]
                 )

@@ -1,6 +1,7 @@
 """Hold all subscriptions and mailings in memory, and write each change to the database (shell).
 
-A request that changes nothing never reaches the database's thread, which the team's pages need.
+A visitor's request that changes nothing never reaches the database's thread, so it cannot delay paging whoever is on
+call. A *page* here is a status page.
 """
 
 import secrets
@@ -64,7 +65,7 @@ class SubscriptionBook:
                 continue
             self._index(subscription)
             mailings = self.lists[subscription.page].mailings
-            mailings.last_number = max(mailings.last_number, subscription.done_number)  # if its record was lost
+            mailings.last_number = max(mailings.last_number, subscription.done_number)  # if its queue was lost
         self._request_times.extend(sorted(each.requested_at for each in self.by_token.values()))
 
     def subscribers(self) -> Iterator[Subscription]:
@@ -88,7 +89,11 @@ class SubscriptionBook:
         return not is_hour_used_up and not self.is_full
 
     async def request(self, mailing_list: MailingList, address: str, now: float) -> None:
-        """Queue a confirmation, at most one a day. A subscriber gets one too, or the limit would reveal who is one."""
+        """Queue a mail that asks an address to confirm, at most once a day.
+
+        An address that has subscribed already gets one too. Otherwise a stranger could tell from the hourly limit on
+        these mails who is a subscriber.
+        """
         token = token_of(address, mailing_list.mailings.secret)
         subscription = self.by_token.get(token)
         if subscription and not subscription.may_request_again(now):
@@ -109,7 +114,7 @@ class SubscriptionBook:
         subscription.uses_daily_limit = True
         self._request_times.append(now)
         self._index(subscription)
-        await self.save_mailings(mailing_list)  # with the secret behind the token
+        await self.save_mailings(mailing_list)  # this stores the secret from which the token was derived
         await self.save(subscription)
 
     async def confirm(self, subscription: Subscription, now: float) -> None:
@@ -124,7 +129,7 @@ class SubscriptionBook:
         await self.save(subscription)
 
     async def postpone_expiry(self, now: float) -> None:
-        """Record that all queued mail waits for a quota or the rate, so that none of it is given up."""
+        """Restart the expiry of all queued mail, because it only waits for the mail account's quota or rate limit."""
         for subscription in list(self.to_confirm.values()):
             if now - subscription.held_back_at >= POSTPONE_EVERY_SECONDS:
                 subscription.held_back_at = now

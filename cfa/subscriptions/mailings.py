@@ -29,7 +29,7 @@ class Mailing(msgspec.Struct, frozen=True, kw_only=True):
 
     @property
     def is_ending(self) -> bool:
-        """True if it goes only to those who were mailed about its topic."""
+        """True if it says that its topic is over. It then goes only to those who were mailed about that topic."""
         return self.post_id is None
 
 
@@ -44,11 +44,11 @@ class PageMailings(msgspec.Struct, kw_only=True):
     open_topics: dict[str, News] = {}
     """The latest news of each topic whose ending is still owed."""
     held_back_at: float = 0.0
-    """When the queue last waited for a quota or the rate."""
+    """When the queue last waited for the mail account's quota or rate limit. That restarts its mailings' expiry."""
 
     @property
     def awaits_recovery(self) -> bool:
-        """True if the end of an incident is owed."""
+        """True if subscribers have yet to hear that an incident is over. Only incidents have these headings."""
         return any(news.heading in ("Update", "Resolved", "Closed") for news in self.open_topics.values())
 
     def compare(self, topics: Mapping[str, Topic], now: float) -> None:
@@ -68,7 +68,7 @@ class PageMailings(msgspec.Struct, kw_only=True):
         for mailing in list(self.queue):
             if _is_outdated(mailing, topics.get(mailing.topic)):
                 self.queue.remove(mailing)
-                if mailing.is_ending:  # those whom it has not reached get the next one
+                if mailing.is_ending:  # the topic has reopened, so those who missed this ending are owed the next
                     self.open_topics[mailing.topic] = mailing.news
 
     def _queue_posts(self, topics: Mapping[str, Topic], now: float) -> None:

@@ -1,6 +1,6 @@
 """Send each subscriber the mails that it is owed, in order (shell).
 
-Each result is stored before its connection takes the next mail, so a crash repeats at most one mail for each.
+Each result is stored before its connection takes the next mail, so a crash repeats at most one mail per connection.
 """
 
 import asyncio
@@ -18,13 +18,17 @@ from cfa.subscriptions.letters import Letters
 from cfa.subscriptions.subscription import Subscription
 
 MAILS_PER_TURN = 50
-"""The pages share each turn, so that a long list holds up neither a short one nor a confirmation."""
+"""The mails of one round, divided among the status pages, so that a long list holds up no other mail for long."""
 PAUSE_SECONDS = 0.02
 POLL_SECONDS = 0.5
 
 
 class Sender:
-    """The background task. ``is_current`` is the watcher's."""
+    """The background task that sends the mails.
+
+    ``is_current`` says whether a status page's queue reflects the operators' latest action. Until it does, that queue
+    waits, because the action may have retracted an update.
+    """
 
     def __init__(
         self,
@@ -88,7 +92,7 @@ class Sender:
         return subscription.retry_at <= now and subscription.token not in self._under_way
 
     async def send_next(self, subscription: Subscription, connection: MailConnection) -> None:
-        """Send one mail. It is chosen only now, because the address may have left or an update been retracted."""
+        """Send one mail. It is chosen only now, in case of a cancellation or a retraction while it waited."""
         if not self._account.may_send():
             return
         letters = self._letters[subscription.page]
@@ -106,7 +110,7 @@ class Sender:
         failure = await self._account.send(connection, mail, subscription.address)
         if failure is None:
             self.results["sent"] += 1
-            finish("")
+            finish("")  # there is no problem to record
         elif failure.is_permanent:
             self.results["refused"] += 1
             finish(failure.problem)

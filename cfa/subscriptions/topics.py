@@ -83,7 +83,8 @@ def series_of(summary: public.Summary, windows: Sequence[Window], region: str) -
 def topics_of(content: PageContent, series: Mapping[str, Series]) -> dict[str, Topic]:
     """Return the topics of a page by their ids."""
     summary = content.summary
-    topics = dict.fromkeys(content.open_alerts, Topic())  # a page lists only its newest incidents
+    # A page lists only its newest incidents. An older one that is still open needs a topic, or it would seem withdrawn.
+    topics = dict.fromkeys(content.open_alerts, Topic())
     for incident in summary.incidents:
         has_alert_ended = incident.state != "ongoing" and incident.id not in content.open_alerts
         # An operator may resolve an incident by hand while this customer still has the outage.

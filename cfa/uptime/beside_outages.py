@@ -44,11 +44,18 @@ MIN_RETRIED_SHARE = 0.1
 """A milder outage causes too few retries to matter."""
 NEARLY_ALL = 0.99
 MIN_RECORDED_SHARE = 0.8
-"""A record may miss a few failed requests. If a tenant has then given up, they must not stand for all the time left."""
+"""If nearly all of an interval's requests failed, and outages account for this share of them, the rest are ignored.
+
+A record may miss a few failed requests. If the tenant then stopped sending, those few would be its only other requests,
+and would make all the rest of the interval count as downtime.
+"""
 
 
 def uncounted(pieces: Iterable[Piece], counted: Sequence[RecordedOutage]) -> list[Stretch]:
-    """Return the downtime for which one source, which has the ``counted`` outages, has not counted the retries."""
+    """Return the downtime in ``pieces`` during which one source's failed requests are in none of its own records.
+
+    ``counted`` has that source's outages. They account for a piece's outage if they have nearly as much downtime.
+    """
     own = added_up(stretch for outage in counted for stretch in outage.stretches)
     is_counted: dict[str, bool] = {}
     stretches = []
@@ -84,7 +91,10 @@ def flagged_outside(planned: Iterable[RecordedOutage], counts: SourceCounts) -> 
 
 
 def without_counted(scattered: IntervalShares, outages: Sequence[RecordedOutage], counts: SourceCounts) -> Failures:
-    """Return the failed share of the requests that these outages leave, applied to the time that they leave."""
+    """Return each interval's failed share without these outages.
+
+    It is the failed share of the requests outside the outages, times the fraction of the time outside them.
+    """
     failures = scattered.failures.copy()
     downtime = added_up(stretch for outage in outages for stretch in outage.stretches)
     for start, of_outages in _counted_shares(outages, counts).items():
@@ -104,7 +114,10 @@ def without_counted(scattered: IntervalShares, outages: Sequence[RecordedOutage]
 
 
 def standing_errors(counted: IntervalShares, outages: Iterable[Stretch]) -> Failures:
-    """Return what the intervals near outages keep of the errors that go on before and after."""
+    """Return the share that would have failed anyway in each interval near an outage.
+
+    It is at most the lower of the shares just before and after, and applies only to the time outside the outage.
+    """
     down = union(stretch.span for stretch in outages)
     near = union(whole_intervals(start - LATE_SECONDS, end + LATE_SECONDS) for start, end in down)
     standing = []

@@ -6,6 +6,9 @@ five-minute interval. It is used for the other times, and for the failed request
 
 For example, if the engine was off from 10:00 to 11:00, that hour's downtime is estimated from the share of probes that
 failed in each of its twelve intervals. The rest of the day comes from the record.
+
+An *excuse* is planned work or an exclusion, during which downtime does not count. A time was *read back* if its
+requests were read afterwards from a log or Prometheus.
 """
 
 from collections.abc import Iterable, Sequence
@@ -109,7 +112,10 @@ class UptimeBook:
 
     @property
     def revised_at(self) -> float:
-        """The time from which today's rules apply to the ledger's counts. Without any record, they always do."""
+        """The time of the upgrade that changed how the ledger's counts are charged. Earlier counts keep their figures.
+
+        It is infinite for the record of an older release. Without any record, today's rules apply to all counts.
+        """
         watched = self.record.watched
         if watched.revised_at is not None:
             return watched.revised_at
@@ -157,7 +163,10 @@ class UptimeBook:
         return Timeline(self.evidence(service, self.sources_of(service)))
 
     def common_timeline(self, service: str) -> Timeline | None:
-        """Return the timeline without the excuses of single parts, which other customers must not learn of, if any."""
+        """Return the timeline without the excuses of single parts, or None if there are no such excuses.
+
+        One customer must not learn of work on another. A scope names a part under the key ``table``.
+        """
         evidence = self.evidence(service, self.sources_of(service))
         common = [excuse for excuse in evidence.excuses if "table" not in excuse.scope]
         return Timeline(replace(evidence, excuses=common)) if len(common) < len(evidence.excuses) else None
@@ -282,7 +291,7 @@ class UptimeBook:
     # --- For reading the ledger ---
 
     def refused_times(self, service: str, route: str) -> list[Span]:
-        """Return the intervals in which the failed probes of a route were no failures to its servers."""
+        """Return the intervals in which a route's probes failed with a status that servers count as good, like 401."""
         refused = self.record.watched.refused_probes
         names = self.inventory.renames.all_names(service)
         return union(span for name in names for span in refused.get(name, {}).get(route, ()))

@@ -17,7 +17,7 @@ COMPARED_SECONDS = 300.0
 SHORT_BLIP_SECONDS = 10.0
 """Checks that are down for less than this may only have been unlucky."""
 MAX_UNLUCKY_PROBES = 3
-"""The same holds for so many probes in a row, in a time in which only some probes fail."""
+"""While only some probes fail, up to this many may fail in a row by bad luck."""
 CHANCE_DEVIATIONS = 4
 """Chance explains failed probes up to this many standard deviations above the expected number."""
 
@@ -30,7 +30,7 @@ class Measurement(NamedTuple):
     probe_seconds: float = 0.0
     """The downtime for which each failed probe stands, if only some probes failed."""
     adds_to: str | None = None
-    """Measurements that have the same source here are about different requests, and add up."""
+    """The name of a source. Measurements with the same name are about different requests, so they are added up."""
 
     def within(self, spans: Sequence[Span]) -> "Measurement":
         """Return the part of it that lies in these times."""
@@ -53,6 +53,7 @@ def charged_once(measurements: Sequence[Measurement]) -> list[Sequence[Stretch]]
     by_probes = []
     for period in _periods(subtract(union(stretch.span for stretch in counted), surely_down)):
         counted_seconds = seconds_between(counted, *period)
+        # If n failed probes are expected, the standard deviation is √n. This is that in seconds, plus one spare probe.
         chance_seconds = CHANCE_DEVIATIONS * sqrt(counted_seconds * probe_seconds) + probe_seconds
         if seconds_between(probed, *period) <= counted_seconds + chance_seconds:
             by_counts.append(period)
@@ -82,7 +83,7 @@ def _surely_down(checks: Measurement) -> list[Span]:
 
 
 def _periods(failing: Iterable[Span]) -> Iterator[Span]:
-    """Divide the times of failing requests for the comparison. The checks know best how long a short burst lasted."""
+    """Divide the times of failing requests into periods to compare. Short bursts are skipped: checks time them best."""
     for start, end in failing:
         if end - start < TRAFFIC_WAIT_SECONDS:
             continue

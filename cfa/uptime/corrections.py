@@ -30,7 +30,7 @@ from fivenines_core.model.spans import Span, Stretch, clip, seconds_between, sub
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 
 MIN_LISTED_SECONDS = 0.5
-"""A recorded outage may leave next to nothing of an interval."""
+"""In step 18, an interval with less downtime gets no row: it may be the mere remainder of a recorded outage."""
 
 
 class LedgerDowntime(NamedTuple):
@@ -121,7 +121,7 @@ def _charge_scattered(
     watched = evidence.traffic_time
     excused_time = evidence.wholly_excused_time
     excused_ids = {piece.outage.id for piece in pieces if piece.is_excused}
-    # What only a balancer saw is in no tenant's counts.
+    # An "unexplained" outage is one that only a load balancer saw. It is in no tenant's counts, so it is not taken off.
     in_ledger = [piece for piece in pieces if piece.outage.estimate != "unexplained"]
     retried = [piece for piece in in_ledger if not _is_short_blip(piece.outage)]
     charged = as_counted([*(piece.stretch for piece in in_ledger), *estimated], evidence.late_time)
@@ -153,8 +153,8 @@ def _charge_scattered(
         lower_limits.append(at_most(standing_errors(own, charged), without_counted(own, counted, counts)))
 
         # 13. Callers retry. So if this source has no record of an outage, an interval within a minute of it adds
-        #     nothing, unless it has over 20 times the downtime, planned or not. A blip of under ten seconds is none,
-        #     and neither is a share of under a tenth.
+        #     nothing, unless it has over 20 times the downtime, planned or not. This does not apply to a blip of under
+        #     ten seconds, or to a share of under a tenth.
         #     Checks are down 100–110, and 0–300 has 150 s: only the 10 s count.
         own = without_explained(own, [*uncounted(retried, counted), *estimated])
 
@@ -171,6 +171,7 @@ def _charge_scattered(
     failures = less_charged(scattered, since_upgrade).failures
     failures = at_most(failures, worst_shares(upper_limits))
     failures = worst_shares([failures, *lower_limits])
+    # Intervals from before the upgrade at ``revised_at`` keep the figures that the older rules gave them.
     of_outages = [*(piece.stretch for piece in retried), *estimated]
     failures = with_earlier_figures(failures, evidence.revised_at, scattered, of_outages, charged)
 

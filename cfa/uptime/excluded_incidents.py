@@ -23,7 +23,7 @@ from fivenines_core.wire.interval import INTERVAL_SECONDS, whole_intervals
 
 
 class ExcludedTime(NamedTuple):
-    """The times in which an exclusion is the reason for whatever is taken off the ledger's failures."""
+    """An exclusion with its ``spans``. Failures that are taken off the ledger's counts there are listed under it."""
 
     excuse: Excuse
     spans: Sequence[Span]
@@ -38,6 +38,7 @@ def with_excluded_incidents_named(outages: list[RecordedOutage], excuses: Sequen
     same = same_outages(outages)
 
     def incident_of(outage: RecordedOutage) -> str | None:
+        # A "dead" outage is estimated for a quiet tenant whose few requests all failed.
         if outage.estimate == "dead":
             return next((other.incident for other in known if _touch(outage, other)), None)
         return same[outage.id].incident if outage.id in same else None
@@ -77,7 +78,7 @@ def _times_of(excuse: Excuse, outages: Sequence[RecordedOutage], evidence: Uptim
 
 
 def at_usual_level(shares: IntervalShares, times: Sequence[ExcludedTime]) -> IntervalShares:
-    """Return the failures, with no more beside an excluded incident than in the interval before or after it."""
+    """Cap the failed share in an excluded incident's intervals at the higher of the shares just before and after."""
     spans = union(whole_intervals(*span) for each in times if each.excuse.incident for span in each.spans)
     if not spans:
         return shares

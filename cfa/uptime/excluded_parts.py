@@ -37,10 +37,12 @@ def with_excluded_parts_apart(outages: Sequence[RecordedOutage], evidence: Uptim
 def _divided(
     outage: RecordedOutage, works: Sequence[Excuse], all_outages: Sequence[RecordedOutage]
 ) -> Iterator[RecordedOutage]:
+    """Yield a record for each part that ``works`` cover, and then what is left of the outage."""
     overlapping = [each for each in all_outages if each.failed and each.overlaps(outage)]
     of_other_source = [each for each in overlapping if each.source != outage.source]
     known_here = {part for each in overlapping if each.source == outage.source for part in each.parts}
     known_elsewhere = {part for each in of_other_source for part in each.parts} - known_here
+    # For each stretch, this is the fraction that no part has taken yet.
     left = [1.0] * len(outage.stretches)
     for part in sorted({*outage.parts, *known_elsewhere}):
         scope = outage.scope | {"table": f"{outage.service}/{part}"}
@@ -63,8 +65,10 @@ def _fractions_of(part: str, outage: RecordedOutage, witnesses: Sequence[Recorde
         near = (start - LATE_SECONDS, end + LATE_SECONDS)
         highest_share = max((each.share for each in stretches_between(of_all, *near)), default=0.0)
         if share > ECHO_FACTOR * highest_share:
+            # More has failed than the witnesses saw, so the part accounts only for its own downtime.
             fractions.append(seconds_between(of_part, start, end) / ((end - start) * share))
         else:
+            # Both saw the same failures, so the part has the same fraction here as among the witnesses.
             compared = (start, end) if seconds_between(of_all, start, end) else near
             fractions.append(seconds_between(of_part, *compared) / seconds_between(of_all, *compared))
     return fractions

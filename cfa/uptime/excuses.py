@@ -50,7 +50,7 @@ class Excuse(msgspec.Struct, frozen=True):
     exclusion: int | None = None
     needs: dict[str, list[str]] = {}
     note: ExclusionNote | None = None
-    """Planned work has none."""
+    """Who made the exclusion, and why. It is None for planned work."""
     incident: str | None = None
     """If it is set, only that incident's outages are excused."""
 
@@ -110,7 +110,7 @@ def excused_times(
 
 
 def excused_incident(exclusion: IncidentExclusion, renames: Renames) -> Excuse:
-    """Return the excuse for an excluded incident."""
+    """Return the excuse for an excluded incident. It covers that incident's downtime until the exclusion was made."""
     name = exclusion.service or ""
     note = ExclusionNote(
         by=exclusion.by, reason=exclusion.reason, public_reason=exclusion.public_reason, part=_part_named(name, renames)
@@ -119,6 +119,7 @@ def excused_incident(exclusion: IncidentExclusion, renames: Renames) -> Excuse:
 
 
 def _part_named(name: str, renames: Renames) -> str | None:
+    """Return the current name of a part such as ``api/acme``, or None if ``name`` is not that of a part."""
     return renames.name(name) if service_of(name) else None
 
 

@@ -80,7 +80,11 @@ class PartBook:
         }
         self._unexplained = list(unexplained_outages(book, service, period))
         self._needs_requests = period[1] > book.revised_at and not self._have_checks_failed()
-        """True if a part without requests has no uptime. Periods before the upgrade keep that of the checks."""
+        """True if a part without requests has no uptime.
+
+        It gets the uptime of the checks if they have failed, which hits every part, or if the period ended before the
+        upgrade that brought this rule.
+        """
 
     def parts(self) -> Collection[str]:
         """Return the parts that had requests in the period. An outage may name one before the ledger is read."""
@@ -101,7 +105,10 @@ class PartBook:
         requests = {source: own for source, own in counted.items() if TRAFFIC_SOURCES[source] in self._sources}
         has_requests = bool(requests) or self._is_named(part)
         if not self.has_requests(part) and self._needs_requests:
-            return Timeline(UptimeEvidence(service=self._settings.name))  # its name may be misspelt
+            return Timeline(UptimeEvidence(service=self._settings.name))  # a misspelt name must not show 100 %
+        # A part has four kinds of outages of traffic. ``measured`` ones name it. ``inferred`` ones do not, and are
+        # charged in proportion to its failed requests. ``dead`` ones are times in which its few requests all failed.
+        # ``unexplained`` ones were seen only by a source that knows no parts, such as a load balancer.
         measured = self._of_traffic.measured_for(part)
         inferred = self._of_traffic.inferred_for(part, requests)
         dead = list(dead_outages(requests, measured, self._shared))

@@ -1,7 +1,8 @@
 """Aggregate request counts by scope and five-minute interval, for the availability report (pure).
 
 A scope is the thing measured, such as the region, a zone, a service or a table. Counts from different vantages
-(canaries, customers, servers) are kept apart. :mod:`cfa.reports.generating.build` turns the result into availability figures.
+(canaries, customers, servers) are kept apart. :mod:`cfa.reports.generating.build` turns the result into figures.
+The extra probes that confirm a failure (``Level.CONFIRM``) count in no scope, because they are a biased sample.
 
 The input comes from the ledger, the collector's database, in any order and in any number of chunks. The ledger groups
 the same requests in two ways: by table, and by "cell", which is a zone and an endpoint. Each interval has a version,
@@ -130,7 +131,7 @@ class IntervalAggregator:
         return scopes
 
     def select_worst_names(self, limit: int) -> None:
-        """Add to ``scopes`` the ``limit`` services with the most failures, and likewise for components and tables."""
+        """Add to ``scopes`` the ``limit`` services with the most failures, and likewise for parts and tables."""
         for kind, sums in self._sums.items():
             keys, name_count = sums.worst(limit)
             self.left_out[kind] = max(0, name_count - limit)
@@ -265,6 +266,7 @@ class NamedSums:
         self._chunks.append((number[firsts].astype(np.int32), start[firsts], sums.astype(narrow)))
 
     def _index_of(self, key: TotalKey, name: str | None) -> int:
+        """Return the number under which a key's counts are summed, or -1 if they are skipped."""
         if not name or key.recused or key.at_node or key.excluded != self._excluded:
             return -1
         return self._indexes.setdefault((key.vantage.value, key.level.value, name), len(self._indexes))
@@ -280,7 +282,8 @@ class NamedSums:
         by_name: dict[str, int] = {}
         for (_, _, name), count in zip(self._indexes, bad.tolist(), strict=True):
             by_name[name] = max(by_name.get(name, 0), count)
-        # Where small parts were added up, no part of that service is sure to have all its intervals.
+        # For a service with many parts, the ledger adds up the small ones under one name. Any part may have been small
+        # in some chunk and so lack intervals. None of that service's parts is therefore shown.
         complete = [name for name in by_name if small_parts_of(name) not in by_name]
         shown = set(sorted(complete, key=lambda name: (-by_name[name], name))[:limit])
         return [key for key in self._indexes if key[2] in shown], len(by_name)

@@ -19,7 +19,7 @@ from cfa.uptime.timeline import DowntimeRow, ExclusionRow
 from fivenines_core.model.spans import clip, union
 
 MIN_EXPLAINED = 0.5
-"""A needed service is the cause of an outage if it was down for this fraction of it."""
+"""A needed service is the cause of an outage if it explains more than this fraction of the downtime."""
 
 
 def add_uptime(
@@ -65,6 +65,8 @@ def least_budget_first(line: ServiceUptime) -> tuple[bool, float]:
 
 
 class _Join:
+    """Matches the book's downtime with the report's incidents, within the report's period."""
+
     def __init__(self, report: Report, book: UptimeBook) -> None:
         self._book, self._timeline, self._span = book, cache(book.timeline), (report.start, report.end)
         self._incidents = {incident.id: incident for incident in report.incidents}
@@ -93,6 +95,7 @@ class _Join:
         if not book.inventory.services or service in book.inventory.services:
             return False
         watched = book.record.watched.services.get(service)
+        # ``watched`` lists (start, end) pairs. If the last one has ended, no results arrive any more.
         return not watched or watched[-1][1] < book.at
 
     def rows(self, service: str) -> Iterator[Downtime]:
@@ -101,7 +104,8 @@ class _Join:
         for row in rows:
             own = Downtime(**asdict(row))
             incident = self._incident_of(row) if own.is_recorded else self._page_during(row)
-            # Older releases recorded no outages of traffic. Only then do counted failures belong to a page.
+            # A "counted" row has the failed requests outside recorded outages. It belongs to a page only if that page
+            # has no recorded outage at all, as under older releases, which recorded none for real traffic.
             is_scattered = row.kind == "counted" and (incident is None or incident.id in recorded)
             if is_scattered:
                 yield own
@@ -113,6 +117,7 @@ class _Join:
             yield own
 
     def _incident_of(self, row: DowntimeRow) -> ReportedIncident | None:
+        """Return a row's incident or, if that was merged into another, the other one."""
         incident = self._incidents.get(row.incident or "")
         return self._incidents.get(incident.folded_into or "", incident) if incident else None
 
@@ -136,6 +141,7 @@ class _Join:
         return sum(self._downtime(row.service, start, end) for start, end in times) > least_seconds
 
     def _downtime(self, service: str, start: float, end: float) -> float:
+        """Return all downtime, planned and excluded too. It does not depend on the objective, so any will do."""
         uptime = self._timeline(service).uptime(start, end, objective=1.0)
         return (uptime.downtime_seconds or 0.0) + uptime.planned_downtime_seconds + uptime.excluded_downtime_seconds
 

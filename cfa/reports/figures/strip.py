@@ -1,6 +1,6 @@
 """Draw a period's five-minute intervals as an inline SVG strip chart, coloured by failures (pure).
 
-It has one row per day. That of a quarter or a year has one row per month, so that it fits on a page.
+The chart has one row per day. For a quarter or a year it has one row per month, so that it fits on a page.
 """
 
 from bisect import bisect_left, bisect_right
@@ -24,8 +24,9 @@ SHADES = {
     "excluded": ("#8fa9d6", "excluded"),
 }
 """The colour and legend text of each shade. Colours are SVG attributes, as the PDF renderer ignores page CSS in SVG."""
+# Sizes in SVG units: the width of an hour, the heights of a row and of its bar, and three margins.
 _HOUR, _ROW, _BAR, _LEFT, _TOP, _RIGHT = 30, 20, 16, 84, 18, 76
-_DAY = 25
+_DAY = 25  # the width of a day in a month's row
 _BY_PRECEDENCE = ("none", "excluded", "good", "faint", "light", "strong", "dark")
 """A day's cell takes the last of these shades that any of its intervals has."""
 
@@ -40,6 +41,7 @@ def shade(good: int, bad: int) -> str:
 
 def merge_runs(starts: range, good: Ints, bad: Ints, is_excluded: Mask | None = None) -> tuple[IntervalRun, ...]:
     """Merge consecutive intervals of the same shade into runs. The arrays have an entry for each of ``starts``."""
+    # Start with "good" wherever there is a success. Only the few intervals with failures need a call of ``shade``.
     names = np.array(["none", "good"], dtype=object)[np.sign(good)]
     for index in np.flatnonzero(bad).tolist():
         names[index] = shade(int(good[index]), int(bad[index]))

@@ -32,6 +32,7 @@ from fivenines_core.wire.totals import Ints, Totals
 BUDGET_SECONDS = 30 * 86400
 WEEKS = 4
 SUMMARISED_KINDS = ("service", "store", "region")
+# The last latency bucket has no upper bound, so twice the highest bound stands in for it.
 _BOUNDS_MS = np.array([*LATENCY_BOUNDS_MS, 2 * LATENCY_BOUNDS_MS[-1]])
 
 ObjectiveOf = Callable[[str, str], float]
@@ -47,13 +48,15 @@ class TimeBins:
     def add(self, totals: Totals, *, stands_alone: bool = False) -> None:
         """Add a chunk of the ledger, skipping the same rows as :class:`IntervalAggregator`.
 
-        The region is counted from sums by cell, and the store from sums by table. A chunk that ``stands_alone`` is the
-        only grouping of its time, and counts for both.
+        The same requests usually arrive twice: summed by cell (a zone and an endpoint), and summed by table. So that
+        none counts twice, the region takes only the former, and the store only the latter. A chunk ``stands_alone`` if
+        its time was read in just one of these ways. It then counts for both.
         """
         if not len(totals.key) or totals.start.max() < self.edges[0]:
             return
         keyed_scopes = list(self._scopes(totals, stands_alone))
         numbers = np.unique([number for number, _ in keyed_scopes]).astype(np.int64)
+        # ``sums`` below is indexed by [kind of count, position, bin]. A key that is not needed has the position -1.
         positions = np.full(len(totals.keys), -1)
         positions[numbers] = np.arange(len(numbers))
         bin_indexes = np.searchsorted(self.edges, totals.start, side="right") - 1
@@ -173,7 +176,7 @@ def build_summaries(
     budgets: Mapping[str, float],
     slow: Mapping[str, SlowObjective],
 ) -> Iterator[ScopeSummary]:
-    """Yield the summary of the region, the store and each service that has a page, each from its preferred source.
+    """Yield the summary of the region, the store and each service in ``aggregator``, from its preferred source.
 
     ``budgets`` holds the failed probes that the store and each service are allowed in 30 days.
     """
@@ -205,5 +208,6 @@ def build_summaries(
 
 
 def _p99_ms(buckets: Ints, bounds: tuple[float, ...]) -> float | None:
+    """Return the upper bound of the 99th percentile's bucket; None without data, or if it lies above all bounds."""
     index = int(np.searchsorted(buckets.cumsum() * 100, buckets.sum() * 99))
     return (*bounds, None)[index] if buckets.any() else None

@@ -14,9 +14,13 @@ from cfa.reports.model.trend_model import BlipCost, Durations, PageAfterAdvice, 
 from fivenines_core.model.inventory import BUDGET_SECONDS, MonitoredService
 from fivenines_core.model.page_after import DOWNTIME_WINDOW_SECONDS, SHORT_OUTAGE_SECONDS, page_after
 
+# The values that may be suggested for ``page_after``, the seconds that a service must be down before it pages.
 ROUND_WAITS = (5.0, 10.0, 15.0, 20.0, 30.0, 45.0, 60.0, 90.0, SHORT_OUTAGE_SECONDS)
 SAME_OUTAGE_SECONDS = 2 * ROUND_WAITS[-1]
-"""Outages this close count as one, gap included: failures in three successive spans of ``page_after`` page too."""
+"""Outages this close count as one, gap included.
+
+The engine also pages for failures in three successive spans of ``page_after``, so a shorter gap may not prevent a page.
+"""
 
 
 class OutageTrends:
@@ -92,7 +96,10 @@ class OutageTrends:
 
 
 def _pages_with_downtime(outages: Iterable[Outage]) -> Iterator[tuple[Outage, float]]:
-    """Yield each of a service's outages that paged, with the longest ``page_after`` that its run of outages reached."""
+    """Yield each of a service's outages that paged, with the peak downtime of the outages around it.
+
+    Only a ``page_after`` above that downtime would have spared the page. It is infinite unless all of them recovered.
+    """
     runs: list[list[Outage]] = []
     for outage in sorted(outages, key=lambda outage: outage.began_at):
         if not runs or outage.began_at - (runs[-1][-1].ended_at or inf) > DOWNTIME_WINDOW_SECONDS:

@@ -32,7 +32,9 @@ def build_trends(
     book: UptimeBook | None = None,
 ) -> Trends:
     """Return the trends of the services with requests, or ``only`` of some. ``incidents`` is None if they are unknown."""
+    # Each service has its best source, and that source's row in ``counts``. The service None is the data store.
     rows = {service: row for service, row in counts.preferred_rows().items() if only is None or service in only}
+    # The trends begin with the first week in which any of these services had requests.
     first = min((int(np.argmax(counts.by_week(row).any(axis=0))) for _, row in rows.values()), default=0)
     weeks, store = counts.weeks[first:], ServiceCatalogue(inventory.services).store
     outages = None if incidents is None else OutageTrends(incidents, weeks[0].start, counts.until)
@@ -77,6 +79,7 @@ def build_trends(
 
 
 def _rank(trend: ServiceTrend) -> tuple[bool, float, str]:
+    """Return a key that sorts the service that has spent most of its error budget first, and removed ones last."""
     lost = 0.0 if trend.headline is None else 1 - trend.headline
     return trend.removed, -lost / max(1 - trend.objective, 1e-12), trend.service
 
@@ -106,6 +109,7 @@ def _build_weeks(service: str, counts: TrendCounts, row: int, outages: OutageTre
 def _with_former_objectives(
     trends: Sequence[WeekTrend], counts: TrendCounts, history: TermsHistory, present: float
 ) -> Iterator[WeekTrend]:
+    """Yield the weeks, noting the objective of each that ended under another one than the ``present``."""
     for trend, week in zip(trends, counts.weeks, strict=True):
         objective = history.objective_at(trend.service, week.end, present)
         is_finished = week.end <= counts.until
@@ -117,8 +121,10 @@ def _count_by_week(outages: Iterable[Outage], starts: Sequence[int]) -> Counter[
 
 
 def _find_failing_hours(counts: TrendCounts, row: int, watched_weeks: int) -> tuple[FailingHour, ...]:
+    """Return the hours of the week with failures, worst first. One is recurring if it has failed in enough weeks."""
     bad, weeks = counts.by_hour(row)
-    # A service that fails a little all the time fails in every hour, which is no pattern.
+    # A service that fails a little all the time fails in every hour, which is no pattern. So an hour must also have
+    # failed in three times as many weeks as the average hour.
     min_weeks = max(MIN_RECURRING_WEEKS, watched_weeks / 2, 3 * float(weeks.mean()))
     hours = [
         FailingHour(

@@ -100,7 +100,7 @@ class ReportTerms:
         )
 
     def objective_of(self, kind: str, scope: str) -> float:
-        """Return a scope's objective. A component of a service inherits the service's unless it has its own."""
+        """Return a scope's objective. A part of a service inherits the service's unless it has its own."""
         if kind not in ("table", "service", "part"):
             return self.objective
         return self.tables.get(scope, self.tables.get(owner_of(scope), self.objective))
@@ -142,7 +142,10 @@ def assemble_report(
     incidents: Sequence[ReportedIncident] | None,
     book: UptimeBook,
 ) -> Report:
-    """Assemble the report from aggregated counts, and from the incidents and the book of the trends' weeks."""
+    """Assemble the report from aggregated counts, the incidents, and the ``book`` of the services' downtime.
+
+    The incidents and the book must also cover the earlier weeks that the trends show.
+    """
     aggregator.select_worst_names(MAX_DETAILED_NAMES)
     services = [name for name in book.services() if not terms.only or name in terms.only]
     report = _report_of_counts(terms, aggregator, bins, incidents, book.at)
@@ -181,6 +184,7 @@ def _report_of_counts(
         end=period.end,
         until=until,
         computed_at=now,
+        # Rows of version 0 are not final yet.
         provisional=until < period.end or aggregator.rows_by_version[0] > 0,
         objective=terms.objective,
         intervals=len(aggregator.starts),
@@ -221,6 +225,7 @@ def _find_off_spans(aggregator: IntervalAggregator, inventory: Inventory) -> tup
     watched = list(compress(aggregator.starts, has_data))
     intervals = [check.interval_seconds for service in inventory.services.values() for check in service.checks.values()]
     min_seconds = max(MIN_OFF_SECONDS, 3 * min(intervals, default=0.0))
+    # The outer edges catch gaps at the period's start and end. If only jobs are monitored, no results are expected.
     edges = (
         (aggregator.starts.start - INTERVAL_SECONDS, *watched, aggregator.starts.stop)
         if watched and inventory.expects_results
@@ -241,6 +246,7 @@ def _availability_figures(terms: ReportTerms, aggregator: IntervalAggregator) ->
             _sla_figure(key, aggregator, objective, terms.sla),
             _count_based_figure(key, aggregator, objective, "requests"),
         ]
+        # The customer view includes unanswered requests, which servers cannot count.
         if key[0] != "server":
             figures.append(_count_based_figure(key, aggregator, objective, "customer"))
         yield from figures if terms.sla and key[1] not in SERVICE_KINDS else reversed(figures)
@@ -254,6 +260,7 @@ def _figure_order(key: ScopeKey) -> tuple[int, str, str, str]:
 def _sla_figure(key: ScopeKey, aggregator: IntervalAggregator, objective: float, sla: str | None) -> AvailabilityFigure:
     counts = aggregator.scopes[key].by_interval()
     measured = compute_uptime(counts.processed, counts.errors, aggregator.excluded_intervals_of(key))
+    # By way of text, 0.9999 becomes exactly 9999/10000. Credits apply only if that is the objective of an agreement.
     target = Fraction(str(objective))
     agreement = next((name for name, bound in OBJECTIVES.items() if sla and bound == target), None)
     sla_verdict: Verdict = "unobserved" if not measured.requests else "ok" if measured.ratio >= target else "breach"
@@ -336,6 +343,7 @@ def _coverage_lines(aggregator: IntervalAggregator) -> Iterable[CoverageLine]:
     """Yield, for each zone and endpoint, how much of the period canaries probed it."""
     for zone_and_endpoint in sorted(set(aggregator.cells) | set(aggregator.unobserved)):
         probed = aggregator.cells.get(zone_and_endpoint, {})
+        # An interval counts as observed only if this zone probed every one of the endpoint's operations in it.
         has_all_operations = bool(probed) and probed.keys() >= aggregator.operations[zone_and_endpoint[1]]
         observed = int(np.logical_and.reduce(list(probed.values())).sum()) if has_all_operations else 0
         reasons: dict[str, int] = dict(aggregator.unobserved.get(zone_and_endpoint, {}))

@@ -9,6 +9,9 @@ The counts come from the ledger, the collector's database of five-minute sums. I
 
 Each chunk goes to three readers. :class:`IntervalAggregator` looks at each five-minute interval of the period.
 :class:`ReportBins` sums longer spans, including earlier weeks. :class:`UptimeBook` computes uptime.
+
+A *part* is a tenant or a route. The argument ``"large"`` lets the ledger add up the small parts of a service that has
+many. The *audience* says which services and parts a report covers, and whether it is public.
 """
 
 import asyncio
@@ -82,7 +85,8 @@ async def compute_report(
     report = await _report_of_services(
         ReportTerms.of(config), period, ledger, incidents, book, counters=counters, audience=audience
     )
-    # A part needs the counts of its whole service. In a book of their own, they reach nothing else in the report.
+    # A part's uptime needs the counts of its whole service, which the audience may not be meant to see. A second book
+    # keeps those counts out of the rest of the report.
     book_of_parts = UptimeBook(config.inventory, record, now, exclusions)
     contract = contract_of_report(audience.services, config.customers, history, period) if audience.public else None
     if contract:
@@ -127,6 +131,7 @@ async def _report_of_services(
     if counters is not None:
         bins.period_totals.add(counters)
     report = assemble_report(terms, aggregator, bins, incidents, book)
+    # Counts of version 0 are not final yet.
     is_provisional = report.provisional or (counters is not None and not counters.version.all())
     report = replace(
         report, title=audience.title, services=audience.services, public=audience.public, provisional=is_provisional
@@ -175,6 +180,7 @@ def _latency_of(by_location: Totals) -> Totals:
     """Return the latency histograms of sums by location, with one key for all locations."""
     numbers: dict[TotalKey, int] = {}
     merged = [numbers.setdefault(structs.replace(key, zone=None), len(numbers)) for key in by_location.keys]
+    # The counts by location begin with the outcomes. The latency buckets follow them.
     key, counts = np.array(merged, dtype=np.int64)[by_location.key], by_location.counts[len(OUTCOMES) :]
     return Totals("latency", tuple(numbers), key, by_location.start, by_location.version, counts)
 

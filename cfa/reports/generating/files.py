@@ -22,9 +22,9 @@ from fivenines_core.io.http_client import http_session
 REPORT_TIMEOUT_SECONDS = 900.0
 PDF_ROWS = 40
 PUBLIC_PDF_ROWS = 200
-"""A customer may get nothing but the PDF."""
+"""The most rows of a list in a PDF. A public one has more, because a customer may get no other format."""
 PDF_ALL_SERVICES_MAX, PDF_WORST_SERVICES = 25, 5
-"""With more than the first number of services, only the worst get details, which are slow to lay out."""
+"""Details are slow to lay out, so a PDF with over 25 services has them only for the worst 5."""
 
 T = TypeVar("T")
 Query = Mapping[str, str | Sequence[str]]

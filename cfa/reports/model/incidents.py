@@ -83,14 +83,14 @@ class ReportedIncident:
     blip: bool = False
     """True for an outage that ended before it would have paged."""
     is_job: bool = False
-    """True if it is about a heartbeat."""
+    """True if it is about a scheduled job."""
     outages: tuple[Outage, ...] = ()
     updates: tuple[str, ...] = ()
     """What operators published on the status page, and have not retracted."""
     own_notes: tuple[str, ...] = ()
     """The ``notes`` that were not written for the status page."""
     published: tuple[TimelineEntry, ...] = ()
-    """The ``updates`` with their readers."""
+    """The timeline entries behind ``updates``, which also say whose customers may read each."""
 
     @classmethod
     def of(
@@ -103,7 +103,8 @@ class ReportedIncident:
     ) -> Self:
         """Summarise an incident with all its episodes.
 
-        When there are many, pass the inventory's ``catalogue``. Wording the title takes half the time.
+        For many incidents, pass the inventory's ``catalogue``, so that it is not built each time. With ``titled=False``
+        the title stays empty, which halves the time that this takes.
         """
         episodes: tuple[Episode | Incident, ...] = (*incident.earlier, incident)
         page_times = [episode.paged_at for episode in episodes if episode.paged_at is not None]
@@ -185,6 +186,7 @@ class ReportedIncident:
         )
 
     def _merge(self, pieces: list[Outage]) -> Outage:
+        """Merge the outages of one episode into one that spans them all, and has the highest of their costs."""
         if len(pieces) == 1:
             return pieces[0]
         began, ended = min(piece.began_at for piece in pieces), max(piece.ended_at or inf for piece in pieces)
@@ -212,6 +214,7 @@ def _outages(incident: Incident, service: str) -> Iterator[Outage]:
         burned = burned if own is None or own.budget_burned is None else own.budget_burned
         end_reason = (own.end_reason if own else None) or episode.closed_reason
         for began, ended in spans:
+            # ``own`` is the service's entry in the episode. It ``was_due`` if it was down for long enough to page.
             is_paged = began == spans[0][0] and (own is None or own.was_due)
             paged_at, acknowledged_at = (
                 _page_times(incident, episode, own.service if own else None) if is_paged else (None, None)

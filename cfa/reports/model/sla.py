@@ -103,7 +103,11 @@ def compute_uptime(requests: Ints, errors: Ints, is_excluded: NDArray[np.bool_])
 
 
 def _sum_error_ratios(intervals: Iterable[SlaCounts]) -> Fraction:
-    """Return Σ errors/requests exactly. Summing by denominator, then pairwise, with one final reduction is fast."""
+    """Return Σ errors/requests exactly.
+
+    Adding ``Fraction`` objects one by one is slow, because each sum is reduced. So terms with the same denominator are
+    added first, the rest are added in pairs as a/b + c/d, and only the result is reduced.
+    """
     errors: Counter[int] = Counter()
     for counts in intervals:
         errors[counts.requests] += counts.errors

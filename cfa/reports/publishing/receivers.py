@@ -20,7 +20,7 @@ MAX_ATTACHMENT_BYTES = 7_000_000
 
 
 class QuotaReached(DeliveryFailed):
-    """The mail account has sent too much. That passes, even if the server's code says otherwise."""
+    """The mail account has sent too much. This is temporary, even if the SMTP code calls it permanent."""
 
 
 def list_receivers(config: CfaConfig, report: ReportConfig) -> Iterator[tuple[Receiver, list[str]]]:
@@ -43,6 +43,7 @@ def list_receivers(config: CfaConfig, report: ReportConfig) -> Iterator[tuple[Re
 
 
 def _default_server(config: CfaConfig, report: ReportConfig, address: str) -> SmtpConfig:
+    """Return the customers' mail server for a public report, or else the first destination's, or else the local one."""
     if report.public and config.has_own_customer_mail_server:
         assert config.customer_mail_server is not None
         return config.customer_mail_server
@@ -90,6 +91,7 @@ def build_mail(edition: Edition, folder: Path, smtp: SmtpConfig, now: float) -> 
     mail["Message-ID"] = message_id(smtp.sender, "\n".join((edition.key + text, *smtp.recipients)))
     by_suffix = {Path(name).suffix: folder / name for name in edition.files}
     attached, bytes_left = [], MAX_ATTACHMENT_BYTES
+    # Attach the PDF, or the HTML page if there is no PDF, and then the spreadsheet.
     for path in filter(None, (by_suffix.get(".pdf", by_suffix[".html"]), by_suffix.get(".xlsx"))):
         if (size := path.stat().st_size) <= bytes_left:
             attached.append(path)

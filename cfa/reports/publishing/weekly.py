@@ -37,7 +37,7 @@ START_DELAY_SECONDS = 10.0
 RECHECK_SECONDS = 60.0
 """The longest single sleep, because a sleep does not notice a suspended machine or a changed clock."""
 REPORTS_AT_ONCE = 4
-"""A receiver that hangs delays no other report, and yet the number of connections and processes is bounded."""
+"""Several reports are sent at once, so that one receiver that hangs does not hold up the rest."""
 
 
 class ScheduledReports:
@@ -55,7 +55,7 @@ class ScheduledReports:
         self._config, self._database, self._clock, self._permit = config, database, clock, permit
         self._read_record = read_record
         self._paces: dict[tuple[str, int | None, str | None], Pace] = {}
-        """The pace of each mail account, by its host, port and user."""
+        """When each mail account may send again after reaching a quota, by its host, port and user."""
         self._working, self._computing = asyncio.Semaphore(REPORTS_AT_ONCE), asyncio.Lock()
 
     async def run(self, sleep: Callable[[float], Awaitable[None]] = asyncio.sleep) -> None:
@@ -65,6 +65,7 @@ class ScheduledReports:
             (report, [name for _, names in list_receivers(self._config, report) for name in names])
             for report in reports
         ]
+        # A receiver's mark is the number of the last period that it got. A new receiver starts with the next period.
         marks = updated_marks(await database.run(database.reports_sent), receivers, self._clock())
         await database.run(database.set_report_marks, marks)
         if not reports:
@@ -82,9 +83,13 @@ class ScheduledReports:
                 await sleep(min(RECHECK_SECONDS, remaining))
 
     async def _catch_up(self, report: ReportConfig) -> None:
-        """Send every edition that is due. If a receiver fails, its later ones are held back; the others continue."""
+        """Send every edition (the report of one period) that is due.
+
+        If a receiver fails, its later editions are held back. The other receivers still get theirs.
+        """
         database, problems = self._database, dict[str, str]()
         async with self._working:
+            # This mark says where the report's schedule starts. Only later periods are generated.
             before_first = (await database.run(database.reports_sent))[mark_key(report, BEFORE_FIRST)]
             for period in due_periods(report, self._clock()):
                 if period_number(period) <= before_first:
@@ -127,7 +132,7 @@ class ScheduledReports:
     async def _deliver(
         self, edition: Edition, folder: Path, to: Receiver, names: list[str]
     ) -> dict[str, DeliveryFailed]:
-        """Deliver, unless the mail account is paused. Otherwise a quota would cost a login a minute for each reader."""
+        """Deliver, unless the mail account is paused. The pause after a quota saves a futile login for each reader."""
         if to.smtp is None:
             return await deliver(edition, folder, to, names, self._clock())
         pace = self._paces.setdefault((to.smtp.host, to.smtp.port, to.smtp.username), Pace())

@@ -27,8 +27,9 @@ class Row(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class Account:
-    """A service's figures with its ``outages``, the seconds of its ``blips``, and its incidents without downtime.
+    """A service's figures with its ``outages``, the seconds of its ``blips``, and its ``others``.
 
+    A blip is an outage that ended too soon to page. ``others`` are the incidents that caused no downtime.
     ``scattered_seconds`` is the downtime of the failed requests that belong to no outage.
     """
 
@@ -115,7 +116,7 @@ def is_scattered(row: Downtime) -> bool:
 
 
 def whole_seconds(pieces: Sequence[float], total: int) -> list[int]:
-    """Round the parts so that they add up to ``total``: those with the largest fractions are rounded up."""
+    """Round the pieces so that they add up to ``total``: those with the largest fractions are rounded up."""
     whole = [floor(piece) for piece in pieces]
     for index in sorted(range(len(pieces)), key=lambda index: whole[index] - pieces[index])[: total - sum(whole)]:
         whole[index] += 1

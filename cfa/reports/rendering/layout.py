@@ -83,6 +83,7 @@ def with_uptime(report: Report) -> set[str]:
 
 
 def _without_verdict_by_requests(report: Report) -> set[str]:
+    """Return the services with an uptime, and the names that only clients have sent, which are no real services."""
     return with_uptime(report).union(report.names_from_data)
 
 
@@ -155,7 +156,7 @@ def build_headlines(report: Report) -> list[Headline]:
 
 
 def _store_name(report: Report) -> str:
-    """Return the name under which the report's incidents list the store."""
+    """Return the name under which incidents list the store. It is in brackets if a service has the plain name."""
     services = {*with_uptime(report), *report.jobs, *(line.scope for line in ranked_totals(report, "service"))}
     return WHOLE_STORE if STORE in services else STORE
 
@@ -176,6 +177,7 @@ def ranked_totals(report: Report, kind: str) -> list[TotalLine]:
         (line for line in report.totals if line.scope_kind == kind and line.scope not in skipped),
         key=lambda line: -source_rank(line.source),
     )
+    # The preferred source was sorted last, so it replaces the others in the dictionary.
     return sorted({line.scope: line for line in lines}.values(), key=worst_first)
 
 
@@ -239,7 +241,10 @@ def one_line_summary(report: Report) -> str:
 
 
 def counted_until(report: Report) -> str:
-    """Return a clause with the end of a running period's counts. Empty for the long-term history, which ends earlier."""
+    """Return a clause that says until when a running period is counted.
+
+    It is empty if the incidents are unknown. The report then comes from the long-term history, which ends earlier.
+    """
     is_running = report.start <= report.computed_at < report.end and report.incidents_known
     until = report.until if counts_requests(report) else report.computed_at
     return f", counted until {report.span.format_time(until)}" if is_running else ""
@@ -370,7 +375,7 @@ def _is_default_view(figure: AvailabilityFigure) -> bool:
 
 
 def _section_title(figure: AvailabilityFigure) -> str:
-    """Return the title of the figure's table; empty for headlines and for a component that is the entire service."""
+    """Return the title of the figure's table; empty for headlines and for a part that is the entire service."""
     if figure.scope_kind == "zone":
         return "Zones of the servers" if figure.vantage == "server" else "Locations"
     if figure.scope_kind == "table" and figure.of_service:

@@ -11,13 +11,21 @@ from cfa.reports.rendering.heartbeats import job_lines
 from cfa.reports.rendering.part_lines import missed_parts_lines, named_parts_lines
 
 MAX_EXPLAINED, MAX_ROWS, MAX_NAMES, MAX_PHRASES = 3, 4, 8, 3
-"""What fits a phone's screen: the services with rows, their rows together, and the items of a line."""
+"""The limits that make the summary fit a phone's screen.
+
+Outages are listed for ``MAX_EXPLAINED`` services, which share ``MAX_ROWS`` rows. Any other line lists up to
+``MAX_NAMES`` names, or ``MAX_PHRASES`` longer items.
+"""
 MAX_CHARS = 100
 """A cause or a note is cut to this length."""
 
 
 class Overview(NamedTuple):
-    """The services that ``missed`` by most, with ``rows_each``, and labelled ``lines`` for everything else."""
+    """The summary of a report.
+
+    ``missed`` has the services that missed their objective by most, and each shows up to ``rows_each`` outages.
+    ``lines`` has a label and a text for everything else.
+    """
 
     headline: str
     missed: Sequence[Account]
@@ -25,7 +33,7 @@ class Overview(NamedTuple):
     lines: Sequence[tuple[str, str]]
 
     def leaves_out(self, account: Account) -> bool:
-        """Return whether there is more to say about a service."""
+        """Return whether the summary omits or shortens any of a service's downtime or incidents."""
         if account not in self.missed:
             return bool(account.outages or account.blips or account.scattered_seconds or account.others)
         is_cut = any(row.notes[1:] or max(map(len, (row.why, *row.notes))) > MAX_CHARS for row in account.outages)
@@ -37,6 +45,7 @@ def build_overview(report: Report, accounts: Sequence[Account]) -> Overview:
     current = [one for one in accounts if not one.line.removed]
     missed = [one for one in current if one.line.uptime_verdict == "missed"]
     explained = missed[:MAX_EXPLAINED]
+    # Keep one line for each scope. Reversing makes its first line the one that stays in the dictionary.
     slow = {line.scope: line for line in reversed(report.latency) if line.verdict == "breach"}.values()
     lines = [
         ("Also missed", _some(map(_mention, missed[MAX_EXPLAINED:]))),

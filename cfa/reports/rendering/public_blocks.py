@@ -9,6 +9,7 @@ from cfa.reports.rendering.part_lines import basis_of_part
 from cfa.reports.rendering.public_durations import Durations
 from cfa.reports.rendering.public_events import Event, counted_events, uncounted_events
 
+# "open" means that there is no verdict.
 Tone = Literal["met", "missed", "open"]
 _TONES: dict[str | None, Tone] = {"met": "met", "ok": "met", "missed": "missed", "breach": "missed"}
 NOTABLE_GAP = 0.01
@@ -25,7 +26,10 @@ class Figure(NamedTuple):
 
 
 class Block(NamedTuple):
-    """All that the report says about one service."""
+    """All that the report says about one service.
+
+    ``counted`` lists the outages that make up its downtime, and ``uncounted`` its exclusions and planned work.
+    """
 
     title: str
     verdict: str
@@ -37,9 +41,10 @@ class Block(NamedTuple):
 
 
 def uptime_block(report: Report, line: ServiceUptime, durations: Durations, most: int) -> Block:
-    """Return the block of a service that is judged by its downtime."""
+    """Return the block of a service that is judged by its downtime. Lists are cut short after ``most`` events."""
     tone = _TONES.get(line.uptime_verdict, "open")
     verdict = _verdict(report, tone)
+    # Only a tenant or a route has ``has_requests``. Without requests, its figures are those of its service's checks.
     if line.has_requests is False and tone != "open":
         verdict += " by checks alone"
     return Block(
@@ -101,7 +106,8 @@ def _notes(line: ServiceUptime, durations: Durations) -> Iterator[str]:
         yield "The service was not watched in this period."
         return
 
-    # Uptime is a share of the watched time, while the time allowed is a share of the whole period.
+    # Uptime is a share of the watched time, while the time allowed is a share of the whole period. So the uptime can be
+    # below the objective or a credit tier although the downtime is within what that allows.
     seemingly_missed = [
         uptime
         for uptime, allowed_seconds in durations.limits(line).items()

@@ -14,7 +14,11 @@ Labelled = tuple[str, str]
 
 
 class Document(NamedTuple):
-    """A public report from top to bottom. ``left_out`` counts the services and jobs for which it has no room."""
+    """A public report from top to bottom. ``left_out`` counts the services and jobs for which it has no room.
+
+    ``blocks`` has one entry for each service, ``tiers`` lists the contract's credits, and ``method`` says how uptime
+    is measured.
+    """
 
     supplier: str
     title: str

@@ -33,6 +33,7 @@ def counted_events(report: Report, line: ServiceUptime, durations: Durations, mo
         if group:
             events.append(Event(what, when="", duration=""))
             seconds.append(sum(row.downtime_seconds for row in group))
+    # The durations are filled in last, because they are rounded together so that they add up to the total.
     texts = durations.pieces(seconds, line.downtime_seconds or 0.0)
     return [event._replace(duration=text) for event, text in zip(events, texts, strict=True)]
 

@@ -106,12 +106,14 @@ def csv_bytes(columns: list[SheetColumn]) -> bytes:
     lines = csv.writer(text, lineterminator="\n")
     lines.writerow(column.name for column in columns)
     lines.writerows(zip(*map(_csv_values, columns), strict=True))
+    # The byte order mark tells Excel that the file is UTF-8.
     return text.getvalue().encode("utf-8-sig")
 
 
 def _csv_values(column: SheetColumn) -> list[Any]:
     if column.kind is dt.datetime:
         return [_to_iso(value) for value in column.values]
+    # A leading apostrophe keeps a spreadsheet from interpreting text. The exempt columns hold only our own dates.
     if column.kind is str and column.name not in ("day", "period", "episodes", "episodes_utc"):
         return [f"'{value}" if value and NOT_TEXT.match(value) else value for value in column.values]
     return column.values

@@ -59,7 +59,7 @@ def budget_left(trend: ServiceTrend) -> str:
 
 
 def unit(trend: ServiceTrend) -> str:
-    """Name what a service's counts count."""
+    """Return the noun for what a service's good and bad counts are of: ``probe`` or ``request``."""
     return "probe" if trend.has_uptime and trend.source == "canary" else "request"
 
 
@@ -172,7 +172,10 @@ def _durations(durations: Durations) -> str:
 
 
 def page_after(trend: ServiceTrend) -> str:
-    """Say how many pages were useless, and what would have spared them; empty if there was no page in 30 days."""
+    """Say how many pages were useless, and what would have spared them; empty if there was no page in 30 days.
+
+    A page is useless if its outage lasted under two minutes. ``page_after`` is how long a service must be down to page.
+    """
     advice = trend.page_after
     if advice is None or not advice.pages:
         return ""

@@ -43,7 +43,8 @@ def availability(ratio: float | None, decimals: int = 5) -> str:
     if ratio in (0.0, 1.0):
         return f"{ratio * 100:.0f} %"
     steps = 10**decimals
-    scaled = round(ratio * 100 * steps, 10 - decimals)  # drops the error of floats, but not a millisecond in a year
+    # This rounding removes floating-point error, and is fine enough to keep a millisecond of downtime in a year.
+    scaled = round(ratio * 100 * steps, 10 - decimals)
     return f"{floor(scaled) / steps:.{decimals}f} %"
 
 
@@ -62,7 +63,7 @@ def interval(figure: AvailabilityFigure) -> str:
 
 
 def duration(seconds: float | None) -> str:
-    """Format a duration as pages and the console do. None is that of something that has not ended."""
+    """Format a duration as pages and the console do. None means that it has not ended."""
     return "still open" if seconds is None else formatting.duration(seconds)
 
 
@@ -136,13 +137,14 @@ def against(ratio: float | None, *objectives: float) -> str:
 
 
 def _decimals_for(objective: float) -> int:
+    """Return the decimals that show the whole objective, and one digit after its nines: 3 for 99.99 %."""
     beyond_the_nines = ceil(round(-log10(max(1 - objective, 1e-6)), 6)) - 1
     own_decimals = f"{objective * 100:.5f}".rstrip("0").partition(".")[2]
     return max(beyond_the_nines, len(own_decimals))
 
 
 def goal(report: Report) -> str:
-    """Return the word for the uptime by which a report judges."""
+    """Return what the report calls the promised uptime: a contract has a target, and a service an objective."""
     return "target" if report.contract else "objective"
 
 
@@ -223,7 +225,7 @@ def describe_locations(lines: Sequence[LocationLine], objective: float) -> str:
 def impact(outage: Outage, category: str) -> str:
     """Describe who was affected, such as ``33.3 % of requests failed, in zone az1``. Empty if it is not known.
 
-    The ratio includes retries, which no availability includes.
+    The ratio includes the retries that confirm a failure, so it may differ from the availability, which omits them.
     """
     phrases = [
         PLACES.get(key, f"{key.replace('_', ' ')} {{}}").format(value)

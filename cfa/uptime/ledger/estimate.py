@@ -44,7 +44,7 @@ TRAFFIC_SOURCES: dict[int, TrafficSource] = {SERVERS: "servers", **dict.fromkeys
 TABLE_PROBES = -1
 """An extra source for canaries that probe DynamoDB tables, because ``SOURCES`` does not tell these from checks."""
 MIN_REQUESTS = 30
-"""An interval's failed requests are divided by at least this, so that one failure at night is not five minutes."""
+"""An interval's failed requests are divided by at least this, so that a lone failure does not cost five minutes."""
 
 Unexplained = Callable[[str, Stretch, float], float]
 """A function that returns the failed share of the unrecorded part of a time, after allowing for recorded outages.
@@ -137,7 +137,10 @@ class LedgerShares:
         self._inventory = inventory
         self.services: dict[str, dict[int, SourceCounts]] = {}
         self.read_back: dict[str, dict[str, list[Span]]] | None = None
-        """The record's ``read_back`` at the time of reading, if the record may have grown since."""
+        """By service and source, the past times that had been read from a log or Prometheus when these were loaded.
+
+        It is set only in the running engine, whose record may gain such times before their counts are loaded here.
+        """
 
     def _counts(self, service: str, source: int) -> SourceCounts:
         sources = self.services.setdefault(service, {})

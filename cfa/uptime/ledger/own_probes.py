@@ -60,7 +60,8 @@ def without_own_probes(by_check: Totals, inventory: Inventory, refused_times: Re
     rows_of_key = by_check.rows_by_key()
     for route, keys in probe_keys.items():
         name, _ = route
-        counting_keys = server_keys[route] or server_keys[name, OTHER]  # a probe has no tenant
+        # Servers that count by tenant have no such route. They count the probes, which name no tenant, under OTHER.
+        counting_keys = server_keys[route] or server_keys[name, OTHER]
         probe_rows = np.concatenate([rows_of_key[number] for number in keys])
         good = counts[_GOOD, probe_rows]
         bad = counts[_BAD, probe_rows]

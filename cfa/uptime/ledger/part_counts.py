@@ -64,12 +64,15 @@ class PartCounts:
         """A row each for the good, the bad and the excluded requests."""
         self._first_counted_at = np.zeros(0)
         self._failing: list[bytearray] = []
-        """The four numbers of each failing interval, packed. Thousands of small arrays would take far more memory."""
+        """By line, each failing interval's start, requests, failures and flagged failures, packed as 32-bit integers.
+
+        Thousands of small arrays would take far more memory.
+        """
         self._worked_before: dict[int, tuple[int, ...]] = {}
         self._without_success: dict[int, list[Span]] = {}
         """By line, the times in which it is known to have had no successful request."""
         self._active: dict[float, NDArray[np.bool_]] = {}
-        """By the start of some times of an hour or more, whether each line had requests then."""
+        """Whether each line had requests in each period that was passed to :meth:`add_activity`, by its start."""
 
     def copy(self) -> "PartCounts":
         """Return a copy, to which further chunks can be added."""
@@ -111,7 +114,7 @@ class PartCounts:
         return min((float(self._first_counted_at[line]) for line in lines), default=np.inf)
 
     def add_sums(self, totals: Totals) -> None:
-        """Add totals that hold all requests of a time, however they are dated."""
+        """Add totals that hold all requests of a period, either interval by interval or already summed."""
         totals, lines = self._own_rows(totals)
         good, bad = good_and_bad(totals)
         is_excluded = np.array([key.excluded for key in totals.keys], np.bool_)[totals.key]
@@ -147,18 +150,21 @@ class PartCounts:
         return np.array(sums, np.int64)
 
     def add_activity(self, since: float, totals: Totals) -> None:
-        """Note which parts have requests in the sums of a time."""
+        """Note which parts have requests in ``totals``, the sums of a period that begins at ``since``."""
         self._active[since] = self._sums_by_line(totals).sum(axis=0) > 0
 
     def was_active(self, service: str, part: str, since: float) -> bool:
-        """Return whether a part had requests in that time. For an outage newer than the counts, the latest one decides."""
+        """Return whether a part had requests in the period that :meth:`add_activity` noted under ``since``.
+
+        An outage that began after the counts were read has no such period. The latest period is then used.
+        """
         if not self._active:
             return False
         is_active = self._active[since if since in self._active else max(self._active)]
         return any(line < len(is_active) and is_active[line] for line in self._lines[service].get(part, {}).values())
 
     def add_dead_time(self, span: Span, totals: Totals) -> None:
-        """Note which parts have only failures in the sums of a time."""
+        """Note which parts have only failures in ``totals``, the sums of ``span``."""
         good, bad = self._sums_by_line(totals)
         for line in np.flatnonzero((bad > 0) & (good == 0)).tolist():
             insert(self._without_success.setdefault(line, []), *span)
@@ -196,6 +202,7 @@ class PartCounts:
         service = self._renames.name(service_of(key.table or "") or "")
         part = part_of(key.table or "")
         source = _TRAFFIC_SOURCE_OF.get((key.vantage, key.level))
+        # These are no real parts: all requests of an undivided service, and the sum of a service's small parts.
         is_a_sum = part == UNSPLIT or key.table == small_parts_of(key.table or "")
         if service not in self.services or is_a_sum or source is None or key.recused or key.at_node:
             return _UNUSED
