@@ -58,7 +58,11 @@ class IncidentComparison(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class BacktestResult(msgspec.Struct, frozen=True, kw_only=True):
-    """One policy's pages compared with the recorded incidents. ``false_pages`` overlap no recorded incident."""
+    """One policy's pages compared with the recorded incidents. ``false_pages`` overlap no recorded incident.
+
+    ``entries`` is the number of feed entries replayed, and ``judged_seconds`` the time that they span, with the
+    warm-up.
+    """
 
     policy: str
     pages: tuple[BacktestPage, ...]

@@ -45,8 +45,9 @@ class JointRule(msgspec.Struct, omit_defaults=True):
     failures: list[TrafficFailure] = []
     """The open failures of its traffic, including those that are too short or too late to raise an alert."""
     stretches: list[Stretch] = []
+    """The downtime that those failures have caused."""
     part_stretches: dict[str, tuple[Stretch, ...]] = {}
-    """Their downtime, and that of the worst parts."""
+    """The downtime of each of the worst parts."""
     parts: list[str] = []
     """The failing parts that the incident lists."""
     muted: MutedFailures = msgspec.field(default_factory=MutedFailures)
@@ -70,7 +71,10 @@ class JointRule(msgspec.Struct, omit_defaults=True):
     # --- Opening ---
 
     def take_over(self, leader: Alert) -> None:
-        """Go on with an alert of the checks, in its incident. ``leader`` becomes a member."""
+        """Make a copy of ``leader``, an alert of the checks, the joint alert.
+
+        The copy gets the incident. ``leader`` becomes a member, and keeps the downtime that it has measured.
+        """
         self.alert = msgspec.structs.replace(leader, downtime=DowntimeMeter())
         leader.incident_id = None
 
@@ -83,6 +87,7 @@ class JointRule(msgspec.Struct, omit_defaults=True):
         if self.last_outage and not first.is_muted:
             _, ended_at = self.last_outage
             since = max(since, ended_at)
+        # It starts as a ticket. ``_raise_severity`` makes it an outage that pages if a failure deserves that.
         self.alert = Alert(service=service, kind="chronic", severity="ticket", started_at=since, signs=[])
 
     # --- A tick of the traffic ---
@@ -95,7 +100,10 @@ class JointRule(msgspec.Struct, omit_defaults=True):
         self.muted.follow(report.failures if report else ())
 
     def follow_traffic(self, alert: Alert, report: TrafficReport, routed_parts: AbstractSet[str]) -> None:
-        """Bring the alert up to date with a report, whose open failures are in ``failures`` already."""
+        """Bring the alert up to date with a report, whose open failures are in ``failures`` already.
+
+        ``routed_parts`` are named by a route or an escalation. They are listed however many other parts fail.
+        """
         if unmuted_since := first_unmuted_start(self.failures):
             self._leave_out_muted(unmuted_since)
         reported = self.muted.remaining(report.failures)
@@ -122,6 +130,7 @@ class JointRule(msgspec.Struct, omit_defaults=True):
             is_severe = any(failure.share >= SEVERE_SHARE for failure in paging)
             _page(alert, "evidence_and_sustained_failure" if is_severe else "evidence_and_budget_at_risk")
         elif due and not alert.has_fired:
+            # A failure that is due deserves only a ticket if a single client has it.
             alert.fire("one_customer_alone")
 
     def _follow_last_count(self, current: Sequence[TrafficFailure]) -> None:
@@ -149,7 +158,11 @@ class JointRule(msgspec.Struct, omit_defaults=True):
     def follow_coverage(
         self, alert: Alert, report: TrafficReport, checks: TotalFailure | None, told_at: float, now: float
     ) -> None:
-        """Look for what a page does not cover. ``told_at`` is when people last had news of the service."""
+        """Look for failures that the open page does not cover.
+
+        ``checks`` describes the member that would page by itself, if any. ``told_at`` is when people last had news of
+        the service.
+        """
         self.coverage.follow(report, checks, told_at, now)
         if alert.traffic:
             alert.traffic = replace(alert.traffic, further_parts=tuple(self.coverage.further_parts))
@@ -281,6 +294,7 @@ class JointRule(msgspec.Struct, omit_defaults=True):
     def _up_since(self, alert: Alert) -> float:
         """Return the end of the outage. Checks know it to the second, unless requests surely failed after that."""
         since, until = self.last_count or (NEVER, NEVER)
+        # A count does not say when its requests failed, so its middle is the best guess.
         ended_at = (since + until) / 2 if since > self.checks_up_since else self.checks_up_since
         return max(alert.started_at, ended_at)
 

@@ -218,7 +218,10 @@ class LateResults(msgspec.Struct):
     def settle(
         self, votes: ServiceVotes, open_alert: Alert | None, late_downtime: list[Alert], now: float
     ) -> Iterator[Alert]:
-        """Yield the finished outages that are not known yet, and keep only the runs that may still matter."""
+        """Yield the finished outages that are not known yet, and keep only the runs that may still matter.
+
+        An outage that is known already is appended to ``late_downtime`` instead.
+        """
         kept: list[FailureRun] = []
         for outage in self.outages(votes.results, votes.service.quorum):
             if outage.is_known(votes, open_alert, now):
@@ -261,7 +264,7 @@ class LateResults(msgspec.Struct):
                 merged[-1] = merged[-1].merged_with(outage)
             else:
                 merged.append(outage)
-        # Only late runs count their failures. An outage without a late run was seen on time, and
+        # The runs from ``_punctual_runs`` have empty ``counts``. An outage with only those was seen on time, and
         # cfa.alerts.outage has dealt with it.
         return [outage for outage in merged if any(run.counts.failures for run in outage.runs)]
 

@@ -6,7 +6,7 @@ latest results for a target, either of a whole location or of one of its hosts.
 The ticket opens once one of the location's hosts has failed for the service's ``page_after``, but at least 30 s, while
 the service works elsewhere. It ends once the recovery is confirmed on all of the location's hosts.
 
-Throughout, ``votes`` holds all results of the one service, and creates and updates its alerts.
+Throughout, ``votes`` holds all results of the one service. ``from_votes`` creates and updates alerts from them.
 """
 
 import msgspec

@@ -130,6 +130,7 @@ class ServiceMonitor:
         return ended
 
     def _keep_ended(self, alerts: list[Alert]) -> None:
+        """Keep ended alerts until they are taken. A member's downtime is recorded under the joint alert's incident."""
         for alert in alerts:
             if self.joint.alert and self._is_member(alert):
                 self.joint.record_member_end(alert)
@@ -248,6 +249,7 @@ class ServiceMonitor:
             self.follow_joint(now)
 
     def _open_joint(self, failures: list[TrafficFailure], is_past: Callable[[TrafficFailure], bool]) -> None:
+        """Open the joint alert, from an alert of the checks about the same fault or else for the traffic alone."""
         if not failures:
             return
         since = min(failure.since for failure in failures)
@@ -275,7 +277,7 @@ class ServiceMonitor:
         alert = self.joint.alert
         if alert is None:
             return
-        # Probes take an hour to show that a low rate of failures is over. Real requests have shown it by now.
+        # Probes take an hour to show that a low rate of failures is over. If real requests show it, that is enough.
         chronic = self._chronic.alert
         if chronic and self._is_member(chronic) and self.joint.has_traffic_recovered_after(chronic.last_failure_at):
             self.close(chronic, RECOVERED, chronic.last_failure_at)
@@ -286,7 +288,7 @@ class ServiceMonitor:
     # --- Time ---
 
     def evaluate(self, now: float) -> None:
-        """Apply the passing of time: votes lapse, and recoveries last."""
+        """Apply the passing of time: old votes stop counting, and alerts end once their recovery has lasted."""
         votes = self.votes
         for key in [*votes.suspects, *self._failing_targets()]:
             self._forget_if_gone(key, now)

@@ -1,4 +1,8 @@
-"""Take over the alerts about traffic that older releases have left open, without waking anybody again (pure)."""
+"""Take over the alerts about traffic that older releases have left open, without waking anybody again (pure).
+
+*Traffic* is a service's real requests, and a *part* is a tenant or a route. A service's *joint* alert is about its
+failing traffic and checks together. *Standing errors* are failed requests that get a ticket instead of a page.
+"""
 
 from collections.abc import Callable
 from typing import Any
@@ -18,7 +22,11 @@ _JOINT = 4
 
 
 def upgrade_monitor(monitor: list[Any], groups: Stored, at: float) -> set[tuple[str, str]]:
-    """Convert a stored monitor in place. Return the source and the subject of the failures that it was about."""
+    """Convert a stored monitor in place. Return the source and the part of each failure that its alert was about.
+
+    Version 14 marked those failures with ``is_main``. ``groups`` holds the snapshot's incidents, and ``at`` is its
+    time.
+    """
     joint = monitor[_JOINT]
     alert = joint.get("alert")
     failures = [failure for failure in joint.get("failures", ()) if failure["is_main"] and alert]
@@ -27,8 +35,10 @@ def upgrade_monitor(monitor: list[Any], groups: Stored, at: float) -> set[tuple[
         joint["parts"] = sorted({failure["part"] for failure in failures} - {WHOLE})
         joint["coverage"] = {"told_at": None, "further_parts": alert["traffic"]["further_parts"]}
         joint["retrospect"] = {"at_its_worst": joint.get("at_its_worst")}
+    # A ticket that involves no checks, and is not about a single client, is now a ticket for standing errors.
     if alert and alert["severity"] == "ticket" and not alert["targets"] and not alert["traffic"]["lone_client"]:
         _make_standing(alert, groups)
+        # Empty the joint rule, and give the alert to the standing rule, which follows it in the row.
         monitor[_JOINT:] = [{}, {"alert": alert, "told_at": at}]
     return {(failure["source"], failure["part"]) for failure in failures}
 
@@ -41,6 +51,7 @@ def _upgraded_failure(failure: Stored) -> Stored:
         "traced_to": failure["first_count"][0],
         "sample_seconds": until - since,
         "limit": share,
+        # The fields of ``Level``: since, until, requests, share, at_least and at_most.
         "level": [since, until, 0.0, share, share, share],
         "shown_time": [since, until],
         "share_of_all": share if failure["part"] == WHOLE else 0.0,
@@ -61,7 +72,10 @@ def _make_standing(alert: Stored, groups: Stored) -> None:
 def without_paged_failures(
     service: str, report: TrafficReport, incident_of: Callable[[str], Incident | None]
 ) -> TrafficReport:
-    """Return the report without the failures that the old incidents stand for. Ends are always reported."""
+    """Return the report without the failures that the old incidents stand for. Ends are always reported.
+
+    ``incident_of`` returns the old incident that is still open for a part such as ``api/acme``, if there is one.
+    """
 
     def is_known(failure: TrafficFailure) -> bool:
         if failure.part != WHOLE:
@@ -75,6 +89,7 @@ def without_paged_failures(
 
 
 def _stands_for(incident: Incident | None, failure: TrafficFailure) -> bool:
+    """Return whether an old incident covers a failure, which must be neither more severe nor clearly worse."""
     if incident is None or (failure.severity == "page" and incident.severity != "page"):
         return False
     return not is_clearly_worse(failure.level.at_least, incident.evidence.share)

@@ -102,6 +102,7 @@ class OutageRule(msgspec.Struct, array_like=True):
         has_lasted = votes.history.downtime(now) >= votes.page_after(now)
         if not alert.has_fired and has_lasted and votes.is_down_now(key.check, target, now):
             own_seconds = end - alert.started_at
+            # If it pages only because earlier blips add to it, record their downtime so that the page can say so.
             if own_seconds < votes.page_after(now):
                 alert.blip_seconds = votes.history.downtime(now) - own_seconds
             self._page(votes, alert, "down")
@@ -169,6 +170,7 @@ class OutageRule(msgspec.Struct, array_like=True):
             self.alert = from_votes.new_alert(votes, "outage", since)
         alert = self.alert
         if not alert.was_partial:
+            # The failures from before the partial failure was recognised are its downtime too.
             from_votes.sample(votes, alert, votes.recent_failures)
         alert.partial_at = failure.example.at
         # A few good results in a row are normal during a partial failure, so its recovery must last longer.
@@ -225,6 +227,7 @@ class OutageRule(msgspec.Struct, array_like=True):
             return []
 
         up_since = max((target.up_since for target in targets.values() if target.up_since), default=now)
+        # The recovery is recorded once it is confirmed, even if the alert must stay open longer to see that it lasts.
         if all(target.has_recovered(RECOVERY_SECONDS, now) for target in targets.values()):
             alert.record_recovery(up_since)
 

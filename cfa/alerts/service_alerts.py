@@ -5,6 +5,9 @@ into incidents. When an alert of checks ends, its downtime goes into the uptime 
 
 The code for each service runs behind a fault barrier, ``faults``, which reports an exception and lets the other
 services go on.
+
+*Traffic* is a service's real requests, which are evaluated every ten seconds, in a *tick*. While they fail, the service
+has one *joint* alert, and the alerts of its checks are that alert's *members* (:mod:`cfa.alerts.joint`).
 """
 
 from collections.abc import Collection, Sequence
@@ -146,9 +149,10 @@ class ServiceAlerts:
     # --- Traffic ---
 
     def follow_traffic(self, service: str, report: TrafficReport, at: float) -> None:
-        """Apply a report of failing requests to a service's alert. Call :meth:`regroup` after the tick's last."""
+        """Apply a report of failing requests to a service's alert. Call :meth:`regroup` after a tick's reports."""
         monitor = self.monitor(service)
         self._active[service] = monitor
+        # Counts arrive late. Failed requests that a past outage or a mute explains must not open a new alert.
         needed = [self.monitor(name) for name in sorted(self._inventory.dependencies_of(service))]
         past = past_outages(monitor, needed, self._triage.times_muted(service, at))
         monitor.follow_traffic(
@@ -181,13 +185,17 @@ class ServiceAlerts:
         return max([told_at, *(each.since for each in down if each.since <= (status.acknowledged_at or NEVER))])
 
     def follow_healthy_traffic(self, service: str, at: float) -> None:
-        """Apply a tick without failing requests. A return is watched for ten minutes, also without any canary."""
+        """Apply a tick without failing requests.
+
+        A flapping service's alert ends only once its recovery has lasted. Without canaries, these ticks are what shows
+        that time has passed.
+        """
         monitor = self.monitor(service)
         monitor.joint.take_failures(None)
         monitor.follow_joint(at)
 
     def follow_standing_errors(self, service: str, report: StandingReport, at: float) -> None:
-        """Apply a report of standing errors to a service's ticket."""
+        """Apply a report of standing errors, which are failed requests that do not page, to a service's ticket."""
         monitor = self.monitor(service)
         self._active[service] = monitor
         monitor.follow_standing_errors(report, self._routed_parts[service], at)
@@ -389,7 +397,10 @@ class ServiceAlerts:
         return self.is_failing(incident, service, since=at - max_age)
 
     def total_failures(self, incident: Incident, service: str) -> list[TotalFailure]:
-        """Return the checks of a service's alert in an incident that are down everywhere, and its traffic's news."""
+        """Return the failures by which a service's alert in an incident may have become worse.
+
+        These are its unmuted checks that are down everywhere, and the failures of traffic that its page did not cover.
+        """
         alert = self._alert_in(incident, service)
         if alert is None:
             return []

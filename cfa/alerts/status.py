@@ -11,7 +11,7 @@ from fivenines_core.wire.marks import NEVER
 class ServiceStatus(NamedTuple):
     """A service's state by its checks alone.
 
-    ``pending`` means down, but not yet for ``page_after_seconds``; ``firing`` that its alert is open. ``unknown`` means
+    ``pending`` means down, but not yet for ``page_after_seconds``; ``firing`` that it has alerted. ``unknown`` means
     that no result is recent enough. ``down_seconds`` is the downtime that counts towards the page, and ``since`` the
     start of the failure. An alert stays ``firing`` when its results stop; ``has_recent_result`` is then false.
     """

@@ -1,6 +1,8 @@
 """Read each published service's good and bad attempts by local day from the collectors' ledgers (shell).
 
 The ledgers can be slow, so they are read in the background and never delay the current state for long.
+
+A collector's *ledger* is its database of counts. It returns *points*, each with one service's counts in one time step.
 """
 
 import asyncio
@@ -52,6 +54,7 @@ class DailyCounts:
 
     async def _load(self, names: Sequence[str], calendar: Calendar) -> None:
         """Replace the counts of these services with the sum of all readable ledgers; keep them if there is none."""
+        # The ledgers know the store's service as ``STORE``, whatever name it is shown under.
         by_ledger_name = {STORE if name == self._store_name else name: name for name in names}
         results = await asyncio.gather(*(self._read(url, by_ledger_name, calendar) for url in self._config.ledger_urls))
         if all(result is None for result in results):
@@ -79,6 +82,7 @@ class DailyCounts:
 
 def _sum_by_day(points: Sequence[Point], calendar: Calendar) -> CountsByDay:
     """Sum one service's points. Only the best source counts: canaries if there are any, otherwise request counters."""
+    # A point's source is an index into a list that has the best source first.
     source = min((point.source for point in points), default=None)
     counts: dict[int, tuple[int, int]] = {}
     for point in points:

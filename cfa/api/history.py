@@ -50,7 +50,7 @@ class _CachedGraphs:
 
     @property
     def is_fresh(self) -> bool:
-        """True for a fraction of a step after the first load."""
+        """True for a quarter of a step after the first load, but for no longer than ``CACHE_SECONDS``."""
         return self.at is not None and time.monotonic() - self.at <= min(CACHE_SECONDS, self.starts.step / 4)
 
 
@@ -61,7 +61,7 @@ class HistoryApi:
         self._engine, self._services, self._tls = engine, services, tls
         self._parts = parts
         self._cache: dict[tuple[range, bool, int], _CachedGraphs] = {}
-        """By the steps, the level of detail, and the operators' latest action, which may have been an exclusion."""
+        """Keyed by the steps, the level of detail and the latest operator action, which may have excluded downtime."""
         self._locks: dict[int, asyncio.Lock] = defaultdict(asyncio.Lock)
         self._request_limit = asyncio.Semaphore(MAX_WAITING)
 
@@ -119,6 +119,7 @@ class HistoryApi:
         return None, history.steps_between(start, end, now, is_probed=has_fine_steps)
 
     async def _load_part_graphs(self, cached: _CachedGraphs, names: set[str]) -> None:
+        """Add the graphs of parts, such as the tenant ``api/acme``, to ``cached``. Other tasks may run after each."""
         books = {service: await self._parts.book(service) for service in set(map(owner_of, names))}
         for name in names:
             cached.graphs[name] = part_graph(books[owner_of(name)], part_of(name), cached.starts)
@@ -128,9 +129,11 @@ class HistoryApi:
         """Read the named services' counts from all collectors, and add their graphs to ``cached``."""
         catalogue, starts = self._services.catalogue, cached.starts
         is_fine = starts.step in history.FINE_STEPS
+        # This maps the names in the ledgers to the requested names. The ledgers know the store's service as ``STORE``.
         queried = {STORE if name == catalogue.store else name: name for name in names} | {name: name for name in names}
         points, incidents = defaultdict(list), defaultdict(list)
         if not is_fine:
+            # The kind "tables" asks for the counts of good and bad requests.
             kinds = ("tables", "latency") if in_detail else ("tables",)
             for kind in kinds:
                 for point in await self._read_ledgers(kind, queried, starts, cached.missing):
@@ -160,14 +163,20 @@ class HistoryApi:
             await asyncio.sleep(0)
 
     def _has_uptime(self, name: str) -> bool:
-        """Return whether a service has checks or only counters. Asking the board would build it for all services."""
+        """Return whether a service has an uptime: it has checks, or it is not probed and has only request counters.
+
+        The board of services knows this too, but asking it would compute the state of every service.
+        """
         catalogue, service = self._services.catalogue, self._engine.config.inventory.services.get(name)
         if name == catalogue.store or (service and not service.is_measured):
             return False
         return catalogue.numbers.get(name) in catalogue.checked or not catalogue.scopes_of(name)
 
     async def _read_locations(self, cached: _CachedGraphs, name: str) -> list[LocationCounts] | None:
-        """Return a service's probes by location; None if a collector has graphs but not these, as older ones do."""
+        """Return a service's probes by location, or None if they would lack a collector that its graph includes.
+
+        That happens with an older collector, which does not know this query.
+        """
         checks, missing, cells = self._services.catalogue.endpoints_of(name), dict(cached.missing), []
         for first in range(0, len(checks), MAX_SERVICES):
             cells += await self._read_ledgers("cells", checks[first : first + MAX_SERVICES], cached.starts, missing)

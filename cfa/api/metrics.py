@@ -26,7 +26,7 @@ SCOPE_KINDS = ("region", "service", "zone", "zone_service", "endpoint", "zone_en
 """Kinds of scope that are exported. Partitions are unbounded in number and available only through the API."""
 MAX_SCOPES_PER_KIND = 100
 MAX_CELLS = 5_000
-"""The limit on exported cells, each of seven series. 30 locations with 1,000 checks have 30,000."""
+"""The limit on exported cells. A cell takes seven series, and 30 locations with 1,000 checks make 30,000 cells."""
 _WINDOW_LABELS = ("scope_kind", "scope", "side", "window")
 _CELL_LABELS = ("zone", "endpoint", "operation", "connection")
 
@@ -49,6 +49,7 @@ class CfaMetrics(Collector):
     def collect(self) -> Iterator[Metric]:
         """Yield the metrics for availability, incidents, deliveries and the feed."""
         rows, engine = self.status.availability, self._engine
+        # Each service is exported under the scope ``table`` too, for queries and alerts that use that name.
         yield from _window_metrics([*rows, *as_tables(rows)])
         untrusted = {(host.host, host.zone): 1 for host in self.status.recused}
         yield gauge("cfa_recused", "1 for a canary host whose results are not trusted", untrusted, "host", "zone")
@@ -106,6 +107,8 @@ def _window_metrics(rows: list[Availability]) -> Iterator[Metric]:
 
 @dataclass(frozen=True)
 class _SingleFamily(Collector):
+    """One metric family in the form of a collector, which is what ``generate_latest`` renders."""
+
     family: Metric
 
     def collect(self) -> list[Metric]:
@@ -119,6 +122,7 @@ async def render_in_chunks(*sources: Iterable[Metric]) -> bytes:
     """
     texts: dict[str, list[bytes]] = {}
     for family in chain(*sources):
+        # A family's chunks are joined, because the format allows its HELP and TYPE lines only once.
         help_line, type_line, samples = generate_latest(_SingleFamily(family)).split(b"\n", 2)
         texts.setdefault(family.name, [b"%s\n%s\n" % (help_line, type_line)]).append(samples)
         await asyncio.sleep(0)

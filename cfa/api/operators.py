@@ -80,7 +80,7 @@ class OperatorApi:
         name = request.match_info["id"]
         services = body.services
         if services and (incident := await self.find_incident(name)):
-            # A service has one alert for all its parts, so a part that fails stands for its service.
+            # A service has one alert for all its parts, so an action on a failing part (api/acme) applies to api.
             services = tuple(dict.fromkeys(owner_of(each) if names_part(incident, each) else each for each in services))
         action = OperatorAction(kind=kind, by=body.by, subject=name, text=body.text, services=services, update=update)
         await self.submit(action)
@@ -108,6 +108,7 @@ class OperatorApi:
         config = self._engine.config
         if "team" in body.scope:
             mute = with_teams(mute, self._teams_in(body.scope), config.inventory)
+        # If the window's downtime is excluded, it records which services need the ones under maintenance.
         mute = with_needs(mute, config.inventory, config.region)
         existing = self._mutes.get(mute.id)
         if existing is not None and body.id is not None:
@@ -133,6 +134,7 @@ class OperatorApi:
         return Mute(
             id=body.id or f"{kind[0]}-{secrets.token_hex(4)}",
             kind=kind,
+            # Windows are looked up by service, so one on a part must name the part's service too.
             scope=with_services_of_parts(scope) if kind == "maintenance" else scope,
             operations=body.operations,
             severity=body.severity,

@@ -1,4 +1,8 @@
-"""HTTP endpoints that list the parts of a service, such as its tenants, and show one of them (shell)."""
+"""HTTP endpoints that list the parts of a service, such as its tenants, and show one of them (shell).
+
+A service that has parts is *divided*. Its *ranking* has a line of figures for each part, and is computed in the
+background. Its *book* gives the uptime and the outages of any one part.
+"""
 
 import msgspec
 from aiohttp import web
@@ -39,7 +43,7 @@ class PartsApi:
             await live.close()
 
     def _parts_of(self, service: str) -> tuple[str, LiveParts]:
-        """Return a service's label and its parts."""
+        """Return what a service calls its parts, such as "tenant", and their figures. Raises a 404 if it has none."""
         inventory = self._engine.config.inventory
         if service not in inventory.services:
             raise web.HTTPNotFound(text=f"no service {service} is configured")
@@ -61,6 +65,7 @@ class PartsApi:
         return live.book(ranking.counts) if ranking else None
 
     def _overflowing(self, service: str) -> list[TrafficSource]:
+        """Return the sources of counts, servers or clients, that have too many parts to count each by name."""
         traffic = self._engine.evaluator.traffic
         return traffic.overflowing_sources(service, self._engine.now()) if traffic else []
 
@@ -113,7 +118,10 @@ class PartsApi:
 
 
 def _search(lines: list[PartUptime], text: str) -> list[PartUptime]:
-    """Return the parts whose name has every word of ``text``. The name of a route lacks its first slash."""
+    """Return the parts whose name has every word of ``text``.
+
+    A route's name is stored without its first slash. The slash is put back, so that a search for ``/orders`` finds it.
+    """
     for word in set(text.casefold().split()):
         lines = [line for line in lines if word in f"/{line.part.casefold()}"]
     return lines
@@ -127,6 +135,7 @@ def _suggestions(ranking: Ranking, part: str) -> str:
 def _with_outages(book: PartBook, part: str, counted_at: float, time_zone: str) -> PartWithOutages:
     start, end = book.period
     rows = book.timeline(part).rows(start, end)
+    # A row of the kind "counted" holds scattered failed requests. Those are summed up instead of being listed.
     outages = [row for row in reversed(rows) if row.kind != "counted" and row.downtime_seconds]
     return PartWithOutages(
         **msgspec.to_builtins(book.uptime(part)),

@@ -131,12 +131,15 @@ class Api:
         try:
             if request.path == PING_PATH:  # it checks the job's token
                 return await handler(request)
+            # The status page's visitors subscribe through these paths, which need only the permission to read.
             if request.path in VISITOR_PATHS:
                 self._access.check_read(request)
+            # The handlers of ``OWN_PROOF_PATHS`` check a signed link or a session themselves.
             if request.path in (*OWN_PROOF_PATHS, *VISITOR_PATHS):
                 await request.read()
                 return await handler(request)
             await self._people.authorize(request)
+            # A request that matches no route has an ``http_exception``, and does not count against the rate limit.
             if request.method not in READ_METHODS and request.match_info.http_exception is None:
                 await self.operators.admit(request)
             return await handler(request)
@@ -252,7 +255,9 @@ class Api:
         engine = self._engine
         if not engine.is_receiving:
             return f"not fed: {engine.feed_error or 'the collector has nothing new'}"
-        # A check that lacks a file never answers. It gets a ticket, and must not keep a load balancer away.
+        # The engine waits for a result from each cell, a combination of zone, endpoint, operation and connection type.
+        # But an ``unusable`` check, such as one that lacks a file, never has a result. It gets a ticket, and must not
+        # keep the engine unready for ever.
         locations = engine.evaluator.fleet.locations
         can_all_answer = not any(
             each.unusable for name, each in locations.items() if name not in engine.config.inventory.joined

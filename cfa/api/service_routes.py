@@ -32,7 +32,7 @@ from fivenines_core.wire.api_monitoring import Canaries, Monitoring
 BOARD_CACHE_SECONDS = 0.25
 BLIP_HISTORY_SECONDS = 30 * 86_400
 BLIPS_CACHE_SECONDS = 30.0
-"""Listing blips reads a month of incidents, which is too much work for every scrape or page view."""
+"""Listing blips (outages too short to page) reads a month of incidents, too much for every scrape or page view."""
 MAX_INCIDENTS = 50
 SEARCH_PARAMETERS = frozenset({"q", "service", "severity", "blips", "until", "limit", "offset"})
 """With one of these parameters, ``GET /v1/incidents`` is a search."""
@@ -51,6 +51,7 @@ class ServicesApi:
         self._engine, self._database, self.uptime, self._with_health = engine, database, uptime, with_health
         self.catalogue = ServiceCatalogue(engine.config.listed_services)
         self._cached: tuple[float, int, ServiceBoard] | None = None
+        """When the board was built, the number of the latest operator action at that time, and the board."""
         self._stored_blips: tuple[float, dict[str, Incident]] | None = None
 
     def add_routes(self, router: web.UrlDispatcher) -> None:
@@ -85,6 +86,8 @@ class ServicesApi:
         incidents = worst_first(each for each in known if each.state == "open" and not each.is_about_drafts)
         board, names = await self.board(), set(request.query.getall("service", ())) - {""}
         matches = board.find(request.query.get("q", ""), parse_choice(request, "state", STATES), names)
+        # ``counted`` and ``matches`` hold services by their numbers. The totals by state follow the team, not the
+        # search.
         inventory, counted = self._engine.config.inventory, board.order
         if team := request.query.get("team"):
             own = set(team_services(inventory, team, 400))
@@ -175,7 +178,7 @@ class ServicesApi:
     async def incidents(self, since: float, matches: Callable[[Incident], bool]) -> list[Incident]:
         """Return the matching incidents that were open at any time since ``since``, newest first.
 
-        The database is read in batches, so that a search never delays a page.
+        The database is read in batches, so that a page that must be stored does not wait for the whole search.
         """
         evaluator, live, after = self._engine.evaluator, self._live_incidents(), ""
         self.catalogue.update(evaluator.statistics, evaluator.counted_tables)

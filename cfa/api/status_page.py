@@ -59,7 +59,8 @@ class StatusPageApi:
         page = self._pages.get(request.query["page"]) if "page" in request.query else main_page(names)
         if page is None:
             raise web.HTTPNotFound(text="there is no such status page; see GET /v1/status-pages")
-        # A visitor chooses a badge's name, and must not learn which names arrive in metrics.
+        # A visitor can ask for the badge of any name. With ``configured``, that does not reveal the services that are
+        # known only from their metrics.
         if "configured" in request.query:
             situation = await self.situation()
             if not set(names) <= set(situation.configured_services()):
@@ -109,10 +110,12 @@ class StatusPageApi:
         oldest = calendar_until(now, self._engine.config.inventory.time_zone).midnights[0]
         journal = await self._database.run(self._database.actions_after, self._last_action)
         changed = {}
+        # A note or an update may be added to an incident that closed long ago. The first call reads those anyway.
         if self._read_at:
             for name in {recorded.action.subject for recorded in journal if recorded.action.kind in ANNOTATIONS}:
                 if (stored := await self._database.run(self._database.incident, name)) and may_be_listed(stored):
                     changed[name] = stored
+        # A closed incident can still change while the evaluator keeps it, so the read goes back that much further.
         since = max(oldest, min(now, self._read_at) - KEEP_CLOSED_SECONDS)
         changed |= {incident.id: incident for incident in await self._services.incidents(since, may_be_listed)}
         self._incidents = {

@@ -29,9 +29,10 @@ from fivenines_core.io.durable_files import replace_durably
 logger = logging.getLogger("cfa.tables")
 
 VERSION = 3
-"""The format version. Version 1 only lacks repeating maintenance windows, and is read unchanged."""
+"""The format version. Versions 1 and 2 have the same files, and can still be read."""
 MANIFEST = "manifest.bin"
 BLOCKS = ("tables", "rollups")
+"""The attributes of a ``CounterSet`` that hold counts: those of single tables, and the totals of their groups."""
 
 
 class CheckpointFolder:
@@ -142,6 +143,7 @@ class CheckpointFolder:
             PackedColumn(next(remaining), next(remaining), next(remaining)) if present else None
             for present in has_column
         )
+        # The chunk's number is in its file's name, such as ``tables-17.part``.
         return SlotChunk(int(name.rpartition("-")[2].partition(".")[0]), columns)
 
 
@@ -152,6 +154,7 @@ def _chunk_files(manifest: dict[str, Any]) -> set[str]:
 
 
 _HEAD = struct.Struct("<4sIQ")
+"""The start of each file: the magic bytes, the CRC-32 of all that follows this start, and the length of the header."""
 _MAGIC = b"5NT1"
 
 

@@ -93,6 +93,7 @@ class CounterPipeline:
             logger.error(  # noqa: TRY400
                 "the tables' checkpoint is unusable and was moved to %s, so their windows start empty: %s", aside, error
             )
+            # The folder is empty now, so this returns a fresh state.
             counter_set, incidents, counter_triage = self._read_checkpoint()
         applied, at = counter_triage.triage.applied, float(counter_set.at or 0)
         inputs = await database.run(database.table_inputs, applied, at)
@@ -113,6 +114,7 @@ class CounterPipeline:
         if (saved := self._checkpoints.read(counter_set)) is None:
             return counter_set, incidents, counter_triage
         incidents.load(saved)
+        # "desk" is the key under which checkpoints store the triage: acknowledgements, mutes and paging decisions.
         counter_triage.load(saved.get("desk"))
         return counter_set, incidents, counter_triage
 
@@ -188,6 +190,8 @@ class CounterPipeline:
         header, increments = entry
         while not self.counter_set.has_all_series(increments):
             await self._fetch_series()
+        # If the collector's clock was set back, move all times back with it. That includes the stored time of the last
+        # committed tick, or after a restart the following ticks would be taken for a replay.
         if seconds_back := self.counter_set.seconds_set_back(header.received_at):
             async with self.lock:
                 self.counter_triage.set_back(seconds_back, float(self.counter_set.at or 0))
@@ -202,6 +206,7 @@ class CounterPipeline:
         self.metrics.record_entry(sum(len(increment.values) for increment in increments))
 
     async def _fetch_series(self) -> None:
+        """Fetch the next page of the collector's list of series, which names the table of each numbered series."""
         page = await self._source.series(self.counter_set.table_index.series)
         if page is None or not len(page.numbers):
             raise FeedUnavailable("the feed has series without names")
@@ -222,7 +227,7 @@ class CounterPipeline:
                 await self._write_checkpoint()
 
     def _caught_up(self, at: float) -> list[IncidentEvent]:
-        """Return an event for each open incident after a replay, in case it differs from the stored one."""
+        """At the first tick after a replay, return an event for each open incident, in case the stored one differs."""
         replayed, self._has_caught_up = [] if self._has_caught_up else self.counter_triage.open_incidents(), True
         return [IncidentEvent(incident=incident, event="updated", at=at, reason=FIGURES) for incident in replayed]
 

@@ -53,8 +53,12 @@ class KindTraits(NamedTuple):
     shorthand: str
     """The description of the text that follows the kind's name in ``notify``."""
     address: tuple[str, ...]
-    """The fields of which exactly one is set. That text fills the first or, if it is no file's name, the second."""
+    """The fields that say where messages go, of which exactly one is set.
+
+    The text in ``notify`` fills the first, or the second if it is the secret itself instead of a file's name.
+    """
     options: tuple[str, ...] = ()
+    """The further connection settings that this kind accepts."""
     is_secret: bool = False
     """True if whoever knows the address can send to it."""
     is_http: bool = True
@@ -96,6 +100,7 @@ KINDS = {
 }  # fmt: skip
 _CONNECTION_FIELDS = {name for traits in KINDS.values() for name in (*traits.address, *traits.options)}
 
+# A type checker cannot read a ``Literal`` that is computed.
 if TYPE_CHECKING:
     DestinationKind = str
 else:
@@ -167,6 +172,7 @@ class SmtpConfig(Frozen):
     def _check_settings(self) -> Self:
         if self.security == "plain" and not is_loopback(self.host):
             raise ValueError("security: plain is only for a server on loopback; use starttls or tls")
+        # A user name needs exactly one of the two forms of password. Without a user name, neither is allowed.
         if (self.username is not None) != (self.password_file is not None) + (self.password is not None):
             raise ValueError("username and password_file belong together; password can take the file's place")
         for address in (self.sender, *self.recipients):
@@ -278,6 +284,7 @@ class Destination(Access):
     @classmethod
     def _check_url(cls, url: str, info: ValidationInfo) -> str:
         traits = KINDS.get(info.data.get("kind", ""))
+        # Apprise has schemes of its own, such as ``tgram://``, and the log's URL is a path. Neither is checked here.
         has_own_schemes = traits and traits.address and not traits.is_http
         is_http = url and not url.startswith(("file://", "/", ".")) and not has_own_schemes
         return checked_url(url) if is_http else url

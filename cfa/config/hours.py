@@ -16,6 +16,7 @@ _HOUR = 60
 _HALF_DAY = 12 * _HOUR
 _DAY = 24 * _HOUR
 _WEEK = 7 * _DAY
+# Hours that begin earlier, or are shorter, than these two limits suggest a forgotten "pm".
 _EARLIEST_WORK = 6 * _HOUR
 _SHORTEST_SHIFT = 4 * _HOUR
 _FIRST_HOUR_WITH_TWO_DIGITS = 10 * _HOUR
@@ -55,6 +56,7 @@ def hours_doubt(hours: str) -> str | None:
 
 
 def _range_doubt(word: str) -> str | None:
+    """Return a warning if a range of times without am or pm, such as ``1-5``, is probably read the wrong way."""
     start, length = _span_of_day(word)
     end = (start + length) % _DAY
     reading = f"{word} is read as {_clock(start)} to {_clock(end)}"
@@ -88,6 +90,8 @@ def _groups(hours: str) -> list[_Group]:
     words = re.sub(r"[,;&]|\b(and|from|on)\b", " ", text).split()
     if not words:
         raise ValueError("it is empty")
+    # Runs of days alternate with runs of times. The text either ends with times ("mon 9-17"), begins with them ("9-17
+    # mon"), or has only days. If it begins and ends with times, the first have no days and apply daily.
     runs = [list(run) for _, run in groupby(words, _is_time)]
     if _is_time(words[-1]):
         if _is_time(words[0]):
@@ -116,6 +120,7 @@ def _span_of_day(word: str) -> _Span:
     end = _minute(last)
     length = (end - start) % _DAY
 
+    # Only one end has "am" or "pm", and the other could be either.
     if word.count("m") == 1 and (_lacks_am_or_pm(first) or _lacks_am_or_pm(last)):
         # 9-5pm is the shorter of its two readings. But 8-9pm may be a long day, and 8-12am may end at noon.
         length = length % _HALF_DAY or _HALF_DAY
@@ -131,10 +136,12 @@ def _span_of_day(word: str) -> _Span:
 
 
 def _lacks_am_or_pm(time: str) -> bool:
+    """Return whether a time could be am or pm. ``9`` could, but ``09`` and ``13`` are in 24-hour form."""
     return not time.endswith("m") and not time.startswith("0") and _minute(time) < 13 * _HOUR
 
 
 def _may_end_in_the_afternoon(start: int, end: int) -> bool:
+    """Return whether a range such as 9-5, which as written runs overnight, may mean an end on the same afternoon."""
     return 0 < end < start < 13 * _HOUR
 
 

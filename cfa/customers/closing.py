@@ -16,6 +16,7 @@ from fivenines_core.model.contracts import Customer
 from fivenines_core.wire.api_customers import CustomerRow
 
 CATCH_UP_PERIODS = 3
+"""How many of a customer's finished periods are searched for reports that have not been sent."""
 POLL_SECONDS = 10.0
 START_DELAY_SECONDS = 60.0
 """After a stop, the collector must first have read the missed time from logs or Prometheus."""
@@ -56,6 +57,7 @@ class Closing:
         await sleep(START_DELAY_SECONDS)
         while True:
             await self.release_automatic()
+            # Until the automatic reports have been released, they would be counted as waiting drafts.
             if not self._automatic():
                 await announce(self.waiting_drafts())
             await sleep(POLL_SECONDS)
@@ -68,12 +70,14 @@ class Closing:
         """Release the reports under ``send: automatically`` that need no review."""
         for period, names in self._automatic().items():
             computed = await self._desk.drafts(period)
-            is_final = computed.at >= period.end + SEALED_SECONDS  # an open console may have asked a moment too early
+            # The desk may return drafts that it computed for the console before the period's counts were final.
+            is_final = computed.at >= period.end + SEALED_SECONDS
             if is_final:
                 await self._desk.release(computed, partial(_goes_automatically, names), by=None)
                 self._tried.add(period)
 
     def _automatic(self) -> dict[Period, set[str]]:
+        """Return the customers whose reports have yet to be released automatically, by period."""
         names: dict[Period, set[str]] = {}
         if self._config.customer_mail_server is None:
             return names

@@ -28,6 +28,8 @@ REMOVED = "the address was removed from the customer"
 
 
 class _Deferral(NamedTuple):
+    """An address that the mail server has refused for now: since when, the current wait, and the next attempt."""
+
     since: float
     wait_seconds: float
     retry_at: float
@@ -69,7 +71,11 @@ class ReportSender:
             await self._send_batch(reports, now)
 
     def _next_batch(self, now: float) -> list[SentReport]:
-        """Return the first due reports. A batch is not refilled, or a low rate would start a process for each mail."""
+        """Return the rest of the current batch, or else the next batch of due reports.
+
+        A batch's files are written by a child process. If the batch were topped up after each mail, a low rate limit
+        would start a process for every mail.
+        """
         due = [report for report in self._sent.waiting() if self._due_addresses(report, now)]
         if rest := list(takewhile(lambda report: report.key in self._batch, due)):
             return rest
@@ -129,6 +135,7 @@ class ReportSender:
         await self._sent.finish(key, address, refusal)
 
     def _is_given_up(self, address: str, failure: Failure) -> bool:
+        """Return whether an address has been deferred for too long. A failure of the whole account gives up on none."""
         if failure.stops_all or address not in self._deferrals:
             return False
         return self._clock() - self._deferrals[address].since >= GIVE_UP_SECONDS

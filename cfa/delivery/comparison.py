@@ -142,6 +142,7 @@ def compare(facts: AlertFacts, now: float) -> Step:
         return Step(facts.reported("resolved", now), "resolve", CHANGED)
 
     if _is_ticket_due(facts, open_report):
+        # Nothing is recorded, so the ticket stays owed until the destination's hours begin.
         if facts.is_after_hours:
             return Step(facts.told)
         return Step(facts.reported("ticket", now), "ticket", alert.reason)
@@ -172,7 +173,7 @@ def _announce(facts: AlertFacts, announced: Reported | None, now: float) -> Step
     origin = facts.routing.origin if facts.routing else None
 
     # The service still fails after its cause has recovered, which normally pages. But this destination already has a
-    # page for the service itself, so an update is enough. It is not if somebody may have acknowledged that page: they
+    # page for the service itself, so an update is enough, unless somebody may have acknowledged that page: they
     # were told to start with the cause, and may have gone back to sleep.
     if announced and announced.has_page and alert.reason == OUTLASTED:
         may_be_acknowledged = announced.stage == "acknowledged" or facts.takes_acknowledgements

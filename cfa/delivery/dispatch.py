@@ -170,6 +170,7 @@ class DeliveryMonitor:
     async def _refresh_time_to_page(self, now: float) -> None:
         """Recompute the statistics on the time from a failure to its page, at most every ``VIEW_SECONDS``."""
         database = self._database
+        # abs(), because the clock may have been set back.
         if abs(now - self._time_to_page_at) >= VIEW_SECONDS:
             self._time_to_page_at = now
             # The start is rounded to a whole minute, so that the database can reuse the previous query's result.

@@ -184,8 +184,8 @@ def _is_part_of_same_failure(context: PlanningContext, alert: AlertStatus, page:
     if alert.reason not in (tracked.incident.reason, STAYS_DOWN):
         return False
 
-    # The database's page has gone to another team, and this one has the shop's. The blog needs the same database, and
-    # may have been down by then if it is probed less often.
+    # Suppose that shop and blog need a database, whose page went to another team. This destination has shop's page.
+    # If blog is probed less often, it may have been down by the time of that page, before any of its probes failed.
     needed_by_paged = context.inventory.dependencies_of(page.alert.service)
     has_same_cause = any(cause.service in needed_by_paged for cause in alert.causes)
     if has_same_cause and not _has_page_for_cause(context, alert):
@@ -259,7 +259,7 @@ def _cause_acknowledged_by(context: PlanningContext) -> str:
 
 
 def _has_lost_cause(context: PlanningContext, alert: AlertStatus) -> bool:
-    """Return whether the destination was told to start with a service that is back, and would not hear so otherwise."""
+    """Return whether the latest message blamed a cause that has recovered, and no other message will say so."""
     last = context.record.last
     cause = last.incident.cause if last else None
     # An alert with ``causes`` is announced again once it has outlasted them.

@@ -38,7 +38,7 @@ class Pacer:
 
     ``can_batch`` is true for a destination that people read, such as a chat, where one message can show several
     incidents. ``can_condense`` is true if one notification may replace several about the same incident. It is false for
-    a destination that a program reads, which must get every notification.
+    a webhook or the log, which must get every notification.
     """
 
     def __init__(

@@ -38,7 +38,7 @@ class PagerSignal(Enum):
     NEWS = auto()
     """Any other update that the pager's open alert should show."""
     NO_NEWS = auto()
-    """A reminder, which pagers send by themselves, an all-clear, or an update while all alerts are muted."""
+    """An all-clear, an update while all alerts are muted, or a reminder (pagers send their own)."""
     TICKET = auto()
     MISSED_OUTAGE = auto()
     """An outage that was over before the pager heard of it."""
@@ -100,6 +100,7 @@ def pager_action(
         signal = _signal_of_update(reason, [alerts[service] for service in still_open])
     else:
         signal = _signal_of_page(record, steps, alerts)
+    # ``record.held`` lists the keys that are open in the pager, and ``of_pages`` leaves out the ticket's.
     state = PageState.OPEN if of_pages(record.held) else PageState.CLOSED
     return ACTIONS[state, signal]
 

@@ -177,6 +177,7 @@ class Planner:
         return {service: compare(facts, context.now) for service, facts in gather_facts(context).items()}
 
     def _hold_back(self, tracked: TrackedIncident, service: str, due_at: float) -> bool:
+        """Return whether a reminder or an escalation must wait while a pager is asked for acknowledgements."""
         # Every function is called, so that the pagers are asked at the same time and their waits do not add up.
         must_wait = [hold_back(tracked, service, due_at) for hold_back in self.pager_holds]
         return any(must_wait)

@@ -122,7 +122,8 @@ class Routes:
     ) -> tuple[str, ...]:
         """Return the destinations of one ``affected`` service, or of a whole incident, in the configured order.
 
-        ``broken`` names the destinations that are known to accept no pages. Only the news of that avoids them.
+        ``broken`` names the destinations that are known to accept no pages. It matters only for an incident about
+        a broken destination.
         """
         if incident.finding == "monitoring_blind":
             names = self._without_idle_teams(list(self._configured), severity)
@@ -141,7 +142,7 @@ class Routes:
     def _avoiding(
         self, subject: str, also_broken: Collection[str], destinations: tuple[str, ...], severity: NotifiedSeverity
     ) -> tuple[str, ...]:
-        """Return where the news goes that the destination ``subject`` is broken, which cannot reach it there."""
+        """Return the destinations for the news that ``subject`` is broken. ``subject`` itself is left out."""
         broken = {self.aliases.get(name) for name in (subject, *also_broken)}
         recipients = set(destinations) - {LOG_NAME}
         pages_only_broken = severity == "page" and bool(recipients) and recipients <= broken
@@ -172,7 +173,8 @@ class Routes:
             [each for each in routes if _matches(each, scope, tables)] for scope in _scopes(incident, affected)
         )
         routed = {name for matching in (for_all, *for_each) for route in matching for name in route.to}
-        # One tenant's route must not swallow the page of another, which has none. A ticket without one goes to the log.
+        # If one failing tenant has a route and another has none, the page also goes where a page without a route goes.
+        # A ticket without a route goes only to the log.
         has_each_a_route = bool(for_all) or (bool(for_each) and all(for_each))
         if severity == "page" and not has_each_a_route:
             routed.update(self._for_page_without_route(names))
@@ -235,6 +237,7 @@ def _matches(route: Route, scope: Mapping[str, str], further_tables: Collection[
     for key, values in route.scope.items():
         if key not in scope:
             return False
+        # Under ``service``, a route may name a part such as api/acme, which a scope has under ``table``.
         names_part = key == "service" and scope.get("table") in values
         if "*" not in values and scope[key] not in values and not names_part:
             return False

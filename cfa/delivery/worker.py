@@ -245,6 +245,7 @@ class DestinationWorker:
             self._database.mark_failed,
             pending.number,
             error=str(failure),
+            # The database stores a time of day, while ``next_at`` is on the monotonic clock.
             next_at=at + next_at - now,
             now=at,
             left=remainder,

@@ -26,7 +26,10 @@ class Calendar:
     midnights: tuple[int, ...]
 
     def ranges(self) -> list[range]:
-        """Cover the days with runs of equal steps, for the ledger. Its steps are at most 24 hours: a longer day has two."""
+        """Return the days as ranges with equal steps, each of which is one query to the collector's ledger.
+
+        A day on which the clocks change gets its own range. A step is at most 24 hours, so a longer day has two.
+        """
         ranges = []
         for seconds, run in groupby(pairwise(self.midnights), key=lambda day: day[1] - day[0]):
             days = list(run)
@@ -53,6 +56,7 @@ def calendar_until(at: float, time_zone: str) -> Calendar:
     """Return the :data:`DAYS` days that end with the one containing ``at``."""
     zone = ZoneInfo(time_zone)
     today = datetime.fromtimestamp(at, zone).date()
+    # Tomorrow is included, because its midnight is the end of today.
     dates = [today + timedelta(days=offset) for offset in range(1 - DAYS, 2)]
     return Calendar(tuple(dates[:-1]), tuple(int(datetime.combine(day, time(), zone).timestamp()) for day in dates))
 
@@ -71,7 +75,7 @@ def service_days(
     """Return a service's days. One that misses the objective without an incident is put down to its maintenance.
 
     Without a ``timeline``, as for the store, a day is judged by its counts.
-    ``common`` is the timeline without the work on single parts, if there is any.
+    ``common`` is the timeline without any maintenance of single tenants, of which other customers must not learn.
     ``healthy`` holds the times in which a service without probes, a job, is known to have worked.
     """
     general = [impact for impact in impacts if impact.is_outage and not impact.is_limited_to_parts]

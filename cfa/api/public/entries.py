@@ -15,6 +15,7 @@ from fivenines_core.wire.notice import Notice
 
 _ID_NAMESPACE = uuid.UUID("6f1d5c0e-52b7-4a43-9d3c-59a7f0c1e8b4")
 _NOT_FOR_EVERY_PAGE = ("acknowledged", "noted", "muted", "published", "retracted", "excluded", "included")
+"""The events that may be internal or meant for another page. By themselves, they do not move ``updated_at``."""
 
 
 def _public_id(*parts: object) -> str:
@@ -50,8 +51,9 @@ def incident_entry(incident: Incident, impacts: Sequence[Impact], page: str, reg
         return None
     shown = [impact for impact in impacts if impact.is_outage and impact.unplanned] or impacts
     changes = update_times(incident, page)
+    # ``failure[:2]`` is its start and its end, which is infinite while it lasts.
     changes += [at for failure, _ in failures for at in failure[:2] if at < inf]
-    # The times of the incident itself may be those of another tenant's outage.
+    # A page that shows only parts avoids the incident's own times, which may be those of another tenant's outage.
     shows_whole_service = not all(is_part(impact.service) for impact in shown)
     if shows_whole_service:
         changes += [entry.at for entry in incident.timeline if entry.event not in _NOT_FOR_EVERY_PAGE]
@@ -76,6 +78,7 @@ def incident_entry(incident: Incident, impacts: Sequence[Impact], page: str, reg
 
 
 def _state(impacts: Sequence[Impact]) -> public.IncidentState:
+    """Return an incident's public state. It is "closed" instead of "resolved" if no recovery was seen."""
     if any(impact.is_open for impact in impacts):
         return "ongoing"
     return "closed" if any(impact.is_unconfirmed for impact in impacts) else "resolved"
@@ -106,6 +109,7 @@ def notice_entry(notice: Notice, services: Sequence[str], region: str) -> public
 def maintenance_entry(window: Window, services: Sequence[str], at: float, region: str) -> public.Maintenance:
     """Return the entry for a window at the time ``at``."""
     state: public.MaintenanceState
+    # Cancelling a window sets its end to the time of the cancellation.
     if window.end <= window.start:
         state, changed_at = "cancelled", window.end
     elif at >= window.end:

@@ -1,4 +1,8 @@
-"""Split a service's entry in an incident into planned work and unplanned failure (pure)."""
+"""Split a service's entry in an incident into planned work and unplanned failure (pure).
+
+A *window* is a time of planned maintenance, and a *timeline* is a service's recorded downtime. A time that has not
+ended has the end ``inf``. Planned times are rounded outwards to whole seconds, as the record rounds its times too.
+"""
 
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
@@ -35,7 +39,7 @@ class Impact:
     ``unplanned`` holds the times in which the service failed outside of maintenance. ``is_outage`` is false if the
     failure was too small to page. ``is_open`` is true until the service has recovered, in maintenance or not.
     ``is_planned`` is true if it fails now within maintenance, and ``is_of_traffic`` if real requests show it.
-    ``has_open_alert`` is true until its recovery has lasted, and ``is_unconfirmed`` if it ended without one.
+    ``has_open_alert`` is true until its recovery has lasted, and ``is_unconfirmed`` if it ended with no recovery.
     ``is_limited_to_parts`` is true if a service has at no time failed as a whole.
     ``has_exclusion`` is true if ``unplanned`` lacks some downtime because an operator has excluded it.
     """
@@ -97,9 +101,9 @@ def impact_of(
     recovered_at: float | None = None,
     followed: Iterable[Span] = (),
 ) -> Impact:
-    """Return an incident's effect on the timeline's service. ``windows`` have started, and may concern it.
+    """Return an incident's effect on the timeline's service. ``windows`` are those that have started.
 
-    ``recovered_at`` is set if the whole incident, such as a job's, is open only to absorb flapping.
+    ``recovered_at`` is set if the whole incident, such as a job's, has recovered and stays open in case it flaps.
     ``followed`` are the times that windows on needed services explain.
     """
     service = timeline.service
@@ -112,6 +116,7 @@ def impact_of(
     during = [window for window in windows if window.start < outages[-1][1] and outages[0][0] < window.end]
     covered = union([*planned_spans(incident, service, during, expand_scope, at), *followed])
     unplanned = [failure for span in outages for failure in _failures(incident, span, timeline, covered, at)]
+    # ``was_due`` is false if this service was not down for long enough to page, although another one was.
     is_outage = incident.severity == "page" and (affected is None or affected.was_due)
     is_planned = is_open and all(failure.end < inf for failure in unplanned)
     if unplanned and unplanned[-1].end < outages[-1][0]:  # planned work does not reopen a disruption that was over
@@ -155,6 +160,8 @@ def followed_spans(incident: Incident, service: str, window: Window, down: Seque
     alert = next((alert for alert in incident.alerts if incident.service_of(alert) == service), None)
     outages = [(start, end or inf) for start, end in incident.outages(service)]
     own = [(start, end) for start, end in outages if start < window.end and window.start < end]
+    # While the window still holds the service's page back, the failure is planned and has no end yet. If it has never
+    # paged, it may have begun just before the window. Otherwise only its latest outage within the window is planned.
     if alert and own and window.mute.id in alert.muted_by:
         is_untold = not alert.pages and window.start - MAX_LAG_SECONDS <= own[0][0]
         return [(own[0][0] // 1 if is_untold else max(window.start, own[-1][0]) // 1, inf)]
@@ -170,6 +177,7 @@ def _failures(
     unplanned = subtract([outage], planned)
     rows = _rows_of(incident, outage, timeline, at)
     if not rows:
+        # The pauses between the times in which the service was watched are not known to be downtime.
         pauses = [(before[1], after[0]) for before, after in pairwise(timeline.watched)] if incident.affected else []
         return [Failure(*span) for span in subtract(unplanned, pauses)]
     spans: list[Span] = []
@@ -178,6 +186,7 @@ def _failures(
         for stretch in timeline.outage_stretches(counted[0].began_at, ended_at):
             insert(spans, stretch.start, stretch.end, MAX_GAP_SECONDS)
     spans = subtract(spans, planned)
+    # The record reaches only to the latest result. If the outage goes on, leave its last failure open.
     if unplanned and unplanned[-1][1] == inf:
         insert(spans, (clip(spans, *unplanned[-1]) or unplanned)[-1][0], inf)
     return [Failure(since, until, outage_seconds(timeline, since, min(until, at + 1))) for since, until in spans]
@@ -190,7 +199,7 @@ def _rows_of(incident: Incident, span: Span, timeline: Timeline, at: float) -> l
 
 
 def is_wholly_excluded(outage: DowntimeRow) -> bool:
-    """Return whether an exclusion leaves nothing of an outage. Any downtime in its time is then another's."""
+    """Return whether an exclusion leaves nothing of an outage. Downtime in its time is then another outage's."""
     return outage.excluded_downtime_seconds > 0 and not outage.downtime_seconds
 
 
@@ -220,6 +229,9 @@ def _widened(window: Window, end: float, incident: Incident, service: str, *, is
 
     A failure just before the window is a blip if the incident opened only within it. And an outage outlasts the window
     only if a probe has failed after it, not because the first successful probe came later.
+
+    If the outage has not outlasted the window, all the rest of it is planned, and the result ends at ``inf``.
+    ``is_latest`` says whether this is the last of the windows that explain the failure.
     """
     start = window.start
     for episode in incident.episodes:

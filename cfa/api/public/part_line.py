@@ -50,9 +50,10 @@ class PartLineBuilder:
         facts = situation.board.facts_of(situation.numbers[self._service])
         detector = situation.evaluator.traffic
         self._has_own_failure = detector is not None and detector.has_own_failure(self._service, part)
-        # The detector knows of a part before the ledger is read.
+        # The book's counts come from the collector's ledger. The detector knows of a new part before they are read.
         self._has_requests = book.has_requests(part) or bool(detector and detector.has_counted(self._service, part))
         self._measured = part_state(situation.evaluator, facts, part, has_requests=self._has_requests)
+        """The part's current state by its requests and its service's checks, such as "ok" or "failing"."""
         page_after_seconds, _ = page_after(situation.config.inventory.services[self._service], had_short_outage=False)
         self._page_after_seconds = max(TRAFFIC_WAIT_SECONDS, page_after_seconds)
         self._timeline = book.timeline(part)
@@ -124,6 +125,7 @@ class PartLineBuilder:
             for since, until in subtract(failed, self._planned_times(incident, outages[0].began_at))
         ]
         affected = incident.affected_service(self._service)
+        # ``was_due`` is false if this service was not down for long enough to page, although another one was.
         has_paged = incident.severity == "page" and (affected is None or affected.was_due)
         return Impact(
             service=self._name,
@@ -137,6 +139,7 @@ class PartLineBuilder:
         )
 
     def _goes_on(self, incident: Incident, outage: DowntimeRow) -> bool:
+        """Return whether ``outage``, the part's last in this incident, is still going on."""
         if self._measured == "ok":
             return False
         if outage.is_ongoing:  # a silenced tenant's outage outlasts the incident of the others
@@ -167,14 +170,16 @@ class PartLineBuilder:
     def _was_last_to_fail(self, incident: Incident) -> bool:
         """Return whether the latest failures that an incident lists include this part, or the whole service."""
         affected = incident.affected_service(self._service)
+        # A scope names a part under the key "table". One without that key is about the whole service.
         return affected is None or any(each.get("table") in (None, self._name) for each in affected.failure_scopes)
 
     def _planned_times(self, incident: Incident, since: float) -> list[Span]:
+        """Return the times in which maintenance explains the part's failure, which began at ``since``."""
         at = self._situation.at
         until = incident.closed_at or inf
         during = [each for each in self._windows.started[self._name] if each.start < until and since < each.end]
         planned = planned_spans(incident, self._service, during, self._situation.evaluator.triage.expand_scope, at)
-        # Another tenant's failure takes the incident out of a window on this part, which still covers the part.
+        # When another tenant fails too, a window on this part no longer mutes the incident. It still excuses this part.
         for window in self._windows_on_all_of_it():
             if window.mute.severity == "page":
                 planned.append((window.start // 1, inf if window.contains(at) else ceil(window.end)))
@@ -182,7 +187,10 @@ class PartLineBuilder:
 
 
 def _was_down(outages: Sequence[DowntimeRow], seconds: float) -> bool:
-    """Return whether most of a part's own requests failed for so long, even if its incident is only a ticket."""
+    """Return whether an outage that no check saw failed at least half of a part's requests, and cost ``seconds``.
+
+    The page lists such an outage even if its incident is only a ticket.
+    """
     of_traffic = [outage for outage in outages if "checks" not in outage.seen_by]
     return any(
         each.downtime_seconds >= max(seconds, DOWN_SHARE * (each.ended_at - each.began_at)) for each in of_traffic

@@ -1,4 +1,8 @@
-"""Work out what a status page says about a whole service (pure)."""
+"""Work out what a status page says about a whole service (pure).
+
+The *board* holds the state and the figures that the team sees, in one *row* for each service. A *part* is a tenant or a
+route of a service.
+"""
 
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import replace
@@ -72,7 +76,8 @@ def service_line(
         common=common,
         healthy=job.healthy_spans(situation.at) if job else (),
     )
-    # One tenant's work or exclusion changes the uptime, but is not mentioned.
+    # Maintenance or an exclusion for one tenant changes the uptime, but other customers must not learn of it.
+    # ``common`` is the timeline without those, or None if there are none.
     of_everybody = common or timeline
     end = ceil(situation.at)
     excused = Uptime() if row.uptime is None else of_everybody.uptime(end - BUDGET_SECONDS, end, objective)
@@ -136,14 +141,14 @@ def _incidents_of_parts(situation: Situation, name: str) -> set[str | None]:
 
 
 def _watched_since(row: Service, days: Sequence[public.Day], time_zone: str) -> date | None:
-    """Return the first day with data if it is recent. For a service with only counters, the ledger knows it."""
+    """Return the first day with data if it is recent. If the board lacks it, the daily counts give it."""
     if row.watched_since is not None:
         return datetime.fromtimestamp(row.watched_since, ZoneInfo(time_zone)).date()
     return first_day_if_recent(days, [day for day in days if day.availability is not None])
 
 
 def first_day_if_recent(days: Sequence[public.Day], with_data: Sequence[public.Day]) -> date | None:
-    """Return the first of the days ``with_data``, if the figures therefore cover less than their usual time."""
+    """Return the first of the days ``with_data`` if it is one of the last 30, so that the figures cover less time."""
     if with_data and with_data[0].date >= days[-AVAILABILITY_DAYS].date:
         return with_data[0].date
     return None

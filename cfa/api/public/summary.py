@@ -1,4 +1,8 @@
-"""Assemble the content of one status page at one moment (pure)."""
+"""Assemble the content of one status page at one moment (pure).
+
+The ``situation`` holds what all pages have in common. A page has a *line* for each service or *part*, such as the
+tenant ``api/acme``. An *impact* is the effect of one incident on one line.
+"""
 
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
@@ -56,6 +60,7 @@ def page_content(page: StatusPage, situation: Situation, counts: Mapping[str, Co
         entry = incident_entry(incident, impacts, page.name, situation.config.region)
         if entry:
             entries.append(entry)
+        # Excluding an outage's downtime takes its entry off the page, but does not end its alert.
         was_listed = entry is not None or any(impact.has_exclusion for impact in impacts)
         if was_listed and any(impact.has_open_alert for impact in awaited(impacts)):
             open_alerts.add(entry_id(incident, situation.config.region))
@@ -80,6 +85,7 @@ def page_content(page: StatusPage, situation: Situation, counts: Mapping[str, Co
 
 
 def _line(situation: Situation, windows: PageWindows, name: str, counts: CountsByDay, target: float | None) -> Line:
+    """Return the line of a known service, or of a part of one. Any other name gets a line without data."""
     inventory = situation.config.inventory
     service = owner_of(name)
     if name in situation.numbers:
@@ -90,7 +96,10 @@ def _line(situation: Situation, windows: PageWindows, name: str, counts: CountsB
 
 
 def _services(lines: Sequence[Line], notices: Sequence[public.Notice]) -> Iterator[public.Service]:
-    """Yield the services with what depends on the rest of the page."""
+    """Yield each line's service, marked if it has a notice.
+
+    A part has its service's title. Its own name is added only if that service has several lines on the page.
+    """
     with_notice = {name for notice in notices if notice.ended_at is None for name in notice.services}
     lines_by_service = Counter(owner_of(line.service.name) for line in lines)
     for service, _ in lines:

@@ -1,4 +1,8 @@
-"""Decide which maintenance windows concern the services and parts of one status page, and which it announces (pure)."""
+"""Decide which maintenance windows concern the services and parts of one status page, and which it announces (pure).
+
+A *mute* is the maintenance as an operator has entered it, and a *window* is one occurrence of it. All windows of a mute
+have the same ``number``. If a team's services change during its window, the window is divided there into *pieces*.
+"""
 
 from collections import defaultdict
 from collections.abc import Sequence
@@ -68,7 +72,10 @@ class PageWindows:
         return [name for name in services if matches("service", scope["service"], owner_of(name))]
 
     def follow(self, incident: Incident, name: str) -> list[Span]:
-        """Return the times of a failure that work on a needed service explains. That work is then announced for it."""
+        """Return the times of a failure that maintenance on a needed service explains.
+
+        This also adds ``name`` to the services that the window is announced for, so call it before :meth:`entries`.
+        """
         service = owner_of(name)
         start = incident.episodes[0].first_failure_at
         end = incident.closed_at or self._situation.at
@@ -93,6 +100,7 @@ class PageWindows:
         return bool(self._announced_names(mute)) or self._is_announced_as_infrastructure(mute)
 
     def _is_infrastructure(self, mute: Mute) -> bool:
+        """Return whether the work is on something other than services, such as a zone."""
         return "service" not in self._situation.evaluator.triage.expand_scope(mute.scope)
 
     def _is_announced_as_infrastructure(self, mute: Mute) -> bool:
@@ -107,6 +115,7 @@ class PageWindows:
         if self._config.has_customer_pages:
             # Work on one tenant is for that tenant's page, and not for those who see the whole service.
             names = [name for name in names if _includes_all_of(mute, name)]
+        # Work with a message for the public is also announced for the services that need the one being worked on.
         if mute.public_message:
             names += [name for name in self._names if self._needs_under(mute, owner_of(name))]
         return names

@@ -1,6 +1,9 @@
 """Send notifications to Prometheus Alertmanager (API v2), to use its grouping, routing and silences (shell).
 
-It gets one alert for each service and page, so that it can route by service and notices every page.
+Alertmanager gets one alert for each service and page, so that it can route by service and notices every page.
+
+A ``PagerEntry`` holds such an alert's service and labels, and a ``suffix`` that says which page or ticket it is for.
+A notification has the open entries in ``told``, and those that it closes in ``ended``.
 """
 
 from collections.abc import Iterable

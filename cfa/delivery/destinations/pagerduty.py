@@ -101,6 +101,7 @@ def _payload(notification: Notification, message: Message) -> dict[str, Any]:
     return {
         "summary": shorten(summary, MAX_SUMMARY_CHARS),
         "source": scope or region,
+        # An incident that is over is sent only for the record, so it gets the lowest severity.
         "severity": SEVERITIES[incident.severity] if incident.state == "open" else "info",
         "timestamp": rfc3339(incident.first_failure_at),
         "component": ", ".join(incident.operations) or incident.category,

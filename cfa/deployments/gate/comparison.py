@@ -22,7 +22,8 @@ from cfa.statistics.versions import FAILED, UNNAMED, UNTIMED, Counts, no_counts
 from fivenines_core.wire.latency_limit import buckets_within
 from fivenines_core.wire.series import LATENCY_BOUNDS_MS
 
-# Log evidence needed to hold a version, to call it worse than the baseline, and to call it a clear breach.
+# Evidence is the logarithm of a likelihood ratio. Odds of 20 to 1 hold a version, 200 to 1 call it worse than the
+# baseline, and 1,000 to 1 call it a clear breach of the objective.
 SUSPECT, WORSE, BREACH = log(20), log(200), log(1000)
 BAD_SLOTS = 3
 """The number of slots with failures needed for a rollback. One burst, such as a fail-over, spans at most two."""
@@ -74,6 +75,7 @@ class VersionComparison:
     def default_latency_objective(self) -> SlowObjective | None:
         """Derive a latency objective for a service that has none: slow is twice the baseline's 95th percentile."""
         baseline = self._before if self._before.any() else self._others
+        # The columns before ``UNTIMED`` count the successes by latency bucket.
         responses_up_to_bucket = baseline[:, :UNTIMED].sum(axis=0).cumsum()
         responses = responses_up_to_bucket[-1]
         quantile_bucket = int(np.searchsorted(responses_up_to_bucket, BASELINE_QUANTILE * responses))
@@ -98,7 +100,7 @@ class VersionComparison:
         elif limit_ms is None:
             charged = unnamed[:, [_BAD, _BAD]]  # only the failures, so they are also the total
         else:
-            charged = np.zeros_like(unnamed)  # a slow response is a success
+            charged = np.zeros_like(unnamed)  # slow responses are successes, which count only if they are named
         bad, total = _sums(named + charged)
         others_still_run = others[1:].any()  # the first slot holds the restart itself
         baseline_bad, baseline_total = _sums(others if others_still_run else before)
@@ -127,6 +129,7 @@ class VersionComparison:
         just_before = before[had_requests][-JUST_BEFORE_SLOTS:]
         if _breaches(alone, allowed, before, just_before, others):
             bad_before, total_before = _sums(before)
+            # The two periods have no slots in common, so each is compared as one total.
             if evidence_worse(np.array([_sums(alone)]), np.array([(bad_before, total_before)])) >= WORSE:
                 return replace(
                     finding, result="worse", baseline="before", baseline_bad=bad_before, baseline_total=total_before
@@ -154,6 +157,7 @@ def _breaches(candidate: Events, allowed: float, *baselines: Events) -> bool:
         int(np.count_nonzero(candidate[:, _BAD])) >= BAD_SLOTS
         and evidence_above(bad, total, allowed) >= BREACH
         and all(
+            # This compares the two ratios without dividing, because a baseline may have no requests.
             bad * baseline_total >= TIMES_WORSE * baseline_bad * total
             for baseline_bad, baseline_total in map(_sums, baselines)
         )

@@ -90,6 +90,7 @@ def decide(query: GateQuery, inputs: GateInputs) -> GateResponse:
     """
     sources = inputs.sources
     versions = sorted({name for by_version in sources.values() for name in by_version} - {UNNAMED})
+    # Without a version to look for, all requests count as one version's, and only ``since`` divides old from new.
     if not query.version:
         sources = {source: {UNNAMED: sum(by_version.values(), no_counts())} for source, by_version in sources.items()}
     since = None
@@ -141,6 +142,8 @@ def _collect_findings(sources: Sources, rollout: Rollout, inputs: GateInputs) ->
         comparison = VersionComparison(source, versions, rollout)
         errors = comparison.evaluate(inputs.allowed)
         findings.append(errors)
+        # Canaries count even if no response names the version to them. Until some source has seen the version respond,
+        # nothing is ruled out, so the bound is 1.
         if comparison.saw_version or (source == CANARIES and errors.total):
             bounds[source] = failure_ratio_bound(errors.bad, errors.total) if len(rollout.answered) else 1.0
         if slow := inputs.slow or comparison.default_latency_objective():
@@ -150,6 +153,7 @@ def _collect_findings(sources: Sources, rollout: Rollout, inputs: GateInputs) ->
 
 def _missing_data_reason(rollout: Rollout, inputs: GateInputs, versions: list[str]) -> str | None:
     """Return the reason why there is no current data on the version, or None if there is."""
+    # ``fresh`` is the oldest slot that counts as current. ``rollout.answered`` lists the slots with a response.
     fresh = max(0, SLOTS - 1 - int(inputs.stale_seconds // SLOT_SECONDS))
     probed = inputs.sources.get(CANARIES)
     if probed and not any(counts[fresh:].any() for counts in probed.values()):

@@ -45,6 +45,7 @@ class GateApi:
             gate_query, service=self._resolve_service(gate_query.service), version=version_text(gate_query.version)
         )
         config, evaluator = self._engine.config, self._engine.evaluator
+        # The evaluator keeps the counts of the catch-all service under None.
         service, at = (
             None if gate_query.service == self._store_name else gate_query.service,
             max(self._engine.now(), evaluator.at),
@@ -54,6 +55,7 @@ class GateApi:
             sources=evaluator.versions.counts(service, at),
             allowed=evaluator.statistics.objective.allowed(service),
             slow=config.objectives.slow.get(gate_query.service),
+            # ``config.services`` holds the probe intervals. A service that is rarely probed gets three of them.
             stale_seconds=max(STALE_SECONDS, 3 * config.services.get(gate_query.service, 0)),
             blind=self._blind_reason(service, gate_query.version, at),
         )
@@ -85,9 +87,11 @@ class GateApi:
         observers = evaluator.versions.services.get(service, {})
         canaries = {observer.host for observer in observers if observer.source == CANARIES}
         settings = evaluator.config.inventory.services.get(service or "")
+        # A canary that fails its self-check is distrusted only for its probes of tables, and not for checks.
         trusted = canaries if settings and settings.checks else canaries - evaluator.observers.untrusted.keys()
         if canaries and all(at - evaluator.observers.last_seen_at.get(host, 0.0) > BLIND_SECONDS for host in trusted):
             return "monitoring is blind: every canary of this service is silent or untrusted"
+        # A server that has crashed reports no failures, so every host that ran the version must still be readable.
         running = {observer.host for observer in observers if not version or observer.version == version}
         hosts = (host for target in evaluator.servers.targets.values() for host in target.is_read_by_host.items())
         down = sorted(name for name, is_read in hosts if name in running and not is_read)

@@ -28,6 +28,7 @@ class MitigationReason(StrEnum):
     * ``TAKEN``: the action was already taken for this incident.
     * ``BLIND``: the alarm engine has too little data to be trusted.
     * ``LONE_WITNESS``: too few trusted observers saw failures.
+    * ``MANY_ZONES``: several zones, or the whole region, look bad.
     * ``REDUNDANCY``: too many zones are already out of service.
     * ``VELOCITY``: the hourly limit on actions is reached.
     * ``YOUNG``: the incident is so recent that it may still end by itself.
@@ -158,6 +159,7 @@ def _check_observers(incident: Incident, inputs: MitigationInputs) -> Mitigation
         return MitigationReason.BLIND
     if incident.muted_by:
         return MitigationReason.MUTED
+    # ``bad`` are the observers that saw failures, and ``recused`` those whose results are not trusted.
     trusted = set(incident.witnesses.bad) - set(incident.witnesses.recused)
     return MitigationReason.LONE_WITNESS if len(trusted) < MIN_OBSERVERS else None
 
@@ -176,6 +178,7 @@ def _check_zones(
     if suspects is None or len(suspects) > 1:
         return MitigationReason.MANY_ZONES
     zone = zone_of(incident.scope, inputs.zone_of_router)
+    # The incident's own zone is not counted, because another action there takes no further zone out of service.
     zones_out = {zone_of(t.scope, inputs.zone_of_router) for t in inputs.taken if t.in_force} - {None, zone}
     return MitigationReason.REDUNDANCY if zone is not None and len(zones_out) >= config.zones_out_at_most else None
 

@@ -2,7 +2,8 @@
 
 A hook is a configured command or URL that mitigates an incident, for example by draining a zone.
 :mod:`cfa.deployments.mitigation.decision` decides when to call one. Each action is written to a journal before its hook
-is called. After a crash, an action that may have run is therefore never repeated automatically.
+is called. After a crash of the process, an action that may have run is therefore not repeated. The journal is not
+synced to the disk, so a power failure can lose its latest change.
 """
 
 import asyncio
@@ -91,7 +92,9 @@ class Mitigator:
         self._incidents, self._status, self._is_active_engine = incidents, status, leads
         self._add_note, self._clock = note, clock
         self._reasons: dict[str, MitigationReason] = {}
+        """The latest decision for each open incident, by the incident's id."""
         self._checked_at: dict[str, float] = {}
+        """When the health check of each action last ran, by the action's key."""
 
     async def run(self) -> None:
         """Poll until cancelled."""
@@ -123,6 +126,7 @@ class Mitigator:
             choice = decide(self._config, incident, inputs)
             await self._report_decision(incident, choice)
             if choice.hook is not None and choice.reason in (MitigationReason.ACT, MitigationReason.DRY_RUN):
+                # The inputs are then built anew, so that this action counts against the limits for the next incident.
                 await self._apply(incident, choice.hook, inputs.at)
                 inputs = self._build_inputs()
         open_ids = {incident.id for incident in inputs.incidents if incident.state == "open"}
@@ -216,6 +220,7 @@ class Mitigator:
         body = {"key": action.key, "scope": action.scope, "incident": {"id": action.incident}}
         try:
             healthy = await self._call_hook(hook, "check", body)
+            # The check takes time, and another incident may have opened meanwhile.
             if decide_undo(self._config, action, self._build_inputs(), healthy=healthy) is UndoReason.UNDO:
                 await self._call_hook(hook, "undo", body)
                 self._journal.put(replace(action, undone_at=self._clock()))

@@ -107,7 +107,7 @@ class IsolatedFailure(NamedTuple):
     location: str
     successes_before: int
     successes_while_held: int = 0
-    """The successes in the wait for an outage to follow. The test leaves out all results of that time."""
+    """The successes while the failure was held, to see whether an outage would follow. The test leaves them out."""
 
 
 class ChronicTest(msgspec.Struct, array_like=True):

@@ -29,7 +29,7 @@ from fivenines_core.wire.series import CutOff
 KEPT_RECENT_FAILURES = 32
 """So many of a service's latest failures are always kept."""
 MAX_RECENT_FAILURES = 512
-"""The limit for those together with the earlier ones that a partial failure may still have to count."""
+"""The most failures that are kept, including older ones that may yet count as the downtime of a partial failure."""
 
 
 @dataclass(slots=True)
@@ -95,7 +95,10 @@ class ServiceVotes:
         return seconds
 
     def span_seconds(self, at: float) -> float:
-        """Return the length of one span of the rule for partial failures: ``page_after``, but at least one interval."""
+        """Return the length of one span of the rule for partial failures: ``page_after``, but at least one interval.
+
+        In a partial failure only some probes fail. It is recognised by a failure in each of three consecutive spans.
+        """
         interval = min((check.interval_seconds for check in self.service.checks.values()), default=1.0)
         return max(1.0, self.page_after(at), interval)
 
@@ -113,7 +116,8 @@ class ServiceVotes:
         failures = [*self.recent_failures, failure]
         earlier = failures[:-KEPT_RECENT_FAILURES]
         latest = failures[-KEPT_RECENT_FAILURES:]
-        # A partial failure is recognised only after three spans. Its planned probes of that time are its downtime.
+        # A partial failure is recognised only after three spans. The scheduled probes that have failed by then count
+        # as its downtime, but retries do not.
         at = failure.example.at
         partial_since = at - SPANS * self.span_seconds(at)
         still_needed = [each for each in earlier if each.is_planned and each.example.at >= partial_since]

@@ -49,7 +49,8 @@ class CounterAlert:
     * ``returns``: the number of times that the failure came back soon after closing.
     * ``over_at``: the time at which the alert was closed.
     * ``log_m``, ``log_a``, ``log_e``: the strongest row's log evidence, its log threshold, and their difference.
-    * ``spell_at``: the start of the current run of failures, after a pause or after those another incident explains.
+    * ``spell_at``: the start of the current run of failures. It moves on after a pause, and past the failures that
+      another incident explains.
     * ``children``: the ids of the incidents that were merged into this one.
     """
 
@@ -100,7 +101,7 @@ class CounterAlert:
         return distinct(self.rows // 2)
 
     def widen(self, rows: Rows, counter_set: CounterSet) -> None:
-        """Add ``rows`` to the alert, including their counts since the change point."""
+        """Add ``rows`` to the alert, with their counts since its change point, or since their own if earlier."""
         new_rows = minus(rows, self.rows)
         if len(new_rows):
             self.rows = union(self.rows, new_rows)
@@ -126,13 +127,16 @@ class CounterAlert:
 
     @staticmethod
     def _recent_slots(rows: Rows, counter_set: CounterSet) -> list[tuple[int, int, int]]:
+        """Return (start time, good, bad) for the slots of the last hour, summed over ``rows``."""
         # If this many rows fail, the failure has only just begun, so the last five minutes are enough. Summing a whole
         # hour of all those rows would take a second.
+        # The second argument counts age ranges (``SEGMENTS``): 1 is five minutes, and ``HOUR + 1`` an hour.
         return list(counter_set.tables.rings.recent_slots(rows, HOUR + 1 if len(rows) <= MANY_ROWS else 1))
 
     def _add_slots(self, slots: list[tuple[int, int, int]]) -> None:
         # Each slot is (start time, good, bad).
         self.good, self.bad = self.good + sum(s[1] for s in slots), self.bad + sum(s[2] for s in slots)
+        # The most failures in two consecutive slots. The empty slot at the end gives a single slot a partner.
         self.worst += max((a[2] + b[2] for a, b in pairwise([*slots, (0, 0, 0)])), default=0)
         failing = [at for at, _, bad in slots if bad]
         for at in failing:
@@ -161,6 +165,7 @@ class CounterAlert:
         parts = self.rows[counter_set.is_part[self.rows]]
         bad = tick.bad[parts]
         requests = bad if tick.good is None else bad + tick.good[parts]
+        # It takes ``MIN_CONFIRMING_FAILURES`` failures. If a part has fewer requests than that, all must have failed.
         is_more_than_chance = bad >= np.clip(requests, 1, MIN_CONFIRMING_FAILURES)
         return bool(np.any(is_more_than_chance & (bad >= requests * self.failure_ratio / 2)))
 
@@ -172,7 +177,8 @@ class CounterAlert:
     def with_recent_ratio(self, incident: Incident, counter_set: CounterSet) -> Incident:
         """Return the incident with the failure ratio of the last :data:`RECENT_SECONDS`, if that is surely higher.
 
-        Causes are compared with this, so that hours of explained failures do not dilute a new and worse fault.
+        This ratio decides whether another incident can explain the alert. The ratio since the start would let hours of
+        mild, explained failures hide a new and worse fault.
         """
         ratio_low = max(incident.evidence.share_low, recent_ratio_low(counter_set, self.rows))
         return replace(incident, evidence=replace(incident.evidence, share_low=ratio_low))
@@ -193,6 +199,7 @@ class CounterAlert:
         therefore stay quiet for clearly longer than the recent pauses between its failures.
         """
         needed = QUIET_SECONDS[min(self.returns, len(QUIET_SECONDS) - 1)]
+        # A database table has no service in its name, and needs no longer wait.
         if not service_of(counter_set.table_index.tables[int(self.rows[0]) // 2]):
             return needed
         failing = [at for at, _, bad in counter_set.tables.rings.recent_slots(self.rows, 1) if bad and at >= self.since]
@@ -203,6 +210,7 @@ class CounterAlert:
         """Return whether the other vantage counts failures of these rows too, or did earlier in the incident."""
         if self.incident is not None and self.incident.side == "both":
             return True
+        # Find the same tables' rows at the other vantage. There are two vantages, 0 and 1.
         tables, subjects = counter_set.table_index.tables, counter_set.table_index.number_of[1 - self.vantage]
         rows = [
             2 * subjects[tables[row // 2]] + row % 2

@@ -57,6 +57,7 @@ class PackedColumn:
             inside = rows < len(self.narrow)
             counts[inside] = self.narrow[rows[inside]]
         if len(self.rows):
+            # Look each row up among those with a remainder. A row without one finds another row there, and adds 0.
             position = np.minimum(np.searchsorted(self.rows, rows), len(self.rows) - 1)
             counts += np.where(self.rows[position] == rows, self.extra[position], 0)
         return counts
@@ -78,6 +79,7 @@ def pack(values: Counts) -> PackedColumn | None:
     used = int(np.count_nonzero(values))
     if not used:
         return None
+    # The list alone is then no larger than an array with one byte for each row.
     if used * EXCEPTION_BYTES <= size:
         return pack_sparse(np.flatnonzero(values), values)
     largest = int(values.max())

@@ -4,7 +4,7 @@ Both clients and servers count requests, and the source of a count is its *vanta
 its *subject* number, for each vantage that counts it.
 
 The counts are held in arrays, in which each subject has two *rows*. For example, subject 3 has its reads in row 6 and
-its writes in row 7. A *roll-up* is an extra row that sums a group of tables or the whole service.
+its writes in row 7. A *roll-up* is an extra row that sums a group of tables, or all tables ("service-wide").
 
 The evaluation every ten seconds is called a *tick*. Until the next tick, incoming counts wait in *slots*, one for each
 ten-second period in which the requests were made.
@@ -86,6 +86,7 @@ class CounterSet:
         self._objective = objective
         self.false_pages = false_pages_per_year
         self._pending: dict[int, list[NDArray[np.int64] | None]] = {}
+        """The counts that wait for the next tick: by the slot's start, an array each for good, bad and excluded."""
         self._rollup_of = np.zeros(0, np.int64)
         self._has_parts = has_parts
         self.is_part = np.zeros(0, np.bool_)
@@ -112,6 +113,7 @@ class CounterSet:
             return
         self.tables.reserve([table_index.allowed(s) for s in range(first, len(table_index.tables)) for _ in range(2)])
         groups = np.array(table_index.group[first:], np.int64)
+        # For each new table, the two roll-up rows of its group: reads and writes.
         rows = (SERVICE_ROWS + 2 * groups)[:, None] + np.arange(2)
         self._rollup_of = np.concatenate([self._rollup_of, rows.ravel()])
         are_parts = [self._has_parts(service_of(table)) for table in table_index.tables[first:]]
@@ -123,6 +125,7 @@ class CounterSet:
         self.sums_parts[self._rollup_of[self.is_part]] = True
 
     def _allowed_in_group(self, name: str) -> float:
+        """Return a group's allowed failure ratio: its service's for a group of parts, or else the default."""
         return self._objective.allowed(name) if self._has_parts(name) else self._objective.allowed()
 
     def names_of(self, rows: Rows) -> list[str]:
@@ -138,7 +141,7 @@ class CounterSet:
             self.rollups.reset_evidence(np.flatnonzero(~self.sums_parts))
 
     def has_all_series(self, increments: Sequence[Increments]) -> bool:
-        """Return whether all series of an entry are registered."""
+        """Return whether all series of an entry are registered. Their numbers ascend, so the last one decides."""
         return all(
             not len(increment.numbers) or int(increment.numbers[-1]) < self.table_index.series
             for increment in increments
@@ -197,6 +200,7 @@ class CounterSet:
         if counts is None or len(counts) < size:
             grown = np.zeros(size, np.int64)
             if counts is not None:
+                # The last element is a spare that absorbs the series that are not evaluated, so it is not copied.
                 grown[: len(counts) - 1] = counts[:-1]
             counts = kinds[kind] = grown
         return counts
@@ -223,7 +227,7 @@ class CounterSet:
             block.rings.set_back(seconds)
 
     def resume(self, cursor: int, received_at: float, at: int | None) -> None:
-        """Continue after the feed entry ``cursor``. Any counts still pending must come from an earlier feed."""
+        """Continue after the feed entry ``cursor``. Pending counts are kept, so they must not be read again."""
         self.cursor, self.received_at, self.at = cursor, received_at, at
 
     def state(self) -> dict[str, Any]:

@@ -105,6 +105,7 @@ def details_of(alert: CounterAlert, counter_set: CounterSet, context: AlertConte
         if side != "client"
         else ServerAssessment(),
         blast_radius=BlastRadius(
+            # The operation "check" tells readers of the incident that the names in ``tables`` belong to services.
             operations=("check",) if service_of(counter_set.table_index.tables[int(alert.rows[0]) // 2]) else (),
             tables=_worst_tables(alert, counter_set),
             share_of_region=_traffic_fraction(alert, counter_set, range(len(SIDES))),
@@ -129,6 +130,7 @@ def details_of(alert: CounterAlert, counter_set: CounterSet, context: AlertConte
 
 def _worst_tables(alert: CounterAlert, counter_set: CounterSet) -> tuple[str, ...]:
     """Return the names of the alert's tables, highest current burn rate first."""
+    # Window 0 is the last five minutes. A table has two rows, so more rows are taken than tables will be named.
     burn, limit = np.nan_to_num(counter_set.tables.assessment.burn[0, alert.rows]), 4 * MAX_TABLES_NAMED
     if len(burn) > limit:  # sorting a million rows to name fifty would take most of the tick
         cutoff = np.partition(burn, len(burn) - limit)[len(burn) - limit]
@@ -136,15 +138,17 @@ def _worst_tables(alert: CounterAlert, counter_set: CounterSet) -> tuple[str, ..
     else:
         chosen = np.arange(len(burn))
     rows = alert.rows[chosen]
+    # Sort by falling burn rate and then by row, and keep each table once.
     subjects = dict.fromkeys((rows[np.lexsort((rows, -burn[chosen]))][:limit] // 2).tolist())
     return tuple(counter_set.table_index.tables[subject] for subject in list(subjects)[:MAX_TABLES_NAMED])
 
 
 def _traffic_fraction(alert: CounterAlert, counter_set: CounterSet, among: Iterable[int]) -> float:
-    """Return the alert's fraction of the service's requests of the sides ``among``, over the last five minutes."""
+    """Return the alert's fraction of all requests of the last five minutes. ``among`` selects reads, writes or both."""
     service = np.array([2 * alert.vantage + side for side in among], np.int64)
     if counter_set.is_part[alert.rows].any():  # the service-wide rows leave parts out
         service = np.concatenate([service, np.flatnonzero(counter_set.sums_parts)])
+    # ``[:2]`` takes the good and the bad counts, and leaves out the excluded ones.
     inside, total = (
         sum(int(counts.sum()) for counts in block.rings.window(0, rows)[:2])
         for block, rows in ((counter_set.tables, alert.rows), (counter_set.rollups, service))

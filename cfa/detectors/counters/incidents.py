@@ -45,7 +45,7 @@ SCOPE_KINDS = ("table", "group", "tables", "service")
 
 
 class TableIncidents(AlertTracker):
-    """The alerts of tables. The parts of services have no say in them."""
+    """The alerts of tables. The rows of services' parts, such as tenants, are ignored."""
 
     def __init__(
         self,
@@ -78,6 +78,7 @@ class TableIncidents(AlertTracker):
         if any(alert.kind == "service" and within(rows, alert.rows).all() for alert in alerts):
             return []  # no scope is wider than the service
         failing_rows: Rows = union(rows, *(alert.rows for alert in alerts))
+        # With ``in_turn``, there were too many rows to test them all in this tick, so ``rows`` may be incomplete.
         if tick.tables.in_turn and len(rollups):
             failing_rows = union(failing_rows, self._rows_behind_rollups(vantage, rollups, counter_set))
         if not len(failing_rows):
@@ -112,17 +113,19 @@ class TableIncidents(AlertTracker):
         is_large = len(subjects) >= max(
             MIN_SERVICE_TABLES, SERVICE_TABLE_FRACTION * count_active_tables(counter_set, vantage)
         )
+        # The first ``SERVICE_ROWS`` roll-ups are those that sum all tables.
         if is_large or (rollups < SERVICE_ROWS).any():
             return "service", region
         return "tables", {**region, "tables": "many"}
 
     def _rows_behind_rollups(self, vantage: int, rollups: Rows, counter_set: CounterSet) -> Rows:
-        """Return the table rows to blame when a roll-up shows significant failures but no single table does.
+        """Return the table rows to blame when a roll-up shows significant failures that single tables do not show yet.
 
         These are the rows in the roll-up that exceed their allowed failure ratio. If the roll-up would be healthy
         without the worst few of those rows, return only those few. For example, two tables that each have a leader
         fail-over within a minute are not a service outage.
         """
+        # Window 0 is the last five minutes. A burn rate above 1 exceeds the allowed failure ratio.
         burning = np.flatnonzero(counter_set.tables.assessment.burn[0, : counter_set.tables.rows] > 1)
         is_service = (rollups < SERVICE_ROWS).any()
         inside = (
@@ -152,6 +155,7 @@ class TableIncidents(AlertTracker):
                 alert.widen(table_rows, counter_set)
                 return []
         name = counter_set.table_index.tables[subject]
+        # A whole service is counted under its name with a slash, such as ``shop/``.
         scope = {"service": name[:-1]} if name.endswith("/") else {"table": name}
         self._start_alert(
             CounterAlert(vantage=vantage, kind="table", scope=scope, rows=table_rows, since=float(tick.at)),

@@ -1,11 +1,11 @@
-"""See through the incidents about services' parts that release 85ce5e7f or an earlier one left open (pure).
+"""Follow to their end the incidents about services' parts that release 85ce5e7f or an earlier one left open (pure).
 
 Those releases treated a service's parts like tables, so one incident could take in the parts of several services. Such
 an *inherited* incident keeps its id, under which pagers know it. It neither widens nor escalates, and it closes when its
 parts have recovered.
 
 Until then it *stands for* the services whose people know of it, and they get no second alert for the same failure. A
-service that it merely took in, behind an acknowledgement or another service's mute, gets an alert of its own.
+service that joined it unnoticed, after an acknowledgement or under another service's mute, gets an alert of its own.
 """
 
 from collections.abc import Callable
@@ -66,6 +66,7 @@ class InheritedIncidents(AlertTracker):
                 continue
             incident = triage.view(alert.incident)
             _narrow(alert, _services_reached(incident), counter_set)
+            # ``muted_by`` holds the ids of mutes, and those of the incidents that explain this one.
             explained_by = [name for name in incident.muted_by if name not in triage.mutes]
             services = [] if explained_by else _services_known_to_reader(alert, incident, counter_set)
             self._standings[incident.id] = Standing(services, explained_by)
@@ -96,10 +97,14 @@ class InheritedIncidents(AlertTracker):
         return any(are_reported) if is_of_one_service else all(are_reported)
 
     def explaining_ids(self, incident: Incident) -> list[str]:
-        """Return the incidents that held one back at the upgrade. They do so for good: its services alert by themselves."""
+        """Return the ids of the incidents that explained this one at the upgrade, and so kept it from paging.
+
+        They go on doing so after they have closed, because its services now get alerts of their own.
+        """
         return self._standings[incident.id].explained_by
 
     def _cover_failing_rows(self, tick: TickResult, counter_set: CounterSet) -> list[IncidentEvent]:  # noqa: ARG002
+        """Do nothing: an inherited incident takes in no further rows."""
         return []
 
     def _severity(self, alert: CounterAlert, counter_set: CounterSet) -> tuple[Severity, str]:  # noqa: ARG002
@@ -179,6 +184,7 @@ def _services_known_to_reader(alert: CounterAlert, incident: Incident, counter_s
         service: _failing_since(_rows_of(alert, {service}, counter_set), alert.since, counter_set)
         for service in services
     }
+    # The service that failed first is known in any case.
     known_until = max(max(reports, default=incident.opened_at) - TICK_SECONDS / 2, min(starts.values()))
     return [service for service in services if starts[service] <= known_until]
 
@@ -192,9 +198,11 @@ def _failing_since(rows: Rows, not_before: float, counter_set: CounterSet) -> fl
         return float(counter_set.at or not_before)
     first = change_point([(good, bad) for _, good, bad in slots], counter_set.tables.allowed(rows))
     start, _, failures = slots[first]
+    # The estimate below needs the next slot's width, and so the start of the slot after that.
     if first + 2 >= len(slots):
         return start
-    # Old slots are minutes or hours wide. At the rate of the next slot, its failures fill only the end of the first.
+    # Old slots are minutes or hours wide. Assume that the first slot's failures came at the next slot's rate, and
+    # count back from the first slot's end.
     end, _, next_failures = slots[first + 1]
     failures_per_second = max(next_failures, 1) / max(slots[first + 2][0] - end, TICK_SECONDS)
     return max(start, end - failures / failures_per_second)

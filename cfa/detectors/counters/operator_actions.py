@@ -50,7 +50,7 @@ class CounterTriage:
     def _explaining_ids(self, incident: Incident, at: float) -> Iterable[str]:
         """Return the ids of the paged incidents that explain ``incident``.
 
-        A canary incident can explain it. So can one from the servers' counts if it is from the clients', or vice versa.
+        A canary incident can explain it. So can an incident from the counts of the other vantage: servers or clients.
         """
         alert = self._incidents.alert_of(incident)
         other_ids = self._incidents.ids_of(1 - alert.vantage) if alert else set()
@@ -60,6 +60,8 @@ class CounterTriage:
             if triaged.incident.id in other_ids
         )
         causes = [cause for cause in (*self.causes, *causes_of(others, at)) if cause.explains(incident)]
+        # Test the causes again with the recent failure ratio, as they do not explain a failure that has become much
+        # worse.
         if causes and alert:
             incident = alert.with_recent_ratio(incident, self._counter_set)
         return [cause.id for cause in causes if cause.explains(incident)]
@@ -84,7 +86,10 @@ class CounterTriage:
         return at <= self._committed_tick
 
     def replay_actions(self) -> None:
-        """Reapply the recorded actions that belong to the latest tick or an earlier one. Their events are stored."""
+        """Reapply the recorded actions that belong to the latest tick or an earlier one.
+
+        Their events are dropped, because the previous run has stored them.
+        """
         while self._actions_to_replay and self._actions_to_replay[0][1] <= (self._counter_set.at or 0):
             self.apply_action(self._actions_to_replay.popleft()[0])
 
@@ -100,7 +105,7 @@ class CounterTriage:
         return [*self.triage.apply_action(action, at), *self.process_events(closed, at)]
 
     def process_events(self, events: Iterable[IncidentEvent], at: float) -> list[IncidentEvent]:
-        """Return the events with their alerts, followed by the changes that time has brought."""
+        """Pass the events through triage, and add the changes that time has brought, such as the end of a mute."""
         return self.triage.process_events(events) + self.triage.review_all(at)
 
     def open_incidents(self) -> list[Incident]:

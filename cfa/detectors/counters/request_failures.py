@@ -50,7 +50,10 @@ from fivenines_core.wire.series import FeedEntry, PartReadings, Reading, Series
 MAX_SUBJECTS = 4_000
 """The limit on (table, vantage) pairs. Larger installations use the bulk counter feed (``docs/dynamodb/tables.md``)."""
 MAX_PART_SUBJECTS = 100_000
-"""The same for the parts of all services, which must not crowd out tables. Their failures page beyond it too."""
+"""A separate limit for the parts of all services, so that they cannot crowd out tables.
+
+It does not limit paging, because the traffic detector judges the failures of parts.
+"""
 MASKED_RATIO = 0.05
 """The limit for concluding that retries hide a failure from customers.
 
@@ -87,7 +90,11 @@ class _StoredTables(TypedDict):
 
 
 class StoredCounters(TypedDict):
-    """The parts of the detector's state that hold times or names. The counts' slots of time are moved apart from it."""
+    """The stored fields that hold times or names, which must change when the clock is set back or a service is renamed.
+
+    ``fleet`` is the counter set, whose times ``set_back`` moves separately. ``failing`` holds the failure reports, and
+    ``tell_attempts`` the clients that report single attempts.
+    """
 
     fleet: _StoredTables
     incidents: StoredAlerts
@@ -122,7 +129,7 @@ class RequestFailureDetector:
         self._inventory = inventory
         self._part_subjects = 0
         self.dropped_requests = 0
-        """The number of requests ignored because their table exceeded :data:`MAX_SUBJECTS`."""
+        """The number of requests ignored because the limits left no room for their table or part."""
         self._failure_reports: dict[tuple[str, int], FailureReports] = {}
         self._attempt_reporters: set[tuple[str, str]] = set()
         """The (client, table) pairs for which the client reports every single attempt.
@@ -171,7 +178,7 @@ class RequestFailureDetector:
             self._record_failures(series, table, counts[BAD], at)
 
     def _count_parts(self, parts: PartReadings, at: float) -> None:
-        """Do the same for all parts of a service at once."""
+        """Add the counts of all parts of a service at once."""
         series = parts.series
         known = self.counter_set.table_index.number_of[VANTAGES.index(series.vantage)]
         prefix = f"{series.table}/"
@@ -221,6 +228,7 @@ class RequestFailureDetector:
             events += tracker.evaluate(tick, self.counter_set)
             watched.update(row for alert in tracker.open for row in alert.rows.tolist())
         self._refresh_muted_incidents()
+        # Failure reports are kept only for the rows that were tested in this tick, or that belong to an open alert.
         keep = {(self.counter_set.table_index.tables[row // 2], row % 2) for row in watched}
         self._failure_reports = {key: reports for key, reports in self._failure_reports.items() if key in keep}
         return events
@@ -236,6 +244,7 @@ class RequestFailureDetector:
         """Return which hosts report the alert, and whether retries or a single reporter limit it to a ticket."""
         reports = self._combined_reports(alert)
         hosts = reports.trusted if VANTAGES[alert.vantage] is Vantage.SERVER else reports.customers
+        # "not_covered" says that real requests show a failure that no probe has seen.
         context = AlertContext(hosts=tuple(sorted(hosts)), finding="not_covered")
         if (
             reports.calls
@@ -267,7 +276,8 @@ class RequestFailureDetector:
             return True
         if self.inherited.has_reported(alert, incident.severity, self.counter_set):
             return True
-        # The other vantage's incident reports nothing while a cause explains it, and that cause does not explain this.
+        # The other vantage may have an incident with the same scope. That one does not count while a cause explains
+        # it, because it then pages nobody, and the cause does not explain this alert.
         same = [other for other in self.alerts.all_incidents if other.state == "open" and other.scope == incident.scope]
         return any(not self._triage.is_explained(other) for other in same)
 
@@ -365,7 +375,7 @@ class RequestFailureDetector:
         return slow_to_detect_tables(self.counter_set)
 
     def set_back(self, seconds: int) -> None:
-        """Shift the counts back by whole ticks, after the clock was set back."""
+        """Shift the counts back by ``seconds``, rounded up to whole ticks, after the clock was set back."""
         self.counter_set.set_back(-(-seconds // TICK_SECONDS) * TICK_SECONDS)
 
     def state(self) -> dict[str, Any]:

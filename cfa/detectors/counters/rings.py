@@ -73,6 +73,7 @@ class SegmentedWindows:
         self.chunks_made = 0
         self._scratch = np.zeros(self.capacity, np.int64)
         self._packed: dict[int, list[Any]] = {}
+        """The serialized columns of each chunk by its number, which :meth:`state` reuses."""
 
     def reserve(self, rows: int) -> None:
         """Grow the arrays to hold at least ``rows`` rows."""
@@ -175,7 +176,7 @@ class SegmentedWindows:
 
     def restore(self, now: int, slots: list[Slots], chunks_made: int, rows: int) -> None:
         """Restore saved slots and recompute their sums."""
-        # A merged column is as long as the arrays were, which had room for more rows than there are.
+        # A merged column is as long as the arrays' capacity was when it was made, which may be more than ``rows``.
         all_chunks = (chunk for segment_slots in slots for chunks in segment_slots.values() for chunk in chunks)
         lengths = [len(column.narrow) for chunk in all_chunks for column in chunk.columns if column is not None]
         self.reserve(max([rows, *lengths]))

@@ -41,13 +41,15 @@ from fivenines_core.wire.series import FeedEntry, Reading
 
 MAX_EXAMPLES = 10
 FAST_TO_END = 5
+"""The number of fast responses in a row that a run of slow ones, a *spell*, needs in order to end."""
 FORGET_SECONDS = 86_400.0
 
 
 class SlowSpell(msgspec.Struct):
     """The latest run of slow responses of one check, route or table, with their histogram.
 
-    It is over after a pause with enough ``fast`` responses. It describes an alert, and has no say in opening one.
+    ``fast`` counts the fast responses since the last slow one, at ``last_at``. The spell is over after a pause with
+    enough of them. Spells only supply the examples in an incident, and do not decide whether it opens.
     """
 
     table: ServiceName
@@ -59,9 +61,10 @@ class SlowSpell(msgspec.Struct):
     is_over: bool = False
 
     def example(self, limit_ms: float) -> FailureExample:
-        """Return its start, and the bounds of its median latency."""
+        """Return the spell as an example for an incident, with its start and the bounds of its median latency."""
         bucket = bisect_left(list(accumulate(self.latency)), sum(self.latency) / 2)
         bounds = (0.0, *latency_bounds(limit_ms))[bucket : bucket + 2]
+        # The last bucket has no upper bound, and ``high`` is then empty.
         low, *high = (f"{ms / 1000:g} s" if ms >= 1000 else f"{ms:g} ms" for ms in bounds)
         detail = f"typically {low} to {high[0]}" if high else f"typically over {low}"
         return warning_example(self.since, "slow", self.endpoint or self.table, detail)
@@ -105,6 +108,7 @@ class SlowResponseDetector(RequestFailureDetector):
 
     def ingest(self, entry: FeedEntry) -> None:
         """Count the fast and slow responses in a feed entry's latency histograms."""
+        # Turn the compact counts by part into ordinary readings, so that the loop below sees them.
         if any(parts.latency for parts in entry.by_part):
             entry = entry.expanded()
         for reading in entry.readings:
@@ -117,6 +121,7 @@ class SlowResponseDetector(RequestFailureDetector):
                 self._follow_spell(reading, buckets_within(limit))
 
     def _follow_spell(self, reading: Reading, fast_buckets: int) -> None:
+        """Start, prolong or end a spell. The first ``fast_buckets`` of the reading's histogram are within the limit."""
         series, at, slow = reading.series, float(reading.at), reading.latency[fast_buckets:]
         check = series.endpoint if series.vantage is Vantage.CANARY and is_check(series.operation) else None
         spell = self._spells.get(key := (counted_name(series), check or ""))
@@ -137,7 +142,10 @@ class SlowResponseDetector(RequestFailureDetector):
         return super().evaluate(at)
 
     def _examples(self, alert: CounterAlert) -> tuple[FailureExample, ...]:
-        """Describe the alert's main spell, and those that had not ended before it."""
+        """Describe the alert's main spell, and those that had not ended before it.
+
+        The main spell has the most slow responses. Spells that are still going on come before those that are over.
+        """
         tables = {self.counter_set.table_index.tables[subject] for subject in alert.subjects().tolist()}
         spells = [spell for spell in self._spells.values() if spell.table in tables and spell.last_at >= alert.since]
         spells.sort(key=lambda spell: (spell.is_over, -sum(spell.latency)))
