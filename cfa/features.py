@@ -56,7 +56,7 @@ class Features:
     """The optional features of one engine.
 
     ``store_name`` is the catch-all service for a database's tables. ``permit`` returns the seconds for which this
-    engine remains the active one. ``call_hook`` replaces the real call of a mitigation hook.
+    engine remains the active one rather than a standby. ``call_hook`` replaces the real call of a mitigation hook.
     """
 
     engine: Engine
@@ -126,6 +126,7 @@ class Features:
 
             reader = AcknowledgementReader(name, settings, self.engine, self.database, monotonic)
             stack.push_async_callback(reader.close)
+            # Reminders and escalations wait briefly while the reader asks whether the page was acknowledged there.
             planner.pager_holds.append(reader.hold_back)
             tasks[f"acknowledgements-{name}"] = reader.run
         return tasks
@@ -167,7 +168,7 @@ class Features:
         )
 
     async def _get_mitigations(self, request: web.Request) -> web.Response:
-        if not self._is_mitigating:  # without a hook, the decisions matter only to this response
+        if not self._is_mitigating:  # no background task polls then, so bring the decisions up to date here
             await self.mitigator.poll()
         return await self.mitigator.get(request)
 
@@ -205,7 +206,8 @@ class Features:
 
     def _schedule_reports(self) -> Work:
         config, database = self.engine.config, self.database
-        if not config.all_reports:  # a report that is added again starts with its next edition
+        if not config.all_reports:
+            # Forget how far each report had got, so that one that is added again starts with its next edition.
             return lambda: database.run(database.set_report_marks, {})
         from cfa.reports.publishing.weekly import ScheduledReports
 
@@ -249,7 +251,7 @@ class Features:
         has_sent_reports = await database.run(database.has_customer_reports)
         if self.engine.config.customers or has_sent_reports:
             return True
-        # The ticket must close even if the last customer was removed before any report was sent.
+        # The ticket about unsent reports must close even if the last customer was removed before any was sent.
         return any(incident.is_about_drafts for incident in await database.run(database.open_incidents))
 
     @cached_property

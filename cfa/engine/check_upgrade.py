@@ -65,7 +65,10 @@ def _update_triage(evaluator: EvaluatorState, incident: Incident) -> None:
 
 
 def _take_failures_as_known(evaluator: EvaluatorState) -> None:
-    """Keep a check that had an incident of its own from making its service's one alert worse."""
+    """Mark all checks that are down as known to their service's alert.
+
+    A check may have paged in an incident of its own. Triage would otherwise take it for news, and page again.
+    """
     for triaged in evaluator.triage.incidents.values():
         if triaged.incident.source is not DetectorKind.CHECKS:
             continue

@@ -219,7 +219,7 @@ class Engine:
         return self._collector_clock.now()
 
     def real_time(self) -> float:
-        """Return UTC on this machine's clock, by which access expires. :meth:`now` lags while a backlog is read."""
+        """Return UTC on this machine's clock. Use it to expire access, as :meth:`now` lags while a backlog is read."""
         return self._clock()
 
     async def act(self, action: OperatorAction, is_current: Callable[[], bool] = lambda: True) -> ActionResult:
@@ -298,7 +298,7 @@ class Engine:
             self._replay_actions(before=self.cursor + 1)
             await self._step_jobs()
             while True:
-                if self._actions.has_uncommitted:  # a team's mute was revised
+                if self._actions.has_uncommitted:  # ``_replay_actions`` has revised a team's mute
                     await self._save([], snapshot=True)
                 await self._read_and_evaluate()
         finally:
@@ -455,7 +455,11 @@ class Engine:
     # --- Operator actions ---
 
     def _replay_actions(self, before: int) -> None:
-        """Repeat the stored actions before an entry. Where the earlier run ended, this run's teams take effect."""
+        """Repeat the stored actions that precede the entry with the cursor ``before``.
+
+        Once the replay has caught up, each mute of a team is revised to cover the services that the team has now. Doing
+        that sooner would change what the replay finds.
+        """
         self._actions.replay(before)
         if not self._replay.is_behind(self.cursor):
             self._actions.revise_team_mutes(after=self.cursor, at=max(self.now(), self._clock()))
@@ -529,6 +533,7 @@ class Engine:
             await self._finish_catching_up()
 
     async def _save_jobs(self, events: list[IncidentEvent], pinged: Mapping[str, JobState]) -> None:
+        """Commit the states of the ``pinged`` jobs. Pings cannot be replayed, so their events force a snapshot."""
         self._uncommitted = True
         await self.committer.commit(events, lambda: replace(self._build_commit(snapshot=bool(events)), jobs=pinged))
         self._uncommitted = False

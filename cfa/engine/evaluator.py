@@ -56,7 +56,8 @@ class Evaluator(EvaluatorState):
         """
         # A delayed result may still carry the name that its service had before it was renamed.
         entry = self.config.inventory.renames.entry(entry)
-        # The parts of a ``dynamodb:`` service are tables, and each table is judged by itself.
+        # ``by_part`` holds request counts by tenant, route or table. Each table of a ``dynamodb:`` service is judged by
+        # itself, so those counts are expanded into separate readings.
         if entry.by_part and not self.config.inventory.has_traffic_alert(entry.by_part[0].series.table):
             entry = entry.expanded()
         self._advance_clock(entry.received_at)
@@ -97,6 +98,8 @@ class Evaluator(EvaluatorState):
             for detector in self.counter_detectors:
                 run("counters", detector.ingest, entry)
         is_of_counters = entry.vantage is not Vantage.CANARY and (entry.readings or entry.by_part or entry.targets)
+        # The first request counts create the detector for traffic. It then gets the canaries' entries too, so that it
+        # can subtract their probes from the servers' counts.
         if self.traffic or (is_of_counters and self.config.inventory.services):
             run("traffic", handover.ingest_traffic, self, entry, self.feed_at)
         if entry.traffic_times:
@@ -174,7 +177,7 @@ class Evaluator(EvaluatorState):
     def tick(self, at: float) -> list[IncidentEvent]:
         """Advance the clock to ``at`` without a feed entry, so that a lack of canary reports is noticed.
 
-        Stale data turns the state into INSUFFICIENT_DATA. That state alone is never an incident.
+        If the canaries are silent, that opens a ticket, and the open alerts about tables become INSUFFICIENT_DATA.
         """
         at = max(at, self.at)
         events = self._detect_missing_canaries(at, no_canaries.TIMER_GRACE_SECONDS)
@@ -223,7 +226,8 @@ class Evaluator(EvaluatorState):
         has_ticket = no_canaries.KEY in self.rules.tickets.open
         if not are_silent and not has_ticket:
             return []
-        # The collector starts first, so its first entries may be a little older than the engine's start.
+        # The canaries get time to report after a start. ``abs`` is needed because the collector starts first, so its
+        # first entries may be a little older than the engine's start.
         has_just_started = abs(at - self.started_at) < no_canaries.START_GRACE_SECONDS
         if are_silent and has_just_started and not is_reporting:
             return []

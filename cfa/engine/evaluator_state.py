@@ -176,6 +176,7 @@ class EvaluatorState:
         """Return the services with traffic whose usual shares of failed requests have yet to be read from the ledger."""
         inventory = self.config.inventory
         followed = self.traffic.state().services if self.traffic else {}
+        # ``part_labels`` has an entry for each configured source of traffic. Pushed counts need no such setting.
         names = {name for name, service in inventory.services.items() if service.part_labels} | followed.keys()
         names -= {name for name, traffic in followed.items() if traffic.has_read_ledger}
         return sorted(filter(inventory.has_traffic_alert, names))
@@ -217,7 +218,10 @@ class EvaluatorState:
         return self.counters.counter_set.table_index.tables if self.counters else ()
 
     def uptime_record(self, since: float, windows: Sequence[Excuse] = ()) -> UptimeRecord:
-        """Return a view of the uptime record in memory, with the outages that are still open."""
+        """Return a view of the uptime record in memory, with the outages that are still open.
+
+        ``windows`` are the times whose downtime is excluded, such as planned maintenance.
+        """
         recorder = self.recorder
         runs = {name: job.state.tally for name, job in self.jobs.jobs.items()}
         record = UptimeRecord(
@@ -228,7 +232,8 @@ class EvaluatorState:
             job_runs=runs,
             parts_counted_until=self.traffic.parts_counted_until() if self.traffic else {},
         )
-        # As scattered failures, those of an outage that has yet to page would show in the minutes before it began.
+        # Include the outages that have yet to page. Their failed requests would otherwise count as scattered failures,
+        # which have no exact time, and would show in the minutes before the outage began.
         of_traffic = self.traffic.pending_outages() if self.traffic else []
         return record.with_outages([*self.alerts.open_outages(), *of_traffic])
 

@@ -65,6 +65,7 @@ def finish_upgrade(evaluator: EvaluatorState, state: dict[str, Any]) -> None:
         # Give the detector for locations each known canary host's location, and the time of its latest report.
         evaluator.fleet.adopt(evaluator.observers.zones, evaluator.observers.last_seen_at)
     if state["version"] <= 13:
+        # These versions judged a service's tenants and routes like tables. ``inherited`` takes over those open alerts.
         for detector in evaluator.counter_detectors:
             detector.inherited.take_over(detector.alerts, detector.counter_set, evaluator.triage)
 
@@ -72,6 +73,7 @@ def finish_upgrade(evaluator: EvaluatorState, state: dict[str, Any]) -> None:
 def _upgrade_traffic(state: dict[str, Any], inventory: Inventory) -> dict[str, Any]:
     """Convert the services' traffic and its alerts, which version 14 was the first to have."""
     checks = state["checks"]
+    # For each service, the failures that its alert was about. Only those are carried over.
     main_failures = {}
     for name, monitor in checks["monitors"].items():
         main_failures[name] = upgrade_monitor(monitor, checks["groups"], state["scalars"]["at"])

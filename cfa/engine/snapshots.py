@@ -156,6 +156,7 @@ def set_back(evaluator: EvaluatorState, seconds: int) -> None:
     state["checks"]["watched"] = watched
     _load_state(evaluator, state)
     evaluator.recorder.watched.keep(NEVER, evaluator.feed_at)
+    # Note the period that the clock will now pass through a second time.
     evaluator.recorder.watched.repeated.append((evaluator.feed_at, evaluator.feed_at + seconds))
 
     # These sections keep their counts in arrays with one slot for each period, which the shift above cannot move.
@@ -183,6 +184,7 @@ def _load_state(evaluator: EvaluatorState, state: dict[str, Any]) -> None:
         if not is_new:
             section.load(state[name])
     statistics.last_bad_at = state["last_bad_at"]
+    # Size the arrays for the loaded scopes, and apply the current configuration's objectives to them.
     statistics.reserve()
 
     observers = evaluator.observers

@@ -121,7 +121,7 @@ def _servers_of(state: ScrapeState) -> list[Target]:
 def _is_alarm(evaluator: Evaluator, counter_incidents: Sequence[Incident]) -> bool:
     """Return whether tables, checks or jobs have an open alert, or any other incident is open as a page.
 
-    Pages about the engine itself do not count, and neither do standing errors.
+    Pages about the engine itself do not count, and neither does the ticket for a service's long-standing errors.
     """
     has_failing_tables = evaluator.tables and evaluator.tables.alerts.open
     has_failing_services = any(

@@ -99,9 +99,11 @@ class ExclusionsApi:
         return json_response(Preview(changes=marked, is_open=plan.incident.state == "open"))
 
     async def _changes(self, plan: _Plan) -> list[Change]:
+        """Compute, in a child process, which figures the planned action would change."""
         config = self._engine.config
         now = self._engine.now()
-        # A quiet tenant's estimate and its last failed requests may lie a little outside the recorded times.
+        # The period is widened, because the estimated downtime of a tenant with few requests, and its last failed
+        # requests, may lie a little outside the recorded times.
         proposal = Proposal(
             services=frozenset(self._renames.name(outage.service) for outage in plan.outages),
             start=min(outage.started_at for outage in plan.outages) - MAX_UNREAD_SECONDS,
@@ -115,7 +117,10 @@ class ExclusionsApi:
         return msgspec.json.decode(output, type=list[Change])
 
     async def _plan(self, request: web.Request, kind: Literal["exclude", "include"], typed: Sequence[str]) -> _Plan:
-        """Return what a request amounts to. Raises :class:`RequestRejected` if it could have no effect."""
+        """Return what a request amounts to. Raises :class:`RequestRejected` if it could have no effect.
+
+        ``typed`` holds the services or parts (such as ``api/acme``) as the operator wrote them. Empty means all.
+        """
         incident = await self._incident(request)
         began_at = incident.earlier[0].first_failure_at if incident.earlier else incident.first_failure_at
         record = await self._uptime.record(began_at - MAX_UNREAD_SECONDS)

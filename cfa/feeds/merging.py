@@ -48,6 +48,9 @@ class FeedMerger:
     """The merger of several feeds, which continues after entry ``index`` of the merged order.
 
     ``journaled_runs`` are all stored runs; those after ``index`` are replayed first.
+
+    ``received_at`` is the collector's time of entry ``index``. Here and in the methods, ``at`` is the caller's present
+    time, which is used only to time the waits.
     """
 
     def __init__(
@@ -164,6 +167,8 @@ class FeedMerger:
         source = self._sources.get(run.feed)
         if source is not None and source.waiting and source.waiting[0][0].cursor <= run.cursor:
             return source
+        # Give up if the feed is no longer configured, its next entry lies beyond the run, or it has not delivered in
+        # time.
         if source is None or source.waiting or at >= self._replay_deadline:
             self._abandon_replay()
         return None

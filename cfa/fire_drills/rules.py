@@ -92,6 +92,7 @@ def update_late_tickets(
     ``known`` holds the open incidents and those closed since the drill began. A manually resolved ticket is not opened
     again for the same drill.
     """
+    # In the scope of such a ticket, the key ``fire_drill`` holds the name of the destination.
     drill_tickets = [incident for incident in known if "fire_drill" in incident.scope]
     late = {incident.scope["fire_drill"]: incident for incident in drill_tickets if incident.state == "open"}
     late_at = drill.opened_at + config.objective_seconds
@@ -139,6 +140,7 @@ def view(config: FireDrill, drill: Incident, deliveries: Sequence[DrillDelivery]
         "ended_because": drill.closed_reason,
         "acknowledged_at": drill.acknowledged_at,
         "acknowledged_by": drill.acknowledged_by,
+        # One late destination fails the drill. Otherwise it is undecided (None) while any destination is.
         "passed": False if False in verdicts else None if None in verdicts else True,
         "destinations": destinations,
     }

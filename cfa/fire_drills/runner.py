@@ -1,6 +1,6 @@
 """Run fire drills (test pages) on their schedule or on request, and serve ``/v1/fire-drills`` (shell).
 
-A drill never runs while a real page is open. The rules are in :mod:`cfa.fire_drills.rules`.
+A drill does not start while a real page is open, and ends if one opens. The rules are in :mod:`cfa.fire_drills.rules`.
 """
 
 import asyncio
@@ -78,6 +78,8 @@ class FireDrillRunner(Collector):
         ):
             await self._committer.commit(start_drill(next_scope(self._config, self._region, drill), SCHEDULED_BY, now))
         if drill is not None:
+            # Drop the undelivered pages of finished drills, so that they wake nobody later. ``drill`` was read before
+            # the commit above, so one that is "open" here may have just ended.
             if any(delivery.delivered_at is None for delivery in deliveries) or drill.state == "open":
                 await self._database.run(self._database.abandon_test_pages, now)
             if now - (drill.closed_at or now) < SETTLED_SECONDS:

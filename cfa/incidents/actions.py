@@ -87,7 +87,7 @@ class OperatorAction:
     public_reason: str = ""
     """For an exclusion: the reason that customers read."""
     update: int | None = None
-    """For a retraction: the number of the update, unless it is the newest one that is standing."""
+    """For a retraction: the number of the public update. None means the newest that has not been retracted."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -200,7 +200,7 @@ def _validate_annotation(action: OperatorAction, incident: Incident) -> ActionRe
         # The limit on notes does not apply, so that a wrong public update can always be taken back.
         return _validate_retraction(action.update, incident)
     if action.kind == "include":
-        return None  # likewise
+        return None  # an exclusion can always be undone too, however many notes there are
     notes = sum(entry.note is not None for entry in incident.timeline)
     if notes >= MAX_NOTES:
         return ActionRejection("too_many", f"{incident.id} has {notes} notes already")

@@ -282,7 +282,8 @@ def with_figures(incident: Incident, current: Mapping[str, Incident]) -> Inciden
 
 
 def _states_of_services(incident: Incident) -> dict[str, str]:
-    # Their order does not count. It changes when a flapping cause recovers, and the figures must then stay current.
+    # A dict ignores the order of the entries. That order changes when a needed service recovers between two failures,
+    # which must not keep the statistics from being updated.
     return {each.service: each.state for each in incident.affected}
 
 

@@ -1,4 +1,4 @@
-"""Run the incident state machine, the only place that assigns an incident's id, state, times and timeline (pure).
+"""Run the incident state machine, which assigns an incident's id, state, times and timeline (pure).
 
 Detectors report what they see as a :class:`Detection`, and a transition table turns that into events.
 :mod:`cfa.incidents.triage` then applies silences, maintenance windows and operator actions.

@@ -22,7 +22,7 @@ from fivenines_core.wire.notice import Notice
 
 
 class Revision(NamedTuple):
-    """A team's ``mute`` with the services that it covers from the time ``at`` on."""
+    """A new version of a team's ``mute``, valid from ``at`` on. One is made when the team's services change."""
 
     at: float
     mute: Mute

@@ -23,7 +23,7 @@ from fivenines_core.wire.incident import AffectedService
 SAME_TIME_SECONDS = 10.0
 """Two failures begin together if they are this close, plus the time until the service's next probe or run."""
 SLOT_SECONDS = 10.0
-"""Counters date a failure by the start of its slot, which may be this much too early."""
+"""Counters date a failure by the start of the time slot in which it was counted, which may be this much too early."""
 MAX_INTERVAL_SECONDS = 120.0
 """The upper limit on the time that is added to ``SAME_TIME_SECONDS`` for the next probe or run."""
 MAX_WAIT_SECONDS = {DetectorKind.TABLE_PROBES: 30.0, DetectorKind.COUNTERS: 45.0}

@@ -3,6 +3,8 @@
 An *alert* is one service's problem within an incident. A service's ``page_after`` is the time for which it must be down
 before it pages.
 
+A *follower* is a service that fails while one that it needs is failing. A *return* is a failure soon after a recovery.
+
 If the shop ``needs`` the database, and the database has paged, the database becomes a *cause* of the shop's alert.
 Delivery then sends an update in place of a second page, to the destinations that have the database's page. If the shop
 still fails once the database has been back for the shop's ``page_after``, it has *outlasted* its cause. That pages
@@ -111,8 +113,8 @@ class Needs:
         found = set()
         for other in self._alerts_of(needed - known):
             # If the shop was already failing when the database paged in the same incident, that page names both
-            # services. The page is then the shop's own too, so the database is not added as a cause. But a page
-            # that has been acknowledged takes in no service whose failure, such as a timeout, shows only now.
+            # services. The page is then the shop's own too, so the database is not added as a cause. But if that
+            # page is already acknowledged, its reader did not know of a failure that shows only now, such as a timeout.
             other_paged_at = other.alert.changed_at
             began_before_page = other.incident.id == incident.id and began_at <= other_paged_at
             shares_the_page = began_before_page and not other.alert.is_acknowledged
@@ -207,7 +209,8 @@ class Needs:
 
         is_news = not alert.has_outlasted_causes
         alert = replace(alert, has_outlasted_causes=True)
-        # Whoever took the shop while the database was somebody else's had nothing to do, and may be asleep again.
+        # Whoever acknowledged the shop while somebody else repaired the database had nothing to do, and may be asleep
+        # again. So they get a new page.
         was_taken_meanwhile = alert.acknowledged_at is not None and alert.acknowledged_at < since
         if was_taken_meanwhile and any(self._is_somebody_elses(other, alert) for other in sharing):
             return alert.with_page(OUTLASTED, at)
@@ -291,6 +294,7 @@ class Needs:
         and its incidents of severity ``page`` count as its failures.
         """
         settings = self._inventory.services.get(service)
+        # ``part_labels`` has an entry for each configured source of traffic.
         if settings and (settings.checks or (settings.part_labels and not settings.has_tables)):
             return self._evidence.needed(service)
         failures = []

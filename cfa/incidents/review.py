@@ -31,7 +31,10 @@ from fivenines_core.wire.incident import AffectedService
 from fivenines_core.wire.marks import NEVER
 
 MAX_WAIT_FOR_PROBES_SECONDS = 60.0
-"""Only a mild fault takes the probes this long (:mod:`cfa.detectors.table_probes.affected_tables`)."""
+"""The longest that a page about tables' failed requests waits for the probes to locate the fault.
+
+Only a mild fault takes them this long (:mod:`cfa.detectors.table_probes.affected_tables`).
+"""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -103,6 +106,7 @@ class Review:
                 alert = alert.with_page(reason, self.at, failure)
 
         if alert.is_announced:
+            # A further check that is down at all its addresses makes the alert worse, which may page again.
             failures = self.evidence.total_failures(self.incident, alert.service)
             alert = follow_failures(alert, failures, self.incident.returns_of(affected), self.at)
 
@@ -134,7 +138,10 @@ class Review:
     def _end_acknowledgement_of_earlier_return(
         self, alert: AlertStatus, affected: AffectedService | None
     ) -> AlertStatus:
-        """Announce a return that has begun since the acknowledgement. Whoever gave that may think that it is over."""
+        """Drop an acknowledgement from before the latest return, and announce that return.
+
+        Whoever acknowledged the alert may think that the failure is over.
+        """
         if not alert.returns or not alert.is_acknowledged or self._is_acknowledged_return(alert, affected):
             return alert
         return replace(alert.with_change(RETURNED), acknowledged_at=None, acknowledged_by=None)

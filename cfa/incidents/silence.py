@@ -179,7 +179,10 @@ def ids_covering_affected(
 
 
 def patterns_in(key: str, value: str) -> list[str]:
-    """Return the patterns in one value of a mute's scope. Commas outside brackets separate services or parts."""
+    """Return the patterns in one value of a mute's scope. Commas outside brackets separate services or parts.
+
+    A *part* is a service's tenant or route, such as ``api/acme``, and is given under the key ``table``.
+    """
     if key == "service":
         return split_patterns(value)
     if key == "table":

@@ -111,7 +111,7 @@ class Triage:
         # An update counts as a change of every alert, so that delivery passes it on. There are two exceptions: an
         # update that only refreshes the statistics (``FIGURES``), and an incident about checks, where delivery finds
         # the changes itself by comparing each service's entry with what it last sent.
-        # The ticket for standing errors has no such changes, and says itself when it has news.
+        # The ticket for standing errors also has the source ``CHECKS``, but its news does not show in that comparison.
         is_compared = event.incident.source is DetectorKind.CHECKS and event.reason != STANDING_ERRORS
         has_news = event.event == "updated" and event.reason != FIGURES and not is_compared
         if has_news:
@@ -196,6 +196,7 @@ class Triage:
         if action.kind in ANNOTATIONS:  # an action that only adds to the timeline, such as a note
             return [triaged.add_entry(annotation_entry(action, triaged.incident.severity, at))]
         if action.kind == "acknowledge" and triaged.incident.state == "open":
+            # An acknowledgement that is read from a pager does not cover what has got worse since it was given there.
             triaged.take_back_worsenings(action.worse_since)
             return [triaged.acknowledge(at, action.by, note, action.services, action.given_at)]
         if action.kind == "resolve":
@@ -223,7 +224,11 @@ class Triage:
         return ids_covering_affected(self.active_mutes(at), affected, severity, self.expand_scope)
 
     def times_muted(self, service: str, at: float) -> list[Span]:
-        """Return the start and end of the mutes of a whole service that have ended lately."""
+        """Return the start and end of each remembered mute of a whole service that has ended.
+
+        Of a repeating mute, only a window that was due to end within the last ``LATELY_SECONDS``, or later, is
+        considered.
+        """
         windows = [mute.window(at - LATELY_SECONDS) for mute in self.mutes.values()]
         ids = ids_covering(windows, {"service": service}, "page", ("read",), self.expand_scope)
         spans = [(each.starts_at, min(each.ends_at, each.over_at)) for each in windows if each.id in ids]

@@ -116,7 +116,7 @@ class TriagedIncident(msgspec.Struct, kw_only=True):
         return self.record("acknowledged", at, "acknowledged", by, note, services=named)
 
     def take_back_worsenings(self, services: Sequence[str]) -> None:
-        """Make it news again that these services have got worse, because whoever has taken them did not know."""
+        """Make it news again that these services have got worse, because whoever acknowledged them did not know."""
         self.alerts = [without_worsening(alert) if alert.service in services else alert for alert in self.alerts]
 
     def record_manual_close(self, at: float, by: str, note: str | None) -> None:
@@ -191,7 +191,7 @@ class TriagedIncident(msgspec.Struct, kw_only=True):
         firing = [alert for alert in self.alerts if alert.is_firing_unmuted]
         if not all(alert.is_acknowledged for alert in firing):
             return None
-        # An incident that has ended or is muted still shows who had taken it.
+        # An incident that has ended or is muted still shows who had acknowledged it.
         return last_acknowledged(firing or self.alerts)
 
     def _current_cause(self, incident: Incident) -> str | None:
@@ -204,7 +204,7 @@ class TriagedIncident(msgspec.Struct, kw_only=True):
     def _related_services(self, incident: Incident) -> tuple[str, ...]:
         """Return the incident's related services, and add the causes that are still failing in other incidents.
 
-        An alert's *cause* is a service that the alert's service depends on, and that had paged before the alert began.
+        An alert's *cause* is a service that the alert's service depends on, and whose page explains its failure.
         """
         related = list(incident.related)
         for alert in self.alerts:

@@ -1,7 +1,9 @@
-"""The rule for news: a failure that would page by itself pages, unless an open page covers it (pure).
+"""Decide whether an alert has got worse, by a further failure that its page does not cover (pure).
 
-A page covers only what its reader could know: what it reported, and what was only late to show. One failing zone must
-not hide three, nor the sitemap the checkout. So an alert gets *worse* when any other check has been *down everywhere*,
+A page covers the failures that it reported, and those that had probably begun but were seen only later. A page about
+one zone must not hide the failure of three, nor a page about the sitemap a failure of the checkout.
+
+An alert therefore gets *worse* when a check that its page does not cover has been *down everywhere*, which means
 at all of its addresses, for the service's ``page_after``. A failure that has recovered is no longer covered, and is news
 again once it has lasted for two minutes. :mod:`cfa.alerts.coverage` finds the news among the failures of traffic.
 
@@ -26,7 +28,10 @@ PAGE_AGAIN_SECONDS = 120.0
 
 
 def is_late_to_show(since: float, worked_at: float, paged_at: float) -> bool:
-    """Return whether something that has failed ``since`` a time may have done so at a page, and was only seen later."""
+    """Return whether a failure that was first seen at ``since`` may already have existed at the time of a page.
+
+    That is so if it showed soon after the page, and its last success (``worked_at``) was no later than the page.
+    """
     return worked_at <= paged_at and since <= paged_at + CATCHING_UP_SECONDS
 
 
@@ -60,7 +65,7 @@ def follow_failures(
     if alert.is_acknowledged:
         # Whoever acknowledged the alert after an update about worse checks knows of those.
         return alert.with_page(WORSE, at) if worse else replace(alert, worse_checks=())
-    # A return that has had no page yet gets one by the flapping rule, if it lasts.
+    # An alert that came back soon after its recovery (a return) may not have paged yet. It will anyway, if it lasts.
     if not alert.has_paged:
         return alert
     alert = replace(alert, worse_checks=tuple(dict.fromkeys((*alert.worse_checks, *worse))))
@@ -95,6 +100,6 @@ def _is_covered(failure: TotalFailure, recovered_at: float, alert: AlertStatus, 
         return False
     has_not_recovered = failure.since < recovered_at + RECOVERY_SECONDS
     is_taken_again = failure.since <= (alert.acknowledged_at or NEVER)
-    # If it came back with the whole alert, the flapping rule pages for it.
+    # If the check failed again as part of the whole alert's return, that return pages for it once it has lasted.
     is_flapping = returns is not None and failure.worked_at <= returns.since + RECOVERY_SECONDS
     return has_not_recovered or is_taken_again or is_flapping

@@ -104,6 +104,7 @@ def _kind_of(change: Change, affected: AffectedService) -> str:
 
 
 def _naming(situation: Situation, kind: str, services: Sequence[str]) -> _Wording:
+    """Return the wording of one kind of change, with the names of these services filled in."""
     verbs = {"is": "is", "has": "has"} if len(services) == 1 else {"is": "are", "has": "have"}
     tag, template = _OF_SERVICES[kind]
     sentence = template.format(names=situation.names(services), needed=_needed_by(situation, kind, services), **verbs)
@@ -115,6 +116,7 @@ def _needed_by(situation: Situation, kind: str, services: Sequence[str]) -> str:
     needed = {name for service in services for name in situation.inventory.dependencies_of(service)}
     failing = {each.service for each in situation.incident.affected if each.state != "recovered"}
     failing.update(situation.incident.related)
+    # ``FOLLOWS`` speaks of a needed service that fails. The other sentences speak of one that has recovered.
     meant = needed & failing if kind == FOLLOWS else needed - failing
     candidates = sorted(meant or needed)
     return situation.names(candidates) if len(candidates) == 1 else "a needed service"

@@ -1,4 +1,8 @@
-"""Describe an incident that a service's own checks or its real traffic showed (pure)."""
+"""Describe an incident that a service's own checks or its real traffic showed (pure).
+
+The *lead* is a message's first paragraph. A service has ``only_traffic`` if its real requests fail but no check does.
+An incident's ``cause`` is a failing service that the others need, and it is listed first.
+"""
 
 from collections.abc import Iterator, Sequence
 
@@ -101,6 +105,7 @@ def _is_partial(incident: Incident, affected: AffectedService) -> bool:
     """Return whether only some of a service's probes fail. Older releases recorded only why the incident opened."""
     if affected.only_traffic:
         return False
+    # ``down_since`` is None in those older records, and zero if the service is not down.
     return incident.reason in PARTIAL_REASONS if affected.down_since is None else not affected.down_since
 
 
@@ -126,7 +131,7 @@ def _lead(situation: Situation, failing: Sequence[AffectedService]) -> str:
     since = situation.since_time(began)
     if len(failing) == 1 and (traffic := failing[0].only_traffic):
         again = " again" if failing[0].returns else ""
-        # The alert may have begun with a tenant that is muted, or has recovered.
+        # The alert may have begun with a tenant that is muted or has recovered, so the start of what fails now is used.
         since = situation.since_time(max(began, traffic.since))
         return f"Failing{again} {since}: {how_much_fails(traffic)}. Seen by {who_sees_it(traffic)}."
     partial = [each for each in failing if _is_partial(incident, each)]
@@ -168,7 +173,10 @@ def _worsening(situation: Situation, failing: Sequence[AffectedService]) -> str:
 
 
 def _blip_remark(situation: Situation, failing: Sequence[AffectedService]) -> Iterator[str]:
-    """Explain why a page comes before ``page_after`` is over, if it does so for every service that has called for it."""
+    """Explain a first page that comes before ``page_after`` is over, because earlier short outages (blips) count too.
+
+    The remark is made only if that holds for every service that is due to page.
+    """
     due = [each for each in failing if each.was_due]
     seconds = min((each.blip_seconds for each in due), default=0.0)
     incident = situation.incident
@@ -200,7 +208,7 @@ def _assigned_locations(inventory: Inventory, affected: AffectedService) -> set[
 def _rows(
     situation: Situation, affected_services: Sequence[AffectedService], *, with_origin: bool = False
 ) -> Iterator[ServiceRow]:
-    """Yield a row for each of the first services. The last row names all others, so that their owners find them."""
+    """Yield a row for each of the first services. Further rows list the rest by outcome, for their owners."""
     starts = [latest_start(affected, situation.incident) for affected in affected_services]
     began_apart = max(starts) - min(starts) > APART_SECONDS
     for affected, began in zip(affected_services[:MAX_ROWS], starts, strict=False):

@@ -47,6 +47,7 @@ def compose(notification: Notification, context: MessageContext) -> Message:
     message = replace(message, lead=f"{notification.remark} {message.lead}".lstrip())
     if notification.failing_again:
         message = _overtaken(message, notification.failing_again, context)
+    # ``notification.link`` is the token of a link that acknowledges the page.
     if notification.link and message.link.label == "Acknowledge":
         message = replace(
             message, link=message.link._replace(url=f"{context.console_url.rstrip('/')}/ack/{notification.link}")
@@ -107,12 +108,13 @@ def _open_message(
     else:
         details = [*description.facts, *related, *cost]
     facts = [*_note_facts(incident, situation.at), *details, *owners]
+    # Only a test page that bypasses the alarm engine is not stored.
     step = description.steps[0] if context.is_stored else "nothing to do; it ends by itself"
     return _with_facts(message, facts, Fact("Next", step))
 
 
 def _is_first_about_parts(incident: Incident) -> bool:
-    """Return whether only a few tenants or routes fail, and no further one is the news."""
+    """Return whether only a few tenants or routes fail, and the message is not about further ones joining them."""
     traffic = incident.affected[0].only_traffic if incident.affected else None
     if traffic is None or traffic.further_parts:
         return False
@@ -120,7 +122,7 @@ def _is_first_about_parts(incident: Incident) -> bool:
 
 
 def _acknowledgements(situation: Situation) -> str:
-    """Say who has taken the incident or, if that is not one person, who has taken which of its failing services."""
+    """Say who has acknowledged the incident or, if that is not one person, each of its failing services."""
     incident = situation.incident
     services_by_person: dict[str, list[str]] = {}
     for affected in incident.affected:
@@ -134,6 +136,7 @@ def _acknowledgements(situation: Situation) -> str:
 
 
 def _closing_message(situation: Situation, description: Description, context: MessageContext) -> Message:
+    """Return the message about a closed incident. It is an all-clear only if its ending leaves no steps to take."""
     incident, ending = situation.incident, describe_ending(situation, description)
     label = "MERGED" if incident.folded_into else _CLOSING_LABELS.get(incident.closed_reason, "RESOLVED")
     message = Message(

@@ -24,7 +24,7 @@ def cost_facts(situation: Situation, description: Description) -> Iterator[Fact]
 
 
 def _downtime(situation: Situation, affected_services: Sequence[AffectedService]) -> str:
-    """Compare downtime with the objective's allowance, for the service that has lost most of its own."""
+    """Compare downtime with the objective's allowance, for the service that has used the largest share of it."""
     incident = situation.incident
 
     def allowed(affected: AffectedService) -> float:
@@ -40,13 +40,15 @@ def _downtime(situation: Situation, affected_services: Sequence[AffectedService]
     lasted = situation.at - (worst.since or 0.0)
     if lasted < seconds <= lasted + 1:
         seconds = lasted
-    has_planned_work = any("maintenance" in entry.reason for entry in incident.timeline)  # which may be excluded
+    # Maintenance may be excluded from the downtime that counts, so a comparison with the allowance could mislead.
+    has_planned_work = any("maintenance" in entry.reason for entry in incident.timeline)
     allowance = 0.0 if has_planned_work else allowed(worst)
     parts = worst.traffic.worst_parts if worst.traffic else ()
     part = max(parts, key=lambda each: each.downtime_seconds or 0.0, default=None)
     is_limited_to_parts = worst.only_traffic is not None and worst.only_traffic.is_limited_to_parts
     if part and part.downtime_seconds and (is_limited_to_parts or part.downtime_seconds > seconds + 1):
-        # A dead tenant costs a large service next to nothing, which must not send its engineer back to sleep.
+        # Name the worst tenant or route first. Its outage costs a large service next to nothing, so the service's
+        # figure alone would look harmless.
         text = f"{shorten(part.name, MAX_NAME_CHARS)} {_seconds(min(part.downtime_seconds, lasted))}"
         text += f" of its {duration(allowance)}" if allowance else ""
         text += f"; the service {_seconds(seconds)}"

@@ -1,4 +1,8 @@
-"""Describe an incident found in request counts: failing tables, or slow responses (pure)."""
+"""Describe an incident found in request counts: failing tables, or slow responses (pure).
+
+A *part* is a tenant or route of a service. Incidents list it among their tables, under a name such as ``api/acme``.
+``STORE`` is the service name for the database tables that belong to no configured service.
+"""
 
 from cfa.messages.description import MAX_NAME_CHARS, MAX_NAMES, Description, Situation, some_of
 from cfa.messages.message import Fact
@@ -10,7 +14,10 @@ from fivenines_core.model.subject import STORE, owner_of, part_of
 from fivenines_core.wire.traffic import UNSPLIT
 
 PAUSE_SECONDS = 60.0
-"""An incident's start may be rounded down by this much. Slowness that began even later has come back."""
+"""If the current slowness began at least this long after the incident, it is described as having come back.
+
+A smaller difference may only be due to the rounding of the incident's start.
+"""
 SOURCES = {
     "server": "as counted by its servers",
     "client": "as counted by customers' SDKs",
@@ -110,7 +117,7 @@ def _where(situation: Situation) -> str:
 
 
 def _worst_facts(situation: Situation) -> tuple[Fact, ...]:
-    """Name the worst routes or tables. The incident lists only the first few dozen, so they are not counted."""
+    """Name the worst routes or tables. The incident lists only the first few dozen, so no total is given."""
     tables = situation.incident.blast_radius.tables
     is_one_service = len(services_in(situation.incident)) == 1
     names = [(is_one_service and part_of(table)) or table for table in tables[:3]]

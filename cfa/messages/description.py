@@ -25,6 +25,8 @@ class Description:
     ``subject`` is what fails, and ``title`` adds how. ``services`` are those whose owners and runbooks apply, the most
     relevant first. ``facts`` are sorted by importance, and ``steps`` in the order in which to take them. ``recovery``
     is the word for its end, as in "back after 3 min". ``spends_budget`` is true if it costs a store's budget.
+
+    ``lead`` is the first paragraph, and ``rows`` is the table that is shown if several services fail.
     """
 
     subject: str
@@ -115,13 +117,15 @@ def failure_and_request(reason: str, examples: Collection[FailureExample]) -> st
 
 
 def response_facts(example: FailureExample | None) -> Iterator[Fact]:
-    """Yield where redirects led, why a response was wrong, unless the reason says it all, and its start."""
+    """Yield the facts about a failed response: where redirects led, what was wrong, and an excerpt of its body."""
     if example is None:
         return
     reason = REASONS.get(example.reason)
     if example.redirected_to:
         yield Fact("Redirected to", example.redirected_to, is_quote=True)
     is_in_title = example.detail == failure_phrase(example.reason, [example])
+    # The detail is shown if the reason is unknown or needs it, or if the status (below 400) does not look like an
+    # error.
     if example.detail and not is_in_title and (reason is None or reason.has_detail or (example.status or 400) < 400):
         yield Fact("Detail", _ERRNO.sub("", example.detail), is_quote=True)
     if example.body and example.reason == "command_failed":

@@ -101,7 +101,7 @@ def _describe_recovery(situation: Situation, description: Description) -> Ending
     seconds = incident.duration_seconds or 0.0
     has_flapped = bool(incident.affected) and all(each.returns and each.returns.count > 1 for each in incident.affected)
     down_at = went_down_at(incident.affected)
-    # Failed requests are downtime before the checks go down, too.
+    # If real requests failed too, the time before the checks went down is also downtime, and is not left out.
     have_requests_failed = any(each.traffic for each in incident.affected)
     if has_flapped:
         # The services worked for a part of the incident, so its whole length would overstate the outage.

@@ -1,4 +1,7 @@
-"""Describe problems of the canaries' locations, for tickets and for the list of locations (pure)."""
+"""Describe problems of the canaries' locations, for tickets and for the list of locations (pure).
+
+The *centre* is the machine to which the canaries report. A check's ``from`` setting lists the locations that run it.
+"""
 
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
@@ -156,6 +159,7 @@ def describe_locations(situation: Situation) -> Description:
     if unwatched and not incident.checks:
         title += f"; nothing watches {situation.names(unwatched)}"
     subject = " at ".join(filter(None, (_named("check", incident.checks), _named("location", locations))))
+    # If all the locations that have joined the centre are silent together, the fault is probably at the centre.
     is_centre = reason is FleetReason.SILENT and len(locations) > 1 and {*locations} == {*situation.inventory.joined}
     step = _next_step(reason, locations, situation.inventory)
     return Description(

@@ -10,11 +10,15 @@ from fivenines_core.wire.incident import AffectedService, IncidentEvidence
 
 
 def narrowed(incident: Incident, services: Collection[str], at: float) -> Incident:
-    """Return the incident as if only these services were in it. If all of them have ended, it is closed by ``at``."""
+    """Return the incident as if only these services were in it. If all of them have ended, it is shown as closed.
+
+    ``at`` is then the time of closing. An incident that has all or none of its services among these is returned as is.
+    """
     affected_services = tuple(each for each in incident.affected if each.service in services)
     if len(affected_services) in (0, len(incident.affected)):
         return incident
     current = [each for each in affected_services if each.state != "recovered"]
+    # The scope and the summary describe the services that still fail, or all of them once none does.
     subjects, names = current or affected_services, tuple(each.service for each in affected_services)
     checks = tuple(sorted({check for each in affected_services for check in each.checks}))
     summary = "; ".join(f"{each.service}: {each.summary}" for each in subjects[:20])
@@ -31,6 +35,8 @@ def narrowed(incident: Incident, services: Collection[str], at: float) -> Incide
         affected=affected_services,
         cause=incident.cause if incident.cause in names and len(subjects) > 1 else None,
     )
+    # The state "recovered" stands for any end, and ``has_recovered`` only for a confirmed recovery. One service that
+    # ended in another way gives its reason to all. A false alarm (``CENTRE_CUT_OFF``) keeps its own reason.
     reason = next((each.end_reason for each in affected_services if not each.has_recovered), "recovered")
     if current or (view.state == "closed" and view.closed_reason in (reason, CENTRE_CUT_OFF)):
         return view

@@ -57,6 +57,7 @@ class SlowServices(AlertTracker):
         return events
 
     def _scope_of(self, alert: CounterAlert, counter_set: CounterSet) -> dict[str, str]:
+        """Return the alert's scope. An open incident may lose its zone or version, but never gains one."""
         service = _service_of(alert)
         first, *others = set(counter_set.names_of(alert.rows))
         is_one_part = not others and not _is_of_checks(first)
@@ -81,7 +82,8 @@ class SlowServices(AlertTracker):
         if len(check_rows) == len(alert.rows):
             return severity, reason
         if len(check_rows) and alert.calm_since is None:
-            # Thousands of real requests must neither dilute the few probes nor page in their name.
+            # Judge the checks alone, in a temporary alert. Thousands of real requests must neither dilute the few
+            # probes nor cause a page themselves.
             now = float(counter_set.at or alert.since)
             checks = CounterAlert(vantage=alert.vantage, kind=alert.kind, scope=alert.scope, rows=check_rows, since=now)
             checks.recount(counter_set, after=alert.since)
@@ -102,7 +104,8 @@ def _service_of(alert: CounterAlert) -> str:
 
 def _slow_rows_by_service(tick: TickResult, counter_set: CounterSet) -> dict[str, Rows]:
     """Return the rows of each service that the tick shows to be slow."""
-    # The parts of a service form a group of its name. The service-wide roll-ups, which come first, belong to none.
+    # ``groups`` has the group's name for each roll-up row, of which a group has two (reads and writes). A service's
+    # parts form a group with the service's name. The first rows sum all tables, and belong to no group.
     groups = np.array([""] * SERVICE_ROWS + [name for _, name in counter_set.table_index.groups for _ in range(2)])
     rollups_of_rows = counter_set.rollup_of(tick.tables.rows)
     with_evidence = np.union1d(rollups_of_rows, tick.rollups.rows)
@@ -110,7 +113,8 @@ def _slow_rows_by_service(tick: TickResult, counter_set: CounterSet) -> dict[str
     for service in np.unique(groups[with_evidence[counter_set.sums_parts[with_evidence]]]).tolist():
         rows, rollups = tick.significant_among(groups[rollups_of_rows] == service, groups[tick.rollups.rows] == service)
         if not len(rows):
-            # Many small tenants may show together what none of them shows alone.
+            # Many small tenants may show together what none of them shows alone. So take the rows of the slow roll-ups
+            # that have more slow responses than allowed (a burn rate above 1) in the shortest window (index 0).
             burning = np.flatnonzero(counter_set.tables.assessment.burn[0, : counter_set.tables.rows] > 1)
             rows = burning[np.isin(counter_set.rollup_of(burning), rollups)]
         if len(rows):

@@ -78,7 +78,7 @@ class TableIndex:
         return self.number_of[VANTAGES.index(vantage)].get(table)
 
     def allowed(self, subject: int) -> float:
-        """Return the failure ratio that a subject's objective allows (p0)."""
+        """Return the failure ratio that a subject's objective allows."""
         return self._objective.allowed(self.tables[subject])
 
     def add_series(self, frame: Frame) -> None:
@@ -91,6 +91,7 @@ class TableIndex:
         columns = {column.dimension: column for column in frame.columns}
         vantage = _map_texts(columns.get("vantage"), count, {str(v): n for n, v in enumerate(VANTAGES)})
         side = _map_texts(columns.get("operation"), count, {str(o): SIDES.index(o.side) for o in OperationClass})
+        # A series without a level counts single attempts. In all three arrays, -1 marks a value that is not evaluated.
         level = _map_texts(columns.get("level"), count, {str(Level.ATTEMPT): 0}, none=0)
         evaluated = (vantage >= 0) & (side >= 0) & (level >= 0)
         rows = np.full(count, NO_ROW, np.int64)
@@ -119,6 +120,7 @@ class TableIndex:
         for v in range(len(VANTAGES)):
             selected = evaluated & (vantage == v)
             if selected.any():
+                # Register each table once, in the order of its first series.
                 used, first = np.unique(codes[selected], return_index=True)
                 numbers = np.zeros(len(column.texts) + 1, np.int64)
                 for code in used[np.argsort(first)].tolist():

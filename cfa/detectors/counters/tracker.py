@@ -126,9 +126,11 @@ class AlertTracker(ABC):
             self._close_alert(alert, "recovered", tick.at, counter_set)
             alert.is_known = True  # its cause has reported it, however long ago
             return []
+        # An alert that began in this tick has no ``tick_counts``, and cannot have recovered yet.
         end_reason = self._check_recovery(alert, tick_counts, tick, counter_set) if tick_counts else None
         if end_reason is not None:
             return self._close_alert(alert, end_reason, tick.at, counter_set)
+        # Report nothing until the failure has lasted, and open no incident while it seems to be recovering.
         if alert.failing_seconds < SUSTAINED_SECONDS or (alert.incident is None and alert.calm_since is not None):
             return []
         severity, reason = self._severity(alert, counter_set)
@@ -144,7 +146,11 @@ class AlertTracker(ABC):
         )
 
     def _update_evidence(self, alert: CounterAlert, tick: TickResult) -> None:
-        """Record on the alert the strongest evidence among its rows."""
+        """Record on the alert the strongest evidence among its rows.
+
+        ``log_m`` is a row's log evidence, ``log_a`` its log threshold, and ``log_e`` their difference. An alert's
+        ``log_a`` is zero until its first evidence is recorded.
+        """
         for evidence, rows in ((tick.tables, alert.rows), (tick.rollups, _service_rows(alert))):
             inside = within(evidence.rows, rows)
             if inside.any():
@@ -158,6 +164,7 @@ class AlertTracker(ABC):
                     )
 
     def _severity(self, alert: CounterAlert, counter_set: CounterSet) -> tuple[Severity, str]:
+        """Return the severity and its reason. A page becomes a ticket if the context gives a reason in ``ticket``."""
         decision, ticket = severity_of(alert, counter_set), self._context_of(alert).ticket
         return ("ticket", ticket) if decision[0] == "page" and ticket else decision
 
@@ -167,6 +174,8 @@ class AlertTracker(ABC):
         """Update the alert's quiet period with a tick's counts, and return the reason to close it or None."""
         at = tick.at
         good, bad = tick_counts
+        # ``asked_at`` is the last tick with requests. Once they stop, no recovery can show, so the alert closes after a
+        # pause that is much longer than the average gap between them.
         request_gap = (alert.asked_at - alert.since) / max(1, alert.good + alert.bad)
         if at - alert.asked_at >= max(VANISHED_SECONDS, PAUSES_VANISHED * request_gap):
             return "attempts_vanished"
@@ -175,6 +184,7 @@ class AlertTracker(ABC):
             alert.calm_since = None
             return None
         if alert.calm_since is None:
+            # The quiet period includes this tick's ten seconds.
             alert.calm_since = at - 10.0
         alert.calm_good, alert.calm_bad = alert.calm_good + good, alert.calm_bad + bad
         needed = alert.quiet_seconds_needed(counter_set)
@@ -278,6 +288,7 @@ def severity_of(alert: CounterAlert, counter_set: CounterSet) -> tuple[Severity,
     """Return the severity and its reason: a page if the failure is severe or endangers the budget, else a ticket."""
     if alert.calm_since is not None:
         return "ticket", "evidence_not_sustained"
+    # A few requests may overstate the ratio by chance, so its lower confidence bound is used for them.
     few = alert.attempts < MIN_ATTEMPTS_FOR_RATIO
     failure_ratio = jeffreys_interval(alert.bad, alert.attempts)[0] if few and alert.attempts else alert.failure_ratio
     if failure_ratio >= (SERVICE_PAGE_RATIO if alert.kind == "service" else PAGE_FAILURE_RATIO):

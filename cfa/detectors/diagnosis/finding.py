@@ -74,8 +74,10 @@ def _classify_by_requests(failed: FailureBreakdown, servers: ServerAssessment) -
     errors = sum(n for reason, n in failed.reasons.items() if reason.startswith(SERVER_ERROR))
     if with_phase and not_sent >= MAJORITY * with_phase:
         return "never_arrived"
+    # Most of the requests whose fate is known were not sent, or were lost on the way to the router.
     if not_seen and not_seen > arrived and not_seen + not_sent >= MAJORITY * (not_seen + not_sent + arrived):
         return "never_arrived"
+    # The servers themselves failed most of the requests, according to the canaries or to the routers.
     if (with_phase and errors >= MAJORITY * with_phase) or failed.router_outcomes.get(
         SEEN_AND_FAILED, 0
     ) > MAJORITY * max(1, arrived + not_seen):

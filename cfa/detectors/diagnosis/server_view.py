@@ -106,6 +106,7 @@ class ServersView:
 
     def _forget_removed(self, at: float) -> None:
         for name, state in list(self.targets.items()):
+            # These are the roles of a service's targets. The store's routers and storage nodes are kept.
             if state.role in ("server", "client") and at - state.at > REMOVED_SECONDS:
                 del self.targets[name]
 
@@ -121,7 +122,10 @@ class ServersView:
         client_failures: float,
         excluded_scopes: Sequence[Mapping[str, str]] = (),
     ) -> ServerAssessment:
-        """Return the servers' status in ``scope``, from scrapes after ``since`` and outside ``excluded_scopes``."""
+        """Return the servers' status in ``scope``, from scrapes after ``since`` and outside ``excluded_scopes``.
+
+        ``client_failures`` is the number of the canaries' failures, with which the servers' own count is compared.
+        """
         members = [t for t in self._current_targets() if _is_target_in_scope(t, scope)]
         scraped = [t for t in members if t.at > since]
         if not scraped:
@@ -137,6 +141,7 @@ class ServersView:
         detail = f"{len(scraped) - len(silent)} of {len(scraped)} answer; by their own count {bad} of {valid} requests failed"
         if bad >= max(MIN_SERVER_FAILURES, MIN_RATIO_OF_CLIENT_FAILURES * client_failures):
             return ServerAssessment(verdict="bad", detail=detail)
+        # If the excluded scopes leave no request to judge by, the lack of failures does not show health.
         known = any(t.at >= since + HEALTHY_AFTER_SECONDS for t in scraped) and (valid > 0 or not excluded_scopes)
         return ServerAssessment(verdict="ok" if known else "unknown", detail=detail)
 
@@ -148,6 +153,7 @@ class ServersView:
         The two are never added, because a request passes through both.
         """
         views, within = [], [c for c in self.recent_counts if c.at > since and _matches(c, scope)]
+        # ``_matches`` ignores a scope's ``zone``, so an excluded zone is compared here.
         for other in excluded_scopes:
             within = [c for c in within if not (_matches(c, other) and other.get("zone") in (None, c.zone))]
         for by_router in (True, False):
@@ -222,7 +228,10 @@ def _is_target_in_scope(target: ScrapeState, scope: Mapping[str, str]) -> bool:
 
 
 def _matches(counted: ScrapedCounts, scope: Mapping[str, str]) -> bool:
-    """Return whether a server's counts lie within ``scope``."""
+    """Return whether a server's counts may lie within ``scope``.
+
+    The key ``zone`` is not compared, and counts without a partition match any partition.
+    """
     if "from" in scope:
         return counted.by_router and counted.zone == scope["from"]
     name = scope.get("router") or scope.get("node")

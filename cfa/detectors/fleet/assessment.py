@@ -37,6 +37,8 @@ class FleetAssessment:
         self._inventory, self._locations = inventory, locations
         self._services = {check: name for name, service in inventory.services.items() for check in service.checks}
         self._services |= {name: name for name in inventory.endpoints if name not in self._services}
+        # For each check, ``_wanted`` has the locations that its ``from`` setting names, where empty means all.
+        # ``_assigned`` has the configured locations that this selects.
         self._wanted = wanted_locations(inventory) if inventory.locations else {}
         self._assigned = {
             check: tuple(name for name in inventory.locations if not wanted or name in wanted)
@@ -63,7 +65,8 @@ class FleetAssessment:
     def unwatched_problems(self, at: float, named: Container[str], unsettled: Set[str]) -> Iterator[Problem]:
         """Yield the checks that nobody probes, unless a location's ticket says so or is about to.
 
-        Such tickets have ``named`` some services already, and the ``unsettled`` locations will get one.
+        ``named`` holds the services that such tickets already list as unwatched. ``unsettled`` holds the locations
+        with a problem that has no ticket yet.
         """
         for check, service in self.unwatched(at).items():
             assigned = self._assigned[check]
@@ -71,6 +74,7 @@ class FleetAssessment:
                 yield Problem(FleetReason.NO_LOCATION, at, "", check, unwatched_phrase(self._wanted[check], assigned))
 
     def _reported_problems(self, name: str, location: Location, at: float) -> Iterator[Problem]:
+        # A ``joined`` location gets its checks from the centre (the main machine). Any other reads its own file.
         if self.is_up_to_date(name) is False:
             yield Problem(
                 FleetReason.OUTDATED if name in self._inventory.joined else FleetReason.FILE_DIFFERS, at, name
@@ -100,6 +104,7 @@ class FleetAssessment:
         return assigned is None or (bool(problem.location) and problem.location not in assigned)
 
     def _is_disproved(self, problem: Problem, location: Location) -> bool:
+        """Return whether the location's reports show that a problem is over, and do not merely omit it."""
         match problem.reason:
             case FleetReason.OUTDATED | FleetReason.FILE_DIFFERS:
                 return self.is_up_to_date(problem.location) is True
@@ -108,6 +113,7 @@ class FleetAssessment:
             case FleetReason.UNTRUSTED:
                 return not location.faults
             case FleetReason.CLOCK_WRONG:
+                # The problem is no longer found, so an offset that is known lies within the limit.
                 return location.clock_offset is not None
         return True
 

@@ -34,14 +34,15 @@ GRACE_SECONDS = 60.0
 FIRST_REPORT_SECONDS = 600.0
 """The time for setting up the canary of a new location."""
 SAME_CAUSE_SECONDS = 20.0
+"""Problems of one kind share a ticket if their grace periods begin within this time of the first one's."""
 RECOVERY_SECONDS = 10.0
-"""A location must go on reporting without a problem for this long. One batch from a spool proves nothing."""
+"""A location must report without a problem for this long. A single batch may hold only old, delayed results."""
 
 
 class TrackedProblem(msgspec.Struct):
     """A problem whose grace period runs from ``counted_from``, or that belongs to the incident ``ticket``.
 
-    That ticket ``named`` some services as unwatched. If an operator has resolved it, the problem is ignored until it
+    ``named`` holds the ticket's unwatched services. If an operator resolves the ticket, the problem is ignored until it
     is over. ``absent_since`` is the start of its recovery, and ``end_reason`` is set once it has ended.
     """
 
@@ -112,6 +113,8 @@ class FleetDetector:
     def _open_tickets(self, at: float) -> list[IncidentEvent]:
         pending = [tracked for tracked in self._state.problems.values() if tracked.ticket is None]
         for tracked in pending:
+            # The grace period starts again after a time without any canary, and while a zone's page explains the
+            # problem.
             restart = at if self._is_explained(tracked.problem, at) else self._state.watched_since
             tracked.counted_from = max(tracked.counted_from, restart)
         events: list[IncidentEvent] = []
@@ -154,6 +157,7 @@ class FleetDetector:
         return [event for ticket in changed.values() for event in self._update(ticket, at)]
 
     def _has_ended(self, tracked: TrackedProblem, at: float) -> bool:
+        """Follow the recovery of a problem that is no longer found, and return whether it has ended."""
         reason = self.assessment.end_reason(tracked.problem, at)
         tracked.absent_since = (tracked.absent_since or at) if reason else None
         if reason == LOCATION_RECOVERED and (location := self.locations.get(tracked.problem.location)):
@@ -168,6 +172,7 @@ class FleetDetector:
         if remaining := [each for each in self._state.problems.values() if each.ticket == incident.id]:
             detection = Detection(AlarmSignal.NEWS, "scope_changed", at, self._details(remaining, at))
         else:
+            # A problem that ended because its location or check was removed gives the ticket its reason for closing.
             unmeasured = [each for each in ticket.ended if each.end_reason != LOCATION_RECOVERED]
             reason = (unmeasured and unmeasured[-1].end_reason) or LOCATION_RECOVERED
             subjects = [each for each in ticket.ended if each.end_reason == reason]

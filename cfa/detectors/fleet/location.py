@@ -11,8 +11,12 @@ from fivenines_core.wire.marks import NEVER, Timestamp
 from fivenines_core.wire.series import FeedEntry, Health
 
 REORDER_SECONDS = 2 * REPORT_SECONDS
-"""For this long, a report that was written before the latest one is ignored. After that, its clock was set back."""
+"""For this long after a report has arrived, one with an earlier time is ignored as having been delayed.
+
+After that, an earlier time is taken to mean that the host's clock was set back.
+"""
 REPORT_LIFETIME_SECONDS = 4 * REPORT_SECONDS
+"""A host's ``report`` is forgotten once its health reports have come without a new one for this long."""
 
 
 class CanaryHost(msgspec.Struct):
@@ -20,6 +24,9 @@ class CanaryHost(msgspec.Struct):
 
     ``apparent_offset`` is the time on its latest health report minus the time of its arrival. ``faults`` are the
     self-checks that it fails.
+
+    ``report`` describes the host's software and configuration, and arrived at ``reported_at``. Only some health reports
+    carry one.
     """
 
     seen_at: Timestamp
@@ -36,11 +43,12 @@ class CanaryHost(msgspec.Struct):
         return self.apparent_offset if measured is None else measured
 
     def record_health(self, health: Health, at: float) -> None:
-        """Record a health report, unless it comes from a spool and a newer one has overtaken it."""
+        """Record a health report, unless it was delayed and a newer one has overtaken it."""
         age = at - self.reported_at
         if health.at < self.written_at and age < REORDER_SECONDS:
             return
         self.apparent_offset = health.at - at
+        # ``recused`` means that the host has failed its self-check.
         self.faults = (health.reasons or ("unknown",)) if health.recused else ()
         if health.report is not None:
             self.report, self.reported_at, self.written_at = health.report, at, health.at
@@ -67,6 +75,7 @@ class Location(msgspec.Struct):
         self.seen_at = host.seen_at = at
         for health in entry.health:
             host.record_health(health, at)
+        # After a pause of the whole location, its other hosts get time to report before they count as gone.
         if len(self.hosts) > 1 and at - self.resumed_at > BLIND_SECONDS:
             self.hosts = {name: host for name, host in self.hosts.items() if at - host.seen_at <= BLIND_SECONDS}
 
@@ -100,6 +109,7 @@ class Location(msgspec.Struct):
     def lists_all_unusable(self) -> bool:
         """True if a check that is missing from :attr:`unusable` is known to be usable."""
         reports = self.reports
+        # A report may list only some of its unusable checks. ``unusable_count`` is their full number.
         return len(reports) == len(self.hosts) and all(len(each.unusable) >= each.unusable_count for each in reports)
 
     def cannot_run(self) -> set[str]:

@@ -66,7 +66,7 @@ class JobDetector:
         self.listening_at = 0.0
         """The latest time at which pings could be received."""
         self._held_seconds = HOLD_SECONDS
-        """The next downtime loses no ping if it is this short, because the console holds the pings meanwhile."""
+        """If the engine is off for at most this long, no ping is lost, because the console holds them meanwhile."""
 
     def record_restore(self) -> None:
         """Record that the state came from a backup. The pings since then are lost, however recent the backup is."""
@@ -87,7 +87,10 @@ class JobDetector:
             job.follow_clock_step(seconds)
 
     def expects_ping(self, at: float) -> bool:
-        """Return whether a crash now could excuse a run, so that ``listening_at`` should be stored often."""
+        """Return whether a ping is due about now, so that ``listening_at`` should be stored often.
+
+        After a crash, the engine counts as off since that time, and a job is not blamed for a ping that was due then.
+        """
         return any(job.expects_ping(at) for job in self.jobs.values())
 
     def receive(self, service: str, ping: Ping, at: float) -> list[IncidentEvent]:
@@ -117,9 +120,11 @@ class JobDetector:
         returns = incident.job.returns
         if failure is None:
             return self._recover(service, incident, at) if returns else [self._close(service, RECOVERED, at)]
-        if returns:  # a success since the last failure has left the evidence of a recovery
+        if returns:
+            # ``recovery`` is set if the job has succeeded in between. This failure then begins a further return.
             since = failure.at if incident.recovery else returns.since
             returns = returns.after(since, at - since)
+        # There is nothing to do if the incident already describes this failure.
         if (incident.examples[0].at, incident.job.since) == (
             failure.at,
             failure.since,
@@ -129,13 +134,14 @@ class JobDetector:
         details["first_failure_at"] = incident.first_failure_at
         updated = replace(with_details(incident, details), recovery=None)
         event = IncidentEvent(incident=updated, event="updated", at=at, reason=FIGURES)
+        # ``lasting`` is the number of the latest return that has lasted long enough to page.
         if returns and incident.job.returns and returns.lasting > incident.job.returns.lasting:
             event = append_event(updated, "paged", at, STAYS_DOWN)
         self.open[service] = event.incident
         return [event]
 
     def _recover(self, service: str, incident: Incident, at: float) -> list[IncidentEvent]:
-        """Keep the incident of a job that has returned open until its recovery has lasted."""
+        """Follow the recovery from a return, and close the incident only once that recovery has lasted."""
         recovery = incident.recovery or RecoveryEvidence(
             last_failure_at=at, quiet_seconds=RETURN_RECOVERY_SECONDS, successes=1
         )
@@ -154,6 +160,7 @@ class JobDetector:
         if closed is None or closed.closed_reason != RECOVERED or at - (closed.closed_at or 0.0) > RETURN_SECONDS:
             return False
         status = self._triage.alert(closed.id)
+        # People knew of that failure if it had paged, or if it was itself a return and was not muted.
         return status is not None and (status.has_paged or bool(status.returns and not status.muted_by))
 
     def _open(self, service: str, failure: JobFailure, at: float) -> list[IncidentEvent]:
@@ -164,7 +171,8 @@ class JobDetector:
             self.open[service] = event.incident
             return [event]
         detection = Detection(AlarmSignal.PAGE, failure.reason, at, self._details(service, failure), "job")
-        if service in self.closed and int(self.closed[service].opened_at) == int(at):  # ids count whole seconds
+        if service in self.closed and int(self.closed[service].opened_at) == int(at):
+            # An id has its opening time in whole seconds, so the number of pings keeps the two ids apart.
             detection = replace(detection, key=f"job{self.jobs[service].state.pings}")
         events = open_incident(detection)
         self.open[service] = events[-1].incident
@@ -209,7 +217,10 @@ class JobDetector:
         return needed & {page.incident.service_of(a) for page in pages for a in page.alerts if a.phase == "firing"}
 
     def is_failing(self, incident: Incident, since: float) -> bool:
-        """Return whether a job still fails, after the chance to recover that it has had ``since`` then."""
+        """Return whether a job still fails, judged by its runs from the time ``since`` on.
+
+        An older failure counts only if the next run is overdue, or is too far off to wait for.
+        """
         job = self.jobs.get(incident.scope["service"])
         if job is None or job.failure is None:
             return False

@@ -42,10 +42,11 @@ class Runs(msgspec.Struct, kw_only=True):
     * ``open``: runs that have started, and have neither ended nor timed out.
     * ``hung``: runs that have timed out, and still count against the job.
     * ``logged``: the output of runs that are not open.
-    * ``ended_at``: when the latest runs ended. ``started_at`` has their starts, since an end may be sent twice.
+    * ``ended_at``: when the latest runs ended. ``started_at`` keeps their starts, in case an end is sent twice.
     * ``has_failed``: whether each of the latest runs ended in a failure.
     * ``failed_start``: the start of the newest run that has reported a failure.
-    * ``restored``: the starts of the runs that were open in a backup. The next success stands for their lost ends.
+    * ``restored``: the starts of the runs that were open in a backup. The next success drops those runs, because
+      the pings that ended them may have been lost with everything else since the backup.
     """
 
     open: dict[str, Run] = {}
@@ -64,6 +65,7 @@ class Runs(msgspec.Struct, kw_only=True):
 
     def start(self, run_id: str, at: float) -> bool:
         """Open a run, unless it is open already or has just ended. Return whether it was opened."""
+        # Runs without an id cannot be told apart, so a new start replaces the previous one.
         if run_id == NO_ID:
             self.open.pop(NO_ID, None)
         self.logged.pop(NO_ID, None)
@@ -99,7 +101,10 @@ class Runs(msgspec.Struct, kw_only=True):
         return started_at, ping.output or logged or output
 
     def repeats_older_end(self, ping: Ping, at: float) -> bool:
-        """Return whether a ping repeats the end of a run after which another has ended, as after a lost response."""
+        """Return whether a ping repeats the end of a run that is no longer the latest to have ended.
+
+        A job sends its ping again if the response was lost. That must not override the outcome of the newer run.
+        """
         run_id = ping.run_id or NO_ID
         if run_id not in self.ended_at or run_id in self.open:
             return False
@@ -114,10 +119,11 @@ class Runs(msgspec.Struct, kw_only=True):
 
     def precedes_failure(self, ping: Ping, started_at: float | None) -> bool:
         """Return whether a run that has just ended is known to have started before one that failed."""
+        # An unknown start defaults to ``failed_start``, which makes the result False.
         return (started_at or self.started_at.get(ping.run_id or NO_ID, self.failed_start)) < self.failed_start
 
     def id_of(self, ping: Ping) -> str:
-        """Return the id of a ping's run. Without one, it is the only run that the ping can be about."""
+        """Return the id of a ping's run. A ping without an id gets that of the only possible run, or else ``NO_ID``."""
         candidates = self.open or self.hung
         is_unambiguous = len(candidates) == 1 and NO_ID not in self.hung
         return ping.run_id or (next(iter(candidates)) if is_unambiguous else NO_ID)

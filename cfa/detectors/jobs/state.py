@@ -32,13 +32,14 @@ from fivenines_core.wire.ping import HOLD_SECONDS, MAX_RUNS, NO_ID, Ping
 MAX_EXCUSED_PERIODS = 2.0
 """Beats are no longer excused once fivenines has listened in vain for this many periods in total.
 
-A period runs from one ping, or excused beat, to the next deadline.
+A period runs from one ping, or excused beat, to the next deadline. Without this limit, frequent restarts of fivenines
+could hide a dead job for ever.
 """
 MAX_CLOCK_STEP_SECONDS = 3 * 3_600.0
 """Like cron, treat a larger step back as a correction of the clock, after which the schedule starts again."""
 MAX_HEALTHY_SPANS = 100
 MIN_CATCH_UP_SECONDS, MAX_CATCH_UP_SECONDS = 1.0, 5.0
-"""The pings that were held during a downtime get as long again to arrive, within these limits."""
+"""After a downtime, deadlines wait for the pings that the console held: as long as it lasted, within these limits."""
 
 JobCondition = Literal["new", "waiting", "healthy", "running", "late", "failing"]
 
@@ -47,7 +48,7 @@ class JobState(msgspec.Struct, kw_only=True):
     """The stored state of a job.
 
     * ``counted_from``: the next ping is the first that the schedule has after this time.
-    * ``is_reported``: the end of a run has set ``counted_from``, and not a missed or excused beat.
+    * ``is_reported``: true if ``counted_from`` was set by the end of a run, rather than by a missed or excused beat.
     * ``failure``: the latest failure, until a run succeeds.
     * ``catch_up_until``: no deadline is enforced before this time.
     * ``off_seconds``: how long fivenines was off in the current period.
@@ -55,6 +56,7 @@ class JobState(msgspec.Struct, kw_only=True):
     * ``listened_periods``: the sum of the parts of excused periods in which fivenines was listening.
     * ``is_confirmed``: the last run succeeded, none hangs, and no beat has been excused since.
     * ``healthy``: the stretches from one success to another without a failure or an excused beat.
+    * ``tally``: the number of runs on each day, and how many of them were on time.
     """
 
     counted_from: float
@@ -76,7 +78,7 @@ class JobState(msgspec.Struct, kw_only=True):
 
 
 def read_job_state(stored: dict[str, Any]) -> JobState:
-    """Return a decoded state. Snapshots up to version 12, and the rows beside them, hold a single run."""
+    """Return a decoded state. Snapshots up to version 12, and their releases' database rows, hold a single run."""
     state = msgspec.convert(stored, JobState)
     if "runs" not in stored:
         state.last_end_at, state.is_reported = state.last_success_at, state.counted_from == state.last_success_at
@@ -106,7 +108,11 @@ class Job:
 
     @property
     def _window(self) -> Span:
-        """The time in which the due ping is expected. Without a fixed time, a faster run pings before it is due."""
+        """The time in which the due ping is expected.
+
+        It opens early for a job with an interval, whose ping comes sooner if a run is faster than the last. For a cron
+        job, it opens early only if the last run was early too.
+        """
         grace, every = self.schedule.grace_seconds, self.schedule.every_seconds
         early_seconds = min(grace, every) if every else EARLY_SECONDS if self._was_early else 0.0
         return self.due_at - early_seconds, self.due_at + grace
@@ -144,10 +150,12 @@ class Job:
         if ping.kind == "fail":
             self._fail(JobFailure(reason=FAILED, at=at, since=at, exit_status=ping.exit_status, output=output))
         elif state.failure and state.runs.precedes_failure(ping, started_at):
+            # The success of an older run does not clear the failure of a newer one.
             state.last_success_at = at
         else:
             state.failure, state.last_success_at, state.runs.failed_start = None, at, 0.0
             self._recover(at)
+        # A run shortly before its cron time counts for that time, so no second ping is expected then.
         if at < self.due_at and self._is_early_run(started_at or at):
             self._count_from(self.due_at)
         elif not at < state.counted_from <= at + EARLY_SECONDS:  # a further ping does not undo an early run
@@ -160,6 +168,7 @@ class Job:
         ended_at = state.runs.ended_at.get(ping.run_id) if ping.run_id else state.last_end_at
         if ended_at is None or at - ended_at > LATE_START_SECONDS:
             return False
+        # Without an id, a repeat must have the last end's outcome, and lie nearer to that end than to the next beat.
         has_same_outcome = (ping.kind == "fail") != (state.last_success_at == ended_at)
         return bool(ping.run_id) or (has_same_outcome and at - state.tally.ended_at < self.due_at - at)
 
@@ -168,8 +177,11 @@ class Job:
         schedule, last_end_at = self.schedule, self.state.last_end_at
         if not schedule.is_early(at) or schedule.next_due(at) != self.due_at:
             return False
+        # A run that is nearer to the previous end than to the due time is taken for a repetition.
         if last_end_at is not None and at - last_end_at < self.due_at - at:
             return False
+        # If the previous beat never came, this may be its late run. It counts as early only once that beat's grace
+        # period is over, and only if the job has never run or was early the last time too.
         is_previous_overdue = schedule.next_due(at - schedule.grace_seconds) == self.due_at
         return self.state.is_reported or (is_previous_overdue and (last_end_at is None or self._was_early))
 
@@ -178,6 +190,7 @@ class Job:
         state = self.state
         state.runs.forget_old_hangs(at)
         if not state.runs.hung:
+            # Extend the latest healthy stretch if it is unbroken, or else begin a new one.
             since = state.healthy.pop()[0] if state.is_confirmed else at
             state.healthy, state.is_confirmed = [*state.healthy[1 - MAX_HEALTHY_SPANS :], (since, at)], True
 
@@ -185,7 +198,8 @@ class Job:
         """Record a time in which no ping could be received. None is lost if that is at most ``held_seconds``."""
         state, (opens_at, closes_at) = self.state, self._window
         start = min(end, max(start, state.last_ping_at or start))
-        if max(closes_at, state.catch_up_until) <= start:  # only a shorter schedule does this; the past is not judged
+        if max(closes_at, state.catch_up_until) <= start:
+            # The deadline lies before the downtime, so the schedule must have been shortened. It applies from now on.
             self._count_from(end)
         elif end - start > held_seconds:
             state.off_seconds += max(0.0, min(end, closes_at) - start)
@@ -208,7 +222,8 @@ class Job:
         if seconds < 0:
             self._move_past_times(seconds)
         elif state.off_until is not None:
-            # A step forward cannot be told from a machine that slept. The beat is excused, which is time enough.
+            # A step forward looks like a machine that slept, and was recorded as downtime. That already excuses the
+            # beat, so its due time need not move too.
             return
         state.counted_from += seconds
         self.due_at = self.schedule.next_due(state.counted_from)
@@ -236,6 +251,7 @@ class Job:
         is_catching_up = at < state.catch_up_until
         while not is_catching_up and runs.oldest_start is not None and at >= runs.oldest_start + grace:
             self._time_out_oldest(at)
+        # A beat that may be excused (``off_until`` is set) does not wait for the held pings.
         if at >= self.due_at + grace and (state.off_until or not is_catching_up):
             if not self._excuse():
                 self._miss_beat(at)
@@ -245,6 +261,8 @@ class Job:
 
     def _miss_beat(self, at: float) -> None:
         state, next_due_at = self.state, self.schedule.next_due(self.due_at)
+        # A run that begins well before the next beat is the missed one, coming late. The tally is given the time until
+        # which that holds, so that it does not count the run twice.
         early_seconds = EARLY_SECONDS if self.schedule.cron else self.schedule.grace_seconds
         state.tally.miss(self.due_at, list(state.runs.open), next_due_at - min(early_seconds, (next_due_at - at) / 2))
         if state.failure is not None:  # an earlier failure says more than the silence that follows it
@@ -290,6 +308,7 @@ class Job:
     def status(self, at: float) -> JobStatus:
         """Return the job's state and times."""
         state = self.state
+        # The tally counts by day. This asks for the days of the error budget's period, including today.
         on_time, runs = state.tally.between(at - BUDGET_SECONDS + HALF_DAY_SECONDS, at + 1) or (None, None)
         return JobStatus(
             state=self._condition(at),

@@ -3,6 +3,9 @@
 The endpoints of one owner share a ticket, which is an incident that does not page. An endpoint stays in the
 ticket until it has recovered at every location that warned, those warnings expire or an operator resolves the ticket.
 A ticket from which a warning has expired does not close as a recovery.
+
+An *endpoint* is a check or a DynamoDB endpoint. A warning's *owner* is its service if each service gets its own ticket,
+and otherwise the empty string.
 """
 
 from collections.abc import Mapping
@@ -67,7 +70,7 @@ class EndpointTicketDetector(Generic[T]):
         """The endpoints that an operator resolved by hand, which are ignored until they recover."""
 
     def _warning(self, endpoint: str, location: str) -> T | None:
-        """Return a location's warning. One of an unknown location goes to the first that reports."""
+        """Return a location's warning. If an old snapshot left one without a location, this location takes it over."""
         by_location = self.warnings.get(endpoint, {})
         if UNKNOWN_LOCATION in by_location:
             by_location[location] = by_location.pop(UNKNOWN_LOCATION)
@@ -75,7 +78,8 @@ class EndpointTicketDetector(Generic[T]):
 
     def _warn(self, endpoint: str, location: str, warning: T) -> None:
         by_location = self.warnings.setdefault(endpoint, {})
-        self._lapsed |= {by_location.get(location, warning).owner} - {warning.owner}  # a move is no recovery
+        # If the warning has changed its owner, the former owner's ticket must not close as a recovery.
+        self._lapsed |= {by_location.get(location, warning).owner} - {warning.owner}
         by_location[location] = warning
 
     def _drop_warning(self, endpoint: str, location: str) -> None:
@@ -91,6 +95,7 @@ class EndpointTicketDetector(Generic[T]):
                 self._lapse(endpoint, location)
 
     def _lapse(self, endpoint: str, location: str) -> None:
+        """Drop a warning without proof that it is over, so that its ticket will not close as a recovery."""
         if endpoint not in self.dismissed:
             self._lapsed.add(self.warnings[endpoint][location].owner)
         self._drop_warning(endpoint, location)
@@ -144,4 +149,5 @@ class EndpointTicketDetector(Generic[T]):
 
 
 def _owners(ticket: Incident) -> set[str]:
+    """Return the owners whose warnings belong in a ticket: the shared owner "", and its services (``tables``)."""
     return {"", *ticket.blast_radius.tables}

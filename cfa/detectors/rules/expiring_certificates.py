@@ -51,7 +51,9 @@ class CertificateExpiryDetector(EndpointTicketDetector[CertificateWarning]):
                 self.dates.record(reading, entry.received_at)
 
     def _ingest_reading(self, reading: Reading, at: float) -> None:
+        """Track the certificate that expires first. Once that one is renewed, go on with the next, if there is one."""
         check, location = reading.series.endpoint or "", reading.series.zone
+        # ``failures`` also holds the successes that carry a warning.
         warned = (result for result in reading.failures if result.outcome is Outcome.SUCCESS)
         ends = min((result.detail or "" for result in warned if result.reason == self.reason), default=None)
         known = self._warning(check, location)

@@ -25,6 +25,7 @@ def backlog_of(
     recipients is not broken, because greylisting does that.
     """
     failed = (row for row in waiting if row.attempts and row.notification.notify != "ticket")
+    # ``only`` lists the recipients that are left after a partial delivery.
     oldest = next((row for row in failed if not (row.notification.only and destination.smtp)), None)
     return DeliveryBacklog(waits_since=oldest.created_at + clock_offset, error=oldest.last_error) if oldest else None
 

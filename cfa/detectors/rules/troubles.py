@@ -31,8 +31,9 @@ EVENT_SECONDS = 86_400.0
 STILL_WATCHED_SECONDS = 600.0
 """The counters of a service that something else watches may be unreadable for this long, as during a deployment."""
 UNREPORTED_SECONDS = 900.0
+"""After a restart, an incident waits this long for its components to report, and then closes without an all-clear."""
 UNREPORTED_BACKUP_SECONDS = 8 * 86_400.0
-"""After a restart, an incident waits this long for its components to report. A backup may be due only weekly."""
+"""The same wait for a failed backup, because the next one may be due only after a week."""
 
 
 def current(reports: Iterable[Trouble], now: float) -> list[Trouble]:
@@ -80,6 +81,7 @@ def _is_due(trouble: Trouble, incident: Incident | None, unwatched: Sequence[str
         return True
     if incident and _is_named_in(trouble, incident):
         return True
+    # The collector reports this trouble only after ``UNREADABLE_SECONDS``, so it began that much earlier.
     unreadable_since = trouble.since - UNREADABLE_SECONDS
     return now - unreadable_since >= STILL_WATCHED_SECONDS
 
@@ -137,6 +139,7 @@ def _end_reason(
     """Return why an incident without a current trouble ends. It is an all-clear only if every component says so."""
     if kind.is_event:
         return REPORTED if all(now - example.at >= EVENT_SECONDS for example in incident.examples) else None
+    # In a report that a trouble is over, ``since`` is its end. ``abs`` allows for a clock that was set back.
     over_since = {report.component: report.since for report in reports if report.kind is kind}
     if all(example.endpoint in over_since for example in incident.examples):
         return OVER if all(abs(now - at) >= RECOVERY_SECONDS for at in over_since.values()) else None
@@ -153,5 +156,5 @@ def _details(troubles: Sequence[Trouble], unwatched: Sequence[str]) -> IncidentD
     services = _left_unwatched(troubles, unwatched)
     details["blast_radius"] = BlastRadius(tables=tuple(sorted(services)))
     if services:
-        details["finding"] = "monitoring_blind"  # which goes to every destination
+        details["finding"] = "monitoring_blind"  # an incident with this finding goes to every destination
     return details

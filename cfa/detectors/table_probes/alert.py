@@ -8,6 +8,9 @@ row that it counted, so no row is counted twice.
 
 Successes after the last failure are counted separately, as the *tail*. If another failure follows, those successes
 become part of the incident's counts. Otherwise they are evidence that the incident is over.
+
+The *cube* is the index of all scopes and *paths*. A path is the host, endpoint, router and so on of an attempt, and a
+row's ``place`` is the index of its path.
 """
 
 from collections import Counter
@@ -68,6 +71,7 @@ class ProbeAlertCounts:
     * ``wrong``: the number of wrong answers.
     * ``sides``: the failures of reads (0) and of writes (1).
     * ``failed_places``: the failures by index into ``Cube.paths``.
+    * ``last_failure_received``: when the latest failure arrived. The other two times are those of the attempts.
     """
 
     sequence: int = 0
@@ -181,7 +185,8 @@ class ProbeAlert:
     * ``scoped_at``: when the scope last changed.
     * ``told_at``: when the last event was emitted.
     * ``refreshed_at``: when the incident's details were last recomputed.
-    * ``share_paged_for_tables``: how much was failing when it paged in place of tables, if it did.
+    * ``share_paged_for_tables``: set if the alert paged because it explains failures in the request counts of tables.
+      It holds the share of the probes that were failing then.
     * ``worse_at``: when it became much worse than that (:mod:`cfa.detectors.table_probes.affected_tables`).
     """
 

@@ -138,6 +138,8 @@ def update_candidates(
     for i, e in enumerate(explanations):
         before, candidate = explanations[:i], previous.get(e.node)
         others = [(o.node, o.connection, o.side) for o in before]
+        # The counts start again if the explanation, or those above it, have changed. Once an alert is open, the
+        # detector counts its rows instead.
         if candidate is None:
             candidate = CandidateScope(
                 case=_new_alert(e, before, rows, context), since=context.at, evaluations=0, others=others

@@ -61,7 +61,7 @@ class EvaluationContext:
     * ``request_outcomes``: the routers' reports on what became of failed requests.
     * ``untrusted_hosts``: the canary hosts whose results are ignored.
     * ``silent_zones``: the zones whose canaries have stopped reporting.
-    * ``lone_endpoints``: the endpoints whose ``from`` names only one of the zones that report.
+    * ``lone_endpoints``: the endpoints that only one of the reporting zones is configured to probe.
     """
 
     at: float
@@ -211,6 +211,7 @@ class EvaluationContext:
             if zones and zone != zones[0]:
                 return ()
             zones.append(zone)
+        # ``zones`` has an entry for each host. Several hosts of one zone can still be compared with each other.
         return ("observer_zone",) if len(zones) > 1 else ("observer_zone", "observer")
 
     def _reporting_zones(self, rows: Rows, began: float) -> Iterator[str]:
@@ -233,10 +234,12 @@ class EvaluationContext:
         """
         report_times = np.append(np.sort(host_rows["received"]), self.at)
         gaps = np.diff(report_times)
+        # The host's attempts per second while it was reporting, which leaves out the long gaps.
         rate = float(host_rows["good"].sum() + host_rows["bad"].sum()) / max(
             1.0, float(gaps[gaps < REPORT_DELAY_SECONDS].sum())
         )
         silent = (gaps >= REPORT_DELAY_SECONDS) & (rate * gaps >= MIN_MISSED_ATTEMPTS)
+        # For each failure, the index of the gap in which it lies.
         within = np.searchsorted(report_times, failed, side="right") - 1
         missed = (within >= 0) & (within < len(gaps)) & silent[np.clip(within, 0, len(gaps) - 1)]
         return bool(missed.sum() > len(failed) / 2)

@@ -98,6 +98,7 @@ def projected_burn_of(alert: ProbeAlert, context: EvaluationContext, rows: Rows)
     rows = rows.compress(rows["at"] >= counts.first_failure_at)  # earlier failures belong to another alert
     inside = rows.compress(scope_mask(context.cube, rows["place"], alert.node, alert.connection, alert.side))
     rate = counts.planned[1] / max(seconds, 1.0)
+    # A scope without a budget of its own spends the region's. ``part`` is then its fraction of the region's attempts.
     trend = FailureTrend(
         failures=counts.failures,
         attempts=counts.attempts + counts.tail,
@@ -244,6 +245,7 @@ def build_summary(
     connection_text = {None: "", "fresh": " on new connections", "pooled": " on pooled connections"}[alert.connection]
     counted_from = alert.tally.first_failure_at
     first = counted_from if alert.returns else _first_failure(alert, context)
+    # If the failure began well before the counts do, say "of the last N attempts", because they cover only its end.
     since, last = (time_of_day(first), "the last ") if counted_from - first >= 10 else (time_of_day(counted_from), "")
     statistics = f"{evidence.failures} of {last}{evidence.attempts} attempts ({percent(evidence.share_low)}–{percent(evidence.share_high)})"
     paths = [context.cube.paths[path_index] for path_index in alert.tally.failed_places]

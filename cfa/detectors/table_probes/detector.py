@@ -175,9 +175,10 @@ class CanaryDetector:
         return events
 
     def page_for_tables(self, waiting: Sequence[Incident], context: EvaluationContext) -> list[IncidentEvent]:
-        """Page the first ticket that explains one of the ``waiting`` incidents of tables.
+        """Raise the first ticket that explains one of the ``waiting`` incidents to a page.
 
-        Its page ends their wait, so a second ticket pages only if other tables still wait at the next evaluation.
+        Those incidents come from the request counts of tables, and hold back their pages while probes locate the fault.
+        This page ends their wait, so a second ticket pages only if other tables still wait at the next evaluation.
         """
         for alert in self.open:
             if not alert.paged and explains_any(alert, waiting, context.at):
@@ -199,6 +200,7 @@ class CanaryDetector:
             return []
         if any(other.node == e.node for other in self.open if other is not alert):
             return []
+        # A page must not move to a scope that blames the canaries themselves.
         if alert.paged and not KINDS[e.kind].pages:
             return []
         improvement = scan.gain_of(e.node, e.connection, e.side) - scan.gain_of(
@@ -225,9 +227,11 @@ class CanaryDetector:
         if time_failing(rows["at"][inside & (rows["bad"] > 0)]) >= AFTERMATH_SUSTAINED_SECONDS:
             return False
         for alert in (*self.open, *self.closed):
+            # A mere ticket about storage does not count as a larger incident.
             if KINDS[alert.kind].storage and not alert.paged:
                 continue
             ended_at = context.at if alert.is_open else alert.closed_at or 0.0
+            # The storage failure may show a moment before the larger incident's first failure.
             first = alert.tally.first_failure_at - AFTERMATH_SUSTAINED_SECONDS / 10
             if first <= counts.first_failure_at <= ended_at + AFTERMATH_SECONDS:
                 return True
@@ -250,6 +254,7 @@ class CanaryDetector:
             return []
         if e.kind == "observer" and decision.severity == "ticket" and len(alert.tally.bad_hosts) < 2:
             return []  # a single failing host is marked untrusted or has no peer in its zone; it opens no incident
+        # A failure that is already over opens no incident.
         if self._close_reason(alert, context) is not None:
             return []
         alert.scoped_at = context.at
@@ -334,6 +339,7 @@ class CanaryDetector:
         self, alert: ProbeAlert, others: tuple[Explanation, ...], context: EvaluationContext
     ) -> list[IncidentEvent]:
         """Close, escalate or refresh an open alert. Failures explained by ``others`` cannot escalate it."""
+        # An alert has no failures left if the hosts that saw them are no longer trusted ("recused").
         if not alert.tally.failures:
             close_reason = "witnesses_recused" if self._is_disproved(alert, context) else None
             return self._apply(alert, AlarmSignal.CLEAR, close_reason, context) if close_reason else []
@@ -366,6 +372,11 @@ class CanaryDetector:
         return not len(inside) or int(inside["good"].sum()) >= successes_needed(failure_ratio, alert.returns)
 
     def _close_reason(self, alert: ProbeAlert, context: EvaluationContext) -> str | None:
+        """Return why an alert can close now, or None.
+
+        Besides the alert's counts, this looks at whether its scope was still probed in the last 30 s, and whether all
+        of the region's probes succeeded in the last 10 s.
+        """
         rows = context.received_since(context.at - 30)
         mask = scope_mask(context.cube, rows["place"], alert.node, alert.connection, alert.side)
         elsewhere = context.received_since(context.at - 10)

@@ -17,7 +17,7 @@ The greedy search runs in three ways, and the result with the largest total gain
 1. Pick by greatest gain. On its own, this goes wrong when there are two faults at once.
 2. Pick the scope that differs most from everything outside it (Kulldorff's statistic), if its gain is high enough. On
    its own, this cannot conclude that everything is failing.
-3. Pick by gain, but forbid the first pick of search 1. Two small scopes may fit better than one that contains both.
+3. Pick by gain, but begin with another scope than search 1. Two small scopes may fit better than one around both.
 
 The code uses the indices of :class:`cfa.statistics.cube.Cube`. A ``node`` is the index of a scope, and does not mean a
 storage node. A *path* is one combination of canary host, endpoint, operation, router and so on; attempts are counted
@@ -52,7 +52,10 @@ ALTERNATIVES = 2
 """The number of extra searches. Each forbids the first picks of the earlier ones, to see if another start is better."""
 
 REFINEMENT_NATS = log(3) + 1.0
-"""The penalty for each qualifier such as "only fresh" or "only writes": three choices, plus a bias against them."""
+"""The penalty for each qualifier, such as "only new (fresh) connections" or "only writes".
+
+ln 3 pays for the choice among three (both, one or the other), and the extra 1 favours the simpler explanation.
+"""
 
 MIN_OTHER_ATTEMPTS, MAX_OTHER_FAILURE_RATIO = 3, 0.05
 """The limits for blaming one partition rather than the storage node that holds it.
@@ -114,7 +117,11 @@ def scope_mask(
 def affected_mask(
     cube: Cube, path_indices: NDArray[np.int32], node: int, connection: str | None, side: str | None
 ) -> NDArray[np.bool_]:
-    """Return :func:`scope_mask` plus the multi-partition requests that a failure of this scope would also break."""
+    """Return :func:`scope_mask` plus the multi-partition requests that a failure of this scope would also break.
+
+    Those are all such requests to a failing partition's table, and all of them for a storage node (kind ``node``). For
+    the network path from a zone to a storage node (kind ``path``), they are those in that zone.
+    """
     mask = scope_mask(cube, path_indices, node, connection, side)
     kind, values = cube.nodes[node]
     if kind == "partition":
@@ -163,6 +170,7 @@ class ScopeScan:
         ]
         scopes_of_path = cube.membership[path_indices].astype(np.int64)
         self._kind_ranks = np.array([RANK.get(kind, -1) for kind, _ in cube.nodes], np.int64)
+        # Take the attempts at lone endpoints out of the scopes that blame canaries ("observers").
         if lone := [node for name in lone_endpoints if (node := cube.node_index(("endpoint", (name,)))) != NO_NODE]:
             is_observer = np.isin(self._kind_ranks[scopes_of_path], (RANK["observer"], RANK["observer_zone"]))
             scopes_of_path[is_observer & np.isin(scopes_of_path, lone).any(axis=1, keepdims=True)] = NO_NODE
@@ -172,6 +180,7 @@ class ScopeScan:
         self._count_bins = (
             np.where(scopes_of_path == NO_NODE, self._scope_count, scopes_of_path) * 4 + self._connection_side_offsets
         )
+        # The pair (failures, attempts). In each, ``[scope, 0, 0]`` is the sum over both connection types and sides.
         self._totals = self._count(np.ones(len(path_indices), np.bool_))
         self._penalty = self._compute_penalties()
 
@@ -274,6 +283,7 @@ class ScopeScan:
             best = self._best_explanation(~np.any(masks[:i] + masks[i + 1 :], axis=0))
             if best is not None:
                 members[i], masks[i] = best, self._mask(best)
+        # Score them again in order, so that each attempt counts once, and drop those that no longer gain enough.
         remaining, refined = np.ones(len(self.path_indices), np.bool_), list[Explanation]()
         for e, mask in zip(members, masks, strict=True):
             gain, failures, attempts = self._score(
@@ -297,6 +307,7 @@ class ScopeScan:
         )
         if not self.f[inside].any():
             return e
+        # Find the partition scope of each path, or ``NO_NODE``. ``worst`` is that of the path with the most failures.
         members = self.cube.membership[self.path_indices[inside]]
         of_partition = (members != NO_NODE) & (self._kind_ranks[members] == RANK["partition"])
         partitions = np.where(
@@ -329,6 +340,7 @@ class ScopeScan:
     def _remaining_counts(self, remaining: Mask) -> tuple[Floats, Floats]:
         """Return the failures and attempts of the ``remaining`` paths, in the layout of :meth:`_count`."""
         removed = ~remaining
+        # If fewer than half of the paths are removed, it is quicker to count those and subtract them.
         if removed.any() and 2 * removed.sum() < len(removed):
             f, n = self._count(removed)
             return self._totals[0] - f, self._totals[1] - n

@@ -71,20 +71,22 @@ class TableProbeDetector:
     request_outcomes: RequestOutcomes
     retract_host: Callable[[str], None]
     waiting_tables: Callable[[], list[Incident]]
-    """Returns the incidents of counted tables whose page waits for the probes to locate the fault."""
+    """Returns the incidents from tables' request counts whose page waits for the probes to locate the fault."""
     thresholds_for: InitVar[Callable[[Mapping[str, str]], PageThresholds]]
     evaluated_at: float = 0.0
     looked_at_sequence: int = 0
     """The sequence number of the newest failure at the last evaluation."""
     failed_at: float | None = None
+    """The time of the latest failed probe."""
     episode_at: float | None = None
+    """The start of the current episode. The scan looks back only a little further than this."""
 
     def __post_init__(self, thresholds_for: Callable[[Mapping[str, str]], PageThresholds]) -> None:
         """Start without alerts."""
         self.alerts = CanaryDetector(thresholds_for)
 
     def follow_episode(self, entry: FeedEntry) -> None:
-        """Start or extend the episode, once the statistics have a canary's entry."""
+        """Start or extend the episode. Call this after the statistics have ingested the canary's entry."""
         failed = self.statistics.last_bad_at
         if failed is not None and failed != self.failed_at:
             if self.failed_at is None or failed - self.failed_at > EPISODE_GAP_SECONDS or self.episode_at is None:
@@ -124,7 +126,7 @@ class TableProbeDetector:
         }
 
     def may_locate(self, tables: Incident) -> bool:
-        """Return whether failing probes that have not paged may yet explain an incident of counted tables."""
+        """Return whether failing probes that have not paged may yet explain an incident from tables' request counts."""
         cube = self.statistics.cube
         rows = self._trusted_rows()
         for alert in self.alerts.open:
@@ -133,7 +135,10 @@ class TableProbeDetector:
         return may_be_located(tables, cube, rows)
 
     def worsenings(self, incident: Incident) -> list[TotalFailure]:
-        """Return the news that an incident has got much worse since it paged in place of tables, if it has."""
+        """Return one item if an incident has got much worse since it paged for ``waiting_tables``, and otherwise none.
+
+        Triage knows a worsening as a further check that is down, so this one takes that form, under the name "probes".
+        """
         for alert in self.alerts.open:
             if alert.worse_at is not None and alert.incident is not None and alert.incident.id == incident.id:
                 return [TotalFailure("probes", since=alert.worse_at, worked_at=alert.worse_at, has_lasted=True)]
@@ -147,6 +152,8 @@ class TableProbeDetector:
         """Return whether an evaluation is due and could change something: it is costly, so healthy periods skip it."""
         if at - self.evaluated_at < EVALUATION_SECONDS:
             return False
+        # A host that its peers contradicted, rather than its own self-check (``itself``), regains trust only in an
+        # evaluation.
         if self.alerts.open or any(not r.itself for r in self.observers.untrusted.values()):
             return True
         if self.failed_at is None or at - self.failed_at > SCAN_WINDOW_SECONDS:
@@ -223,6 +230,7 @@ class TableProbeDetector:
             if stable and self.observers.is_contradicted(
                 self.statistics.cube, recent_rows, explanation.node, explanation.failures, explanation.attempts
             ):
+                # A scope is a pair of kind and values, and an observer's only value is its host.
                 host = self.statistics.cube.nodes[explanation.node][1][0]
                 self.observers.mark_untrusted(host, context.at)
                 self.retract_host(host)

@@ -19,7 +19,9 @@ from cfa.statistics.shares import evidence_of_difference, is_clearly_worse
 
 MIN_FAILURES_FOR_SHARE = 5
 MILD_START_EVIDENCE = 10.0
+"""The evidence needed to include an earlier round in a failure, if its share alone would count as healthy."""
 WORKED_EVIDENCE = 6.0
+"""The evidence needed to say that a subject did better before its failure."""
 MAX_PAUSE_SECONDS = 900.0
 """Failed requests that are further apart than this are not taken for one failure."""
 JITTER_FRACTION = 0.1
@@ -28,7 +30,10 @@ _MAX_BACKGROUND = 0.99
 
 
 def date(failure: Failure, counts: Sequence[Tally], of_others: float = 0.0) -> None:
-    """Fill a new failure from its subject's latest counts. ``of_others`` is the failed share of the other parts."""
+    """Set a new failure's start and totals from its subject's latest counts.
+
+    ``of_others`` is the failed share of the service's other tenants or routes.
+    """
     background = min(max(failure.healthy_share, of_others), _MAX_BACKGROUND)
     rounds = _rounds(counts, failure.sample_seconds)
     totals = [total(each) for each in rounds]
@@ -51,7 +56,7 @@ def date(failure: Failure, counts: Sequence[Tally], of_others: float = 0.0) -> N
 
 
 def _rounds(counts: Sequence[Tally], sample_seconds: float) -> list[list[Tally]]:
-    """Divide counts into rounds, of which the last is complete."""
+    """Divide counts into rounds, oldest first. They are formed from the newest back, so that the last is complete."""
     rounds: list[list[Tally]] = []
     for count in reversed(counts):
         if rounds and rounds[-1][0].until - count.until < (1 - JITTER_FRACTION) * sample_seconds:
@@ -62,6 +67,7 @@ def _rounds(counts: Sequence[Tally], sample_seconds: float) -> list[list[Tally]]
 
 
 def _first_round(rounds: Sequence[Tally], background: float, of_others: float) -> int:
+    """Return the index of the round in which the failure began. A share up to ``background`` counts as normal."""
     first = change_point([(each.good, each.bad) for each in rounds], background)
     # The round in which a failure begins is partly healthy, so its share may be nearer to those before it.
     while first > 0:
@@ -100,7 +106,11 @@ def _failing_length(counts: Sequence[Tally], healthy_share: float) -> int:
 
 
 def trace_back(failure: Failure, counts: Sequence[Tally]) -> None:
-    """Set ``traced_to`` and ``worked_at`` from all of the subject's counts."""
+    """Set ``traced_to`` and ``worked_at`` from all of the subject's counts.
+
+    This goes back from the failure's start. ``traced_to`` moves back over the rounds that look about as bad. ``better``
+    sums the rounds before those, and ``worked_at`` is set once they prove that the subject did better.
+    """
     counted = failure.counted
     _, began_by = counted.first_failing
     better = Tally()

@@ -1,6 +1,7 @@
-"""Pass the counts of each service to its traffic, and return what it finds at each tick (pure).
+"""Pass each service's request counts to its ``ServiceTraffic``, and return the findings of each tick (pure).
 
-Each service has its own counts and its own fault barrier, so nothing about one delays the page of another.
+Each service has its own counts, and the *fault barrier* catches exceptions for each service separately. So an error in
+judging one service does not cost another its page.
 """
 
 from dataclasses import replace
@@ -30,7 +31,10 @@ from fivenines_core.wire.series import FeedEntry, PartReadings, Reading, ScrapeS
 from fivenines_core.wire.traffic import TrafficSource
 
 OVERFLOW_SECONDS = 120.0
-"""A source that has overflowed says so with each count, until the collector starts anew, as with a new limit."""
+"""A source counts as having more parts than ``parts_max`` for this long after a count has said so.
+
+Every count says so until the collector starts afresh, as it does when the limit is changed.
+"""
 _SOURCE_OF_ROLE: dict[str, TrafficSource] = {"server": "servers", "client": "clients"}
 
 
@@ -46,6 +50,7 @@ class ReadTime(NamedTuple):
     since: float
     until: float
     has_late_failures: bool = False
+    """True if samples were missed, so that the failed requests of this time were counted only at its end."""
 
 
 class TrafficDetector:
@@ -74,7 +79,7 @@ class TrafficDetector:
     # --- Counts ---
 
     def ingest(self, entry: FeedEntry, at: float) -> list[ReadTime]:
-        """Take in an entry's counts, states of scraped targets and own probes. Return the times that it has read."""
+        """Take in an entry's counts, scrape states and probes, and return the times for which sources could be read."""
         read_times = []
         for target in entry.targets:
             if read_time := self._record_scrape(target, at):
@@ -160,9 +165,11 @@ class TrafficDetector:
             return None
         hosts.record_unscraped(target.instances.unreadable if target.instances else (), at)
         hosts.record_departures(self._host_name(target.target, service), servers, at)
+        # A log stays readable when its server dies, so reading it does not show that the service was watched.
         return None if target.is_log else ReadTime(service, float(int(at)), float(int(at) + 1))
 
     def _record_probes(self, reading: Reading) -> None:
+        """Note the canaries' probes as a server would count them, so that they can be subtracted from its counts."""
         traffic = self._state.services.get(reading.series.table)
         if traffic is None:
             return
@@ -208,7 +215,10 @@ class TrafficDetector:
         return host.removeprefix("clients/") if is_scraped else target
 
     def adopt_usual_shares(self, name: str, shares: dict[TrafficSource, UsualShares], *, is_complete: bool) -> None:
-        """Give the usual shares from the ledger to those of a service's subjects that have none."""
+        """Give a service's subjects their usual shares of failed requests, if they have none yet.
+
+        The shares come from the ledger, the collector's database. Unless ``is_complete``, more will follow.
+        """
         traffic = self._traffic(name)
         for source, usual in shares.items():
             if source in traffic.sources or source in self._inventory.services[name].part_labels:
@@ -230,7 +240,7 @@ class TrafficDetector:
         service = self._inventory.services[name]
         have_some_ended = traffic.end_failures_found_by(known.resolved_at)
         if have_some_ended and not traffic.has_failures:
-            # What goes on after a resolve by hand is a new outage. A fault in ending the old one must not cost its page.
+            # Failures that continue after an operator's resolve form a new outage, so the old one is recorded first.
             self.collect_outages(name, known.incident)
         traffic.tick(service, self._policy(name), known, at)
         run = self._faults.run
@@ -238,11 +248,11 @@ class TrafficDetector:
         recording = traffic.recording
         report = None
         if traffic.has_failures:
-            # A fault in the measurement must not cost the page.
+            # An exception while measuring the downtime must not cost the page.
             run(barrier, recording.measure, name, traffic.sources, traffic.lone_client, known.totally_down, at)
             report = traffic.report(service, at)
         for source in traffic.sources.values():
-            # Neither must a fault in tidying up.
+            # Neither must an exception in tidying up.
             run(barrier, source.counts.condense, at)
             run(barrier, source.tidy_up, at)
         return report

@@ -29,14 +29,17 @@ MISSING_TO_END = 10
 RARE_RECOVERY_EVIDENCE = 7.0
 """A subject with few requests has recovered after a long quiet time, if luck explains that once in a thousand."""
 RECOVERY_EVIDENCE = 10.0
-"""A failure just above its limit has healthy moments by chance. This is what ten missing failures amount to."""
+"""The evidence needed for a recovery, which is about that of ten expected failures that did not come.
+
+Less would not do, because a failure just above its limit has healthy moments by chance.
+"""
 MAX_ASSUMED_SHARE = 0.95
 """Even if every request has failed, a single success does not show that the failure is over."""
 MAX_STRAY_FAILURES = 3
 STRAY_FRACTION = 0.1
-"""So few failures are the usual background, if they are at most this fraction of those that were expected."""
+"""Up to ``MAX_STRAY_FAILURES`` do not continue a failure, if they are at most this fraction of those expected."""
 RECENT_FAILURES = 50
-"""So many failures give a share to within about a quarter."""
+"""The number of failed requests behind ``recent_share``, which makes it accurate to about a quarter."""
 
 
 class Failure(msgspec.Struct, kw_only=True):
@@ -44,7 +47,7 @@ class Failure(msgspec.Struct, kw_only=True):
 
     found_at: Timestamp
     limit: float
-    """The lowest share at which its subject could fail when it began. Half of that counts as healthy."""
+    """The lowest share that would have met the paging rule when the failure began."""
     sample_seconds: float
     """The time between two samples of its source."""
     usual_share: float = 0.0
@@ -57,7 +60,7 @@ class Failure(msgspec.Struct, kw_only=True):
     failed_at: Timestamp = NEVER
     """The latest tick that began or continued it."""
     traced_to: Timestamp = NEVER
-    """Its subject has looked like this since then. That may be long before it met the rule, or stood out."""
+    """The time since which its subject has done about this badly. That may be long before it met the paging rule."""
     worked_at: Timestamp = NEVER
     """The latest time from which its subject was seen to do clearly better."""
     usual_per_second: float = 0.0
@@ -68,7 +71,7 @@ class Failure(msgspec.Struct, kw_only=True):
     acknowledged_share: float = 0.0
     """When somebody first acknowledged it at about its present share, and that share."""
     is_out_of_sight: bool = False
-    """True if its part is no longer told apart, and is too small to show in the whole."""
+    """True if a new ``part`` setting no longer counts its part, which is too small to show in the whole."""
     statuses: dict[str, int] = {}
     """Its failed requests by status, such as ``HTTP 503``."""
     parts: set[str] = set()
@@ -79,18 +82,26 @@ class Failure(msgspec.Struct, kw_only=True):
     @property
     def healthy_share(self) -> float:
         """The share up to which its subject counts as healthy."""
-        # The limit stops at a tenth. A service of which 7 % always fail must still be able to recover from an outage.
+        # The limit rises with the usual share, but for a service only up to 10 %. If 7 % of its requests always fail,
+        # it could never get below half of that, so the midpoint is used.
         if self.limit / 3 < self.usual_share < self.limit:
             return (self.usual_share + self.limit) / 2
         return self.limit / 2
 
     @property
     def standing_share(self) -> float:
-        """The share that counts as usual once it has moved to the ticket. It must not creep up with the failure."""
+        """The share that counts as usual once its page has given way to the ticket for standing errors.
+
+        It is the share that was acknowledged, so that a failure which slowly worsens can page again.
+        """
         return self.acknowledged_share or self.counted.share
 
     def follow_acknowledgement(self, now: float, *, is_acknowledged: bool) -> None:
-        """Note whether its alert's latest page is acknowledged. Pages about other failures do not start its time anew."""
+        """Record when the failure was first acknowledged, and forget that if it has since become clearly worse.
+
+        The flag refers to the alert's latest page. That may be about another failure, so False resets
+        nothing.
+        """
         if is_clearly_worse(self.recent_share, self.acknowledged_share):
             self.acknowledged_at = None
         if is_acknowledged and self.acknowledged_at is None:
@@ -103,7 +114,7 @@ class Failure(msgspec.Struct, kw_only=True):
         counted = self.counted
         _, began_by = counted.first_failing
         failed_after, failed_by = counted.last_failing
-        # After missed samples, it may have been over for long.
+        # If the last count spans missed samples, the failure may have ended at its very start.
         if failed_by - failed_after > GAP_SECONDS:
             return max(0.0, failed_after - counted.first_failure_at)
         # If its counts touch each other, all failures may be from one moment, such as a failover between two samples.
@@ -114,7 +125,7 @@ class Failure(msgspec.Struct, kw_only=True):
 
     @property
     def _lost_seconds(self) -> float:
-        """The time that a first sample shows to be lost. If that is most of a minute, no second one is needed."""
+        """The downtime within the first failing count. If that is long enough, the page needs no second sample."""
         counted = self.counted
         since, until = counted.first_failing
         if not self.usual_per_second:
@@ -149,6 +160,7 @@ class Failure(msgspec.Struct, kw_only=True):
         return -log(1 - min(self.recent_share, MAX_ASSUMED_SHARE)) * self.quiet.good
 
     def _continue(self) -> None:
+        """Add the requests since the latest failing count to the failure, and update ``recent_share``."""
         earlier_failures = min(self.counted.bad, RECENT_FAILURES)
         earlier_requests = earlier_failures / self.recent_share if earlier_failures else 0.0
         self.recent_share = (earlier_failures + self.quiet.bad) / (earlier_requests + self.quiet.requests)
@@ -183,6 +195,7 @@ class Failure(msgspec.Struct, kw_only=True):
             evidence = evidence_against(least_share, quiet.share, quiet.requests)
             if quiet.bad <= 1 and quiet.share < least_share and evidence >= RARE_RECOVERY_EVIDENCE:
                 return True
+        # The quiet time must be clearly better than the failure, and must also rule out a milder one.
         if evidence_against(share, quiet.share, quiet.requests) < RECOVERY_EVIDENCE:
             return False
         return rules_out(quiet.bad, quiet.requests, max(clear_ratio(share), min(self.limit, share)))

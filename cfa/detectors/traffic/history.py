@@ -20,11 +20,11 @@ MAX_PARTS = 2 * HIGHEST_PARTS_MAX
 """Further parts count as ``other``. Scraped sources have fewer, so this limits only what is pushed."""
 CONDENSE_SECONDS = 60.0
 _PRECISION_BY_AGE = ((3_900, 7_200), (960, 300), (360, 60), (150, 20), (60, 10))
-"""Counts that are older than the first number of seconds are joined to cover about the second."""
+"""Pairs of age and period, in seconds. Counts that are older than the age are joined into one for each period."""
 
 
 class _Packed(msgspec.Struct, frozen=True, array_like=True, gc=False):
-    """A number for each of the first parts, in as few bytes as the largest needs. The other parts have zero."""
+    """One number for each part, by column, in the smallest type that fits. Columns beyond ``data`` are zero."""
 
     total: int = 0
     number_type: str = "u1"
@@ -144,7 +144,7 @@ class CountHistory(msgspec.Struct):
         self.columns = {part: column for column, part in enumerate(self.parts_in(is_kept))}
 
     def condense(self) -> None:
-        """Join the counts whose exact times no longer matter, and forget those of yesterday."""
+        """Join the counts whose exact times no longer matter, and forget those older than a day."""
         latest = self.until
         if latest - self.condensed_at < CONDENSE_SECONDS:
             return

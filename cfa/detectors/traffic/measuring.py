@@ -3,6 +3,9 @@
 A count's failures are spread evenly over its time, unless another source knows better. Suppose that half of a minute's
 requests have failed, and all checks were down for its first 30 s. The failures are then dated to those 30 s. Spread over
 the minute, they would add 15 s beside the outage of the checks.
+
+A *stretch* is a time with its failed share, and its ``seconds`` are its downtime: its length times that share. The
+*ledger* is the collector's database, which keeps the counts in fixed intervals.
 """
 
 from collections.abc import Sequence
@@ -24,7 +27,10 @@ MIN_REQUESTS_FOR_SHARE = 5
 NEARLY_ALL = 0.9
 SUDDEN_CHANGE = 0.3
 SUDDEN_EVIDENCE = 5.0
-"""Small counts differ that much by chance. Steps between them would be too short to give a tenant's share."""
+"""A jump of the share by ``SUDDEN_CHANGE`` also needs this log likelihood ratio, as small counts jump by chance.
+
+Each jump begins a step, and very short steps have too few requests to give a tenant's share.
+"""
 MIN_REQUESTS_THROUGHOUT = 10
 """If a count has this many requests and no success, no part of its time was healthy."""
 
@@ -35,7 +41,7 @@ class KnownTimes(NamedTuple):
     totally_down: Sequence[Span] = ()
     """The times in which all checks were down everywhere."""
     by_quicker_source: Sequence[Stretch] = ()
-    """Their shares are those of all requests."""
+    """The downtime found by a source that is sampled more often, as shares of all of the service's requests."""
 
     @property
     def edges(self) -> set[float]:
@@ -44,7 +50,11 @@ class KnownTimes(NamedTuple):
         return {at for span in spans for at in span}
 
     def date(self, covered: Span, share_of_all: float) -> list[Stretch]:
-        """Return the times from which a count's failures are taken to be. The shares are only weights."""
+        """Return the times within ``covered`` in which a count's failures are taken to have happened.
+
+        ``share_of_all`` is the fraction of that time that was lost. The shares in the result are only weights, by which
+        the failures are divided among the stretches.
+        """
         since, until = covered
         downtime_seconds = (until - since) * share_of_all
         down = clip(self.totally_down, since, until)
@@ -53,7 +63,7 @@ class KnownTimes(NamedTuple):
         if down and not have_checks_missed_some:
             return [Stretch(*span) for span in down]
 
-        # Spread over the whole count, a failure that a quicker source has timed would be charged beside itself.
+        # Use the quicker source's times if it saw the same fault. Failures outside them would add downtime twice.
         seen = stretches_between(self.by_quicker_source, since, until)
         seen_seconds = sum(stretch.seconds for stretch in seen)
         is_same_fault = downtime_seconds / SAME_FAULT_FACTOR <= seen_seconds <= downtime_seconds * SAME_FAULT_FACTOR
@@ -65,7 +75,10 @@ class KnownTimes(NamedTuple):
 
 
 def sudden_changes(counts: CountTable) -> list[float]:
-    """Return the moments at which the failed share jumps. In a step across one, retries would outweigh healthy time."""
+    """Return the moments at which the failed share jumps.
+
+    A step must end there. Otherwise the many retries of its failing time would outweigh its healthy time.
+    """
     has_enough = counts.requests >= MIN_REQUESTS_FOR_SHARE
     requests = counts.requests[has_enough]
     shares = counts.failed[has_enough] / requests
@@ -104,6 +117,7 @@ def _shares_of_time(counts: CountTable, all_requests: Array) -> Array:
     shares: Array = counts.failed / np.maximum(1.0, all_requests)
     is_total = (counts.failed == all_requests) & (all_requests >= MIN_REQUESTS_THROUGHOUT)
     if is_total.any():
+        # The counts without any success show how many requests fail in a second of downtime, retries included.
         failed_per_second = counts.failed / (counts.until - counts.since)
         shares = np.minimum(shares, failed_per_second / failed_per_second[is_total].min())
     return shares
@@ -130,7 +144,7 @@ class Steps:
         for row in np.flatnonzero(counts.failed).tolist():
             since, until, requests, failed = (float(values[row]) for values in counts)
             (covered,) = clip([failing], since, until)
-            # A tenant may have been down for long when the checks begin to fail too.
+            # A count without any success keeps its whole time: a tenant may have been down before the checks were.
             has_failed_throughout = failed == requests >= MIN_REQUESTS_THROUGHOUT and until - since <= GAP_SECONDS
             times = [Stretch(*covered)] if has_failed_throughout else known.date(covered, shares_of_time[row])
             self._of_failures[:, row] = self._fractions(times)
@@ -151,7 +165,11 @@ class Steps:
     def stretches(
         self, requests: Array, failed: Array, previous_share: float, of_service: Sequence[Stretch] = ()
     ) -> list[Stretch]:
-        """Return a stretch for each step. One without requests keeps the previous share, up to that ``of_service``."""
+        """Return a stretch for each step. A step without requests keeps the share of the one before.
+
+        For a part, ``of_service`` may give the whole service's stretches. An idle part is then no worse than the
+        service, and is down whenever the service is totally down.
+        """
         # "sc,c" multiplies the (step, count) matrix of fractions by the counts, which gives a sum for each step.
         requests_by_step = np.einsum("sc,c", self._of_requests, requests).tolist()
         failed_by_step = np.einsum("sc,c", self._of_failures, failed).tolist()

@@ -23,7 +23,10 @@ _KEPT_OF_SOURCE = ("counts", "hosts", "part_label", "split_at", "overflowed_at")
 
 
 def upgrade_service(service: Stored, main: Collection[tuple[str, str]], allowed: float) -> Stored:
-    """Convert one service. ``main`` has the source and the subject of the failures that its alert was about."""
+    """Convert one service. ``main`` has the source and the subject of the failures that its alert was about.
+
+    ``allowed`` is the share of requests that the service's objective allows to fail.
+    """
     is_lone_client = service["lone_client"]["name"] is not None
     limit = float(serious_share(allowed, WINDOWS[SHORTEST].seconds))
     sources = {}
@@ -35,9 +38,10 @@ def upgrade_service(service: Stored, main: Collection[tuple[str, str]], allowed:
             if (name, subject) not in main or row[_FAILURE] is None:
                 continue
             failure = _failure(row, limit, source["latest_sample_seconds"])
+            # A single failing client only ever gets a ticket, so that ticket is not about standing errors.
             is_standing = _severity(subject, source) == "ticket" and not is_lone_client
             if is_standing:
-                failure.limit = min(failure.limit, 2 * allowed)  # so it recovers only within the objective
+                failure.limit = min(failure.limit, 2 * allowed)  # half of the limit counts as healthy
             failure.is_due = _severity(subject, source) != "watch"
             failures = subjects.standing if is_standing else subjects.failures
             failures[subject] = failure
@@ -66,7 +70,7 @@ def _failure(row: list[Any], limit: float, sample_seconds: float) -> Failure:
     counted = msgspec.convert(stored["counted"], Tally)
     return Failure(
         found_at=stored["found_at"],
-        # It may be milder than anything that fails today, and must not count as healthy for that.
+        # An old failure may lie below today's limit. The limit is then lowered, or it would count as healthy.
         limit=min(limit, counted.share),
         sample_seconds=sample_seconds,
         counted=counted,
@@ -79,6 +83,7 @@ def _failure(row: list[Any], limit: float, sample_seconds: float) -> Failure:
 
 
 def _without_parts(places: Stored) -> Stored:
+    """Remove the breakdown by part from the stored ``Places``, which now has only zones, versions and hosts."""
     for _at, requests, failures, _failing in (*places["ticks"], places["arriving"]):
         requests.pop("part", None)
         failures.pop("part", None)
@@ -86,7 +91,7 @@ def _without_parts(places: Stored) -> Stored:
 
 
 def _recording(service: Stored) -> Stored:
-    """Note how far the open outages are on record. Those rows stay, and the failures that go on get new ones."""
+    """Mark the open outages that are on record as ended, so that a failure which goes on is not charged twice."""
     recording = Recording()
     for name, source in service["sources"].items():
         outage = source["outage"]

@@ -14,7 +14,7 @@ PartFault = Literal["failing", "degraded", "unknown"]
 """``failing`` deserves a page, or is down. ``degraded`` is milder, has only just begun, or is not proven for this part."""
 MIN_FAILURES_IN_A_ROW = 2
 DEAD_SECONDS = 900.0
-"""A part whose last ten requests have failed is taken to be down for this long."""
+"""A part that keeps failing is taken to be down for this long after its latest failed request."""
 
 
 def fault_of(traffic: ServiceTraffic, part: str, now: float) -> PartFault | None:
@@ -22,6 +22,7 @@ def fault_of(traffic: ServiceTraffic, part: str, now: float) -> PartFault | None
     counting = [source for source in traffic.sources.values() if part in source.subjects.history.columns]
     faults = {_own_fault(source, part, now) for source in counting}
     if "failing" in faults:
+        # If only a single client fails, the part still works for everybody else.
         return "degraded" if traffic.lone_client.name else "failing"
     if "degraded" in faults or _may_share_general_failure(traffic, part):
         return "degraded"
@@ -29,6 +30,7 @@ def fault_of(traffic: ServiceTraffic, part: str, now: float) -> PartFault | None
 
 
 def _own_fault(source: SourceTraffic, part: str, now: float) -> PartFault | None:
+    """Judge a part by one source: by its open or suspected failure, its standing errors, or its latest requests."""
     subjects = source.subjects
     whole = subjects.failures.get(WHOLE)
     failure = subjects.failures.get(part) or subjects.suspects.get(part)
@@ -45,15 +47,17 @@ def _own_fault(source: SourceTraffic, part: str, now: float) -> PartFault | None
 
 def _fault_by_latest_requests(source: SourceTraffic, part: str, now: float) -> PartFault | None:
     """Judge a part that has had only failures of late. With few requests, it takes minutes to meet the paging rule."""
+    # A run is the part's failed requests in a row. ``in_outages`` counts those of failures that have ended.
     run = source.subjects.runs.by_part.get(part)
     if run is None:
         return None
+    # While the whole is only suspected, the run may be a blip, unless the part is muted or always fails (``aside``).
     has_just_begun = WHOLE in source.subjects.suspects and part not in source.aside
     if run.is_dead and now - run.at <= DEAD_SECONDS and not has_just_begun:
         return "failing"
     if run.count - run.in_outages >= MIN_FAILURES_IN_A_ROW and now - run.at <= VANISHED_SECONDS:
         return "degraded"
-    # It has given up, so nothing shows a recovery.
+    # The part's requests have stopped after many failures, so nothing shows whether it has recovered.
     return "unknown" if run.count >= DEAD_FAILURES else None
 
 
@@ -70,6 +74,7 @@ def _may_share_general_failure(traffic: ServiceTraffic, part: str) -> bool:
         return False
     for name, source in traffic.sources.items():
         whole = source.subjects.failures.get(WHOLE)
+        # An echo looks general to this source, but the other source has traced it to a few parts.
         is_general = whole is not None and whole.is_due and not traffic.echoes.get(name)
         if whole and is_general and _goes_on(source, whole) and part not in whole.spared:
             return True

@@ -26,7 +26,7 @@ from fivenines_core.wire.totals import Totals
 from fivenines_core.wire.traffic import TrafficSource
 
 MIN_OUTAGE_SHARE = 0.03
-"""Older releases recorded even the errors that are always there as an outage. Milder ones are taken for those."""
+"""A recorded outage below this share counts as ordinary time. Older releases recorded even the usual errors."""
 _SOURCES: dict[Vantage, TrafficSource] = {Vantage.SERVER: "servers", Vantage.CUSTOMER: "clients"}
 _ByPart = dict[str, tuple[int, int]]
 """Each part's requests, and those of them that failed."""
@@ -40,7 +40,7 @@ class PastCounts:
         self._sources: dict[str, dict[TrafficSource, _HalfHours]] = {name: defaultdict(_HalfHours) for name in services}
 
     def needs(self, totals: Totals) -> bool:
-        """Return whether totals have requests of a part that lacks some of its half hours."""
+        """Return whether ``totals`` have requests of a part for which too few half hours have been added so far."""
         by_source = self._by_source(totals)
         return any(self._sources[service][source].lacks_any(parts) for (service, source), parts in by_source.items())
 
@@ -79,7 +79,7 @@ class _HalfHours:
         self._columns: dict[str, int] = {}
         self._half_hour_counts: dict[str, int] = defaultdict(int)
         self._rows: dict[int, tuple[Array, Array]] = {}
-        """By the start of the half hour, the columns that had requests, and their two counts."""
+        """By the start of the half hour, the columns that had requests, and their requests and failures."""
 
     def lacks_any(self, parts: Iterable[str]) -> bool:
         return any(self._half_hour_counts[part] < KEPT_HALF_HOURS for part in parts)
@@ -96,12 +96,13 @@ class _HalfHours:
         sums = self._sums(starts)
         shares = sums.share
         is_ordinary = (sums.requests > 0) & ~_in_outages(np.array(starts), self._columns, outages)
-        # A route that has never worked had an outage whenever somebody asked for it, and "recovered" when they left.
+        # All requests of a route that has never worked lie in outages, so its share is learnt from those too.
         is_learnt = np.where(_has_always_failed(sums), sums.requests > 0, is_ordinary)
 
         usual = UsualShares()
         for part, column in self._columns.items():
             usual.learn(part, shares[is_learnt[:, column], column].tolist())
+        # The failures of parts that usually fail are left out of the whole, or they would raise its limit for paging.
         is_broken = np.array([usual.of(part) >= BROKEN_SHARE for part in self._columns], bool)
         whole = Sums(sums.requests.sum(axis=1), sums.failed.sum(axis=1, where=is_ordinary & ~is_broken))
         usual.learn(WHOLE, whole.share[is_ordinary.any(axis=1)].tolist())
@@ -116,6 +117,8 @@ class _HalfHours:
 
 
 def _in_outages(starts: Array, columns: Mapping[str, int], outages: Sequence[RecordedOutage]) -> Array:
+    """Return for each half hour and part whether an outage of that part, or of the whole service, overlaps it."""
+
     def touched_by(stretches: Sequence[Stretch]) -> Array:
         stretches = [stretch for stretch in stretches if stretch.share >= MIN_OUTAGE_SHARE]
         if not stretches:
@@ -132,7 +135,10 @@ def _in_outages(starts: Array, columns: Mapping[str, int], outages: Sequence[Rec
 
 
 def _has_always_failed(sums: Sums) -> Array:
-    """Return the columns of the parts that have never worked. One that was seen only in a general outage may work."""
+    """Return a mask of the parts that have never worked.
+
+    Such a part must have failed at least once while others worked. Failing in a general outage proves nothing.
+    """
     is_dead = sums.share >= DEAD_SHARE
     of_others = Sums(sums.requests.sum(axis=1, where=~is_dead), sums.failed.sum(axis=1, where=~is_dead))
     did_others_work = (of_others.requests > 0) & (of_others.share < NEVER_USUAL_SHARE)

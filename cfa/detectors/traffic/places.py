@@ -16,7 +16,7 @@ from fivenines_core.wire.marks import NEVER, Timestamp
 Dimension = Literal["zone", "version", "host"]
 
 NEGLIGIBLE = 0.1
-"""Next to a number of failures, one that is smaller by this factor does not matter."""
+"""A number of failures is negligible beside another if it is at most this fraction of it."""
 KEPT_TICKS = 6
 FORGET_SECONDS = 600.0
 MIN_MISSING_FAILURES = 10
@@ -32,7 +32,7 @@ class _Counts(NamedTuple):
 
 
 class _Breakdown(msgspec.Struct, array_like=True):
-    """The requests and the failures up to the tick ``at``, by dimension and place."""
+    """The requests and the failures that arrived for the tick ``at``, by dimension and place."""
 
     at: Timestamp = NEVER
     requests: dict[Dimension, dict[str, int]] = {}
@@ -47,12 +47,12 @@ class _Breakdown(msgspec.Struct, array_like=True):
 
 
 class Places(msgspec.Struct):
-    """The latest ticks with failures. Each includes the healthy ticks next to it."""
+    """The latest ticks with failures. Each also holds the requests of nearby healthy ticks, for comparison."""
 
     ticks: list[_Breakdown] = []
     arriving: _Breakdown = msgspec.field(default_factory=_Breakdown)
     failing_hosts: list[str] = []
-    """The hosts that have counted a part of the failures that matters."""
+    """The hosts whose failures are not negligible beside those of the worst host."""
 
     def add(self, places: Mapping[Dimension, str], count: Tally) -> None:
         """Add a count. ``places`` has its place in each dimension."""
@@ -66,7 +66,7 @@ class Places(msgspec.Struct):
             _increase(arriving.failures.setdefault(dimension, {}), place, count.bad)
 
     def tick_without_failure(self, sample_seconds: float, now: float) -> None:
-        """End a tick in which the source has no failure. Its failed requests may turn out to be the start of one."""
+        """End a tick in which no subject is failing. Failed requests are kept, as they may begin a failure."""
         # Hosts are sampled in turn, so the ticks after a failing host's count show whether the others work.
         if not self.arriving.failures and self.ticks and now - self.ticks[-1].at < sample_seconds:
             self.ticks[-1].add_requests(self.arriving)
@@ -74,7 +74,10 @@ class Places(msgspec.Struct):
         self.failing_hosts = []
 
     def tick_with_failure(self, failing_since: float, in_service: Collection[str], now: float) -> None:
-        """End a tick that has begun or continued a failure."""
+        """End a tick that has begun or continued a failure.
+
+        ``in_service`` holds the hosts that have not been forgotten for being silent.
+        """
         self._end_tick(failing_since, now)
         self._follow_hosts(in_service)
 

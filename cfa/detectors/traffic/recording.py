@@ -2,6 +2,10 @@
 
 ``source_outages`` decides which failed requests belong to which ``outage``. That turns them into downtime by
 ``measuring``, and keeps it in a ``meter`` for the service and one for each part.
+
+An outage is *due* once it deserves a page or a ticket, and is then stored at each tick. A *notable* one is stored at
+its end even without that, and any other is dropped. Its ``cost`` is its downtime so far, of which the ``settled``
+portion is final. A *lone client* is one that fails while the others work.
 """
 
 from collections.abc import Collection, Iterator, Mapping, Sequence
@@ -39,7 +43,10 @@ class Recording(msgspec.Struct):
     def measure(
         self, service: str, sources: Sources, lone_client: LoneClient, totally_down: Sequence[Span], now: float
     ) -> None:
-        """Bring the outages up to date. The quicker source comes first, as it dates the counts of the other."""
+        """Bring the outages up to date. ``totally_down`` has the times in which all checks were down.
+
+        The source that is sampled more often comes first, because its times are used to date the other's failures.
+        """
         for name, source in sorted(sources.items(), key=lambda item: item[1].sample_seconds):
             if not source.has_failures:
                 continue
@@ -55,6 +62,7 @@ class Recording(msgspec.Struct):
 
             edges = {at for outage in outages.open.values() for at in outage.failing}
             for outage in outages.open.values():
+                # A change of the ``part`` setting discards the counts, so they could not be measured again.
                 if now - source.split_at <= RELABEL_SECONDS:
                     outage.settle()
                 if outage.settled.until < outage.until:
@@ -66,7 +74,7 @@ class Recording(msgspec.Struct):
         """Keep a single outage without downtime, however many parts the client calls."""
         for subject, outage in list(outages.open.items()):
             if not outage.is_lone_client:
-                outage.is_notable = False  # unless it was due, it was this client's all along
+                outage.is_notable = False  # it was only this client's, so it is dropped unless it was due
                 self._close(outages, subject)
         outage = outages.follow(service, WHOLE, list(clients.failures.values()), clients, now)
         outage.is_lone_client = True
@@ -88,6 +96,7 @@ class Recording(msgspec.Struct):
             heirs = new if subject == WHOLE else assigned.get(WHOLE, ())
             outage = outages.open[subject]
             if any(heir.counted.since < outage.until for heir in heirs):
+                # The outage that takes over will measure the unsettled time, which must not be charged twice.
                 outage.cost = outage.settled
             self._close(outages, subject)
 
@@ -103,6 +112,7 @@ class Recording(msgspec.Struct):
     def _known_times(
         self, outage: TrafficOutage, sources: Sources, totally_down: Sequence[Span], now: float
     ) -> KnownTimes:
+        """Return an outage's times according to the checks, and to a source that is sampled at least twice as often."""
         source = sources[outage.source]
         if outage.subject != WHOLE:
             # Checks that go down say nothing about a part that was failing already.
@@ -115,7 +125,7 @@ class Recording(msgspec.Struct):
         return KnownTimes(totally_down)
 
     def note_zone(self, zone: str | None) -> None:
-        """Note where the failures are, from when the counts can show that until they recover."""
+        """Note the zone of the failures on each reported outage that has lasted a tick. None means no single zone."""
         for outage in self._open_outages():
             is_reported = outage.is_due or outage.incident
             if is_reported and outage.is_ongoing and outage.until - outage.since >= TICK_SECONDS:
@@ -143,6 +153,7 @@ class Recording(msgspec.Struct):
         whole = outages.open.get(WHOLE)
         if whole is None:
             return
+        # The crowd is the failing parts that are too many for an outage each, and share that of the whole.
         crowd_size = len(source.subjects.failures.keys() - outages.open.keys())
         if crowd_size < outages.crowd_size:
             whole.settle()  # the history has forgotten the failed requests of those that have recovered
@@ -168,7 +179,7 @@ class Recording(msgspec.Struct):
         return tuple(stretches)
 
     def downtime_of(self, part: str, sources: Sources, counting: Collection[str]) -> tuple[Stretch, ...]:
-        """Return the same for one part."""
+        """Return one part's downtime in the open outages, by each source that is ``counting`` for uptime."""
         stretches: list[Stretch] = []
         for outage in self._open_outages():
             if outage.source not in counting or outage.is_lone_client:
@@ -182,7 +193,10 @@ class Recording(msgspec.Struct):
 
 
 def _may_cost_every_part(outage: TrafficOutage, sources: Sources) -> bool:
-    """Return whether it is a balancer's. No tenant's counts have those failures, so even a blip needs a record."""
+    """Return whether a source without parts, such as a balancer, saw an outage of a service that has parts.
+
+    No tenant's counts have those failures, so even an outage of a few seconds needs a record.
+    """
     seconds = sum(stretch.seconds for stretch in outage.cost.overall.stretches)
     return not outage.knows_parts and seconds >= MIN_BALANCER_BLIP_SECONDS and any(map(knows_parts, sources.values()))
 

@@ -29,7 +29,10 @@ from fivenines_core.wire.traffic import UNSPLIT
 
 MIN_FAILURES_TO_OUTLAST = 2
 OUTLASTING_EVIDENCE = 3.0
-"""It takes little for a part to outlast a failure of the whole, because a false all-clear is worse than a late one."""
+"""The log likelihood ratio needed to say that a part still fails after the whole has recovered.
+
+It is low, because a false all-clear is worse than a late one.
+"""
 
 
 class Tick(NamedTuple):
@@ -43,7 +46,10 @@ class Tick(NamedTuple):
 
 
 class _Candidate(NamedTuple):
-    """A subject that meets the rule or is suspected. ``is_met`` and ``limits`` have a value for each window."""
+    """A subject that meets the rule or is suspected. ``is_met`` and ``limits`` have a value for each window.
+
+    A part ``stands_out`` if it fails by itself rather than like the others, and ``of_others`` is then their share.
+    """
 
     subject: str
     is_met: Array
@@ -98,6 +104,7 @@ class Search:
         table = self._tick.table
         has_enough = table.between(self._end - WINDOWS[HOUR].seconds, inf).failed >= LEAST_FAILURES
         has_just_failed = table.between(self._end - WINDOWS[SHORTEST].seconds, inf).failed > 0
+        # ``UNSPLIT`` is the only part of a service that is not divided, and is judged as the whole.
         is_tested = has_enough & has_just_failed & ~self._history.mask([*self._subjects.failures, UNSPLIT])
         if not is_tested.any():
             return []
@@ -116,9 +123,11 @@ class Search:
         compared = Candidates(self._tick.table, columns, self._in_whole)
         stands_out, of_others = compared.compare(since, self._end)
         of_others[~stands_out] = 0.0
+        # A muted part always gets its own failure, so that its mute can apply to it.
         stands_out |= self._history.mask(self._subjects.muted)[columns]
         if whole := self._subjects.failures.get(WHOLE):
-            # If four shards of five are down, the fifth is no worse than they are when it follows. But it had worked.
+            # A part that worked during the whole's failure, and fails only now, stands out too. If four shards of five
+            # are down and the fifth follows, that is news, although it is no worse than they are.
             _, began_by = whole.counted.first_failing
             has_shared_it = self._history.mask(whole.parts)[columns]
             stands_out |= compared.were_spared(began_by + WINDOWS[SHORTEST].seconds, since) & ~has_shared_it
@@ -132,7 +141,10 @@ class Search:
         self._open(_candidate(WHOLE, verdicts, 0))
 
     def _is_ahead_of_whole(self, candidate: _Candidate) -> bool:
-        """Return whether a part fills the hour's window only by chance before the whole, which is about to."""
+        """Return whether a part meets the rule only in the hour's window, and the whole is about to meet it too.
+
+        The part is then first only by chance, and gets no failure of its own.
+        """
         if candidate.is_met[:HOUR].any():
             return False
         counts = self._counts_of(WHOLE)
@@ -153,6 +165,7 @@ class Search:
                 self._subjects.suspects[candidate.subject] = suspect
 
     def _dated(self, candidate: _Candidate, window: int) -> Failure:
+        """Return a new failure with its start and totals. It has ``failed_at`` only if the new counts fail too."""
         tick = self._tick
         limit = float(candidate.limits[window])
         usual_share = float(np.nan_to_num(self._subjects.usual_share(candidate.subject)))
@@ -164,10 +177,10 @@ class Search:
         return failure
 
     def _earliest_start(self, window: int) -> float:
-        """Return how old a new failure can be. It is not much more than a window older than the counts that show it."""
+        """Return the earliest start of a new failure: about one window before the counts that have not been judged."""
         tick = self._tick
         judged_until = min(self._end - TICK_SECONDS, tick.arrived.since.min())
-        # A count across a gap may not have proved anything by itself, until these have followed it.
+        # A recent count that spans missed samples is included, since it may prove a failure only with the new ones.
         is_recent = tick.table.until >= judged_until - TICK_SECONDS
         is_across_gap = tick.table.until - tick.table.since > GAP_SECONDS
         judged_until = tick.table.since[is_recent & is_across_gap].min(initial=judged_until)
@@ -183,14 +196,18 @@ class Search:
     # --- Parts that leave a failure of the whole ---
 
     def _split_off_parts(self, whole: Failure) -> None:
-        """Give a failure of their own to the parts that have been muted, explain that of the whole, or have not recovered with it."""
+        """Give some parts a failure of their own, apart from that of the whole.
+
+        These are the parts that have been muted, that account for the whole's failure, or that have not recovered with
+        it.
+        """
         table = self._tick.table
         mask = self._history.mask
         throughout = table.between(whole.counted.since, inf)
         has_failed = (throughout.failed >= MISSING_TO_END) & (throughout.share > whole.healthy_share)
         is_leaving = mask(self._subjects.muted) & has_failed
 
-        # Two small tenants may be enough for the service before either has enough failed requests by itself.
+        # Two small tenants may make the whole meet the rule while each is still only a suspect.
         is_suspected = mask(self._subjects.suspects)
         if is_suspected.any() and not _is_failure(table.together(self._in_whole & ~is_suspected), whole):
             is_leaving |= is_suspected
@@ -207,13 +224,17 @@ class Search:
         own = self._tick.table.between(whole.counted.until, inf)
         others = Sums(*(np.maximum(0, by_part[self._in_whole].sum() - by_part) for by_part in own))
         evidence = evidence_of_difference(own.share, own.requests, others.share, others.requests)
+        # The more parts there are, the more evidence is needed, because one of many may look bad by chance.
         is_beyond_chance = evidence >= OUTLASTING_EVIDENCE + log(max(1, len(whole.parts)))
         is_unhealthy = own.share > WINDOWS[SHORTEST].least_part_share / 2
         have_failed: Array = is_unhealthy & is_beyond_chance & (own.failed >= MIN_FAILURES_TO_OUTLAST)
         return have_failed
 
     def _have_given_up(self, whole: Failure) -> Array:
-        """Return the columns of the parts that have stopped making requests, if the whole only looks healthy for that."""
+        """Return a mask of the failing parts whose requests have stopped, if they had most of the whole's failures.
+
+        The whole then looks healthy only because they are silent.
+        """
         counted = whole.counted
         during = self._tick.table.between(counted.since, counted.until)
         afterwards = self._tick.table.between(counted.until, inf)
@@ -225,6 +246,7 @@ class Search:
     def _split_off(self, part: str, whole: Failure) -> None:
         counts = self._counts_of(part)
         limits = self._rule.judge_parts(counts.as_column(), np.array([self._subjects.usual_share(part)])).limit
+        # The limit is at most the part's own share, or its new failure could count as healthy at once.
         limit = min(limits[SHORTEST, 0], counts.between(whole.counted.since, inf).share)
         failure = msgspec.structs.replace(
             whole, limit=float(limit), statuses=dict(whole.statuses), parts=set(), spared=set()
@@ -269,7 +291,7 @@ def _is_failure(counts: CountTable, whole: Failure) -> bool:
 
 
 def _recount(failure: Failure, counts: list[Tally]) -> None:
-    """Follow a failure anew through other counts, from the first of them that is about as bad as they are together."""
+    """Recompute a failure from ``counts``, beginning with the first that has at least half of their overall share."""
     share = total(counts).share
     first = next(index for index, count in enumerate(counts) if count.share >= share / 2)
     failure.counted = counts[first]

@@ -34,7 +34,11 @@ MIN_ALLOWED = 1e-9
 
 
 class ServiceTraffic(msgspec.Struct):
-    """The sources of one service, and its own probes by route."""
+    """The sources of one service, and what is known across them.
+
+    ``probes`` has the canaries' requests by route, which are subtracted from the servers' counts. ``lone_client`` names
+    a client that fails while the others work, which is only worth a ticket.
+    """
 
     sources: dict[TrafficSource, SourceTraffic] = {}
     probes: dict[str, OwnProbes] = {}
@@ -46,7 +50,7 @@ class ServiceTraffic(msgspec.Struct):
     dark_at: Timestamp = NEVER
     """The latest tick in which all checks were down and no request succeeded."""
     has_read_ledger: bool = False
-    """True once its subjects have got the usual shares that the ledger had for them."""
+    """True once its subjects' usual shares of failed requests have been read from the collector's database."""
 
     @property
     def has_failures(self) -> bool:
@@ -60,7 +64,7 @@ class ServiceTraffic(msgspec.Struct):
         return self.sources[name]
 
     def record_probes(self, route: str, at: float, good: int, bad: int) -> None:
-        """Note our own probes. Servers that do not count by route, but by tenant, have them among the other requests."""
+        """Note the canaries' probes of a route. If the servers do not count that route, they belong to ``OTHER``."""
         servers = self.sources.get("servers")
         is_a_part = route == UNSPLIT or (servers is not None and route in servers.subjects.history.columns)
         self.probes.setdefault(route if is_a_part else OTHER, OwnProbes()).add(at, good, bad)
@@ -90,7 +94,7 @@ class ServiceTraffic(msgspec.Struct):
     # --- The report to the alert ---
 
     def report(self, service: MonitoredService, now: float) -> TrafficReport:
-        """Describe the open failures, of which there must be one. Those that are over have their ``end_reason``."""
+        """Describe the open failures, of which there must be at least one. Ended ones have an ``end_reason``."""
         tables = {name: source.subjects.history.table() for name, source in self.sources.items() if source.has_failures}
         failures = [each for name, table in tables.items() for each in self._failures_of(name, table, service, now)]
         description = describe(failures, self.sources, tables, self.lone_client.name)
@@ -155,6 +159,7 @@ class ServiceTraffic(msgspec.Struct):
         return "ticket" if self.lone_client.name else "page"
 
     def _follow_echo(self, name: TrafficSource, level: Level) -> tuple[str, ...]:
+        """Update ``echoes``, and return the other source's parts that explain this source's failure of the whole."""
         for other in self.sources.keys() - {name}:
             if echo := follow_echo(self.echoes.pop(name, None), self.sources[name], level, self.sources[other]):
                 self.echoes[name] = echo
@@ -205,11 +210,12 @@ def _tick_source(source: SourceTraffic, policy: Policy, known: KnownOfService, n
     suspect = subjects.suspects.get(WHOLE)
     source.tick(policy, now)
 
-    # An outage of the checks may be too short for the paging rule. Its failed requests are no standing errors.
+    # The whole was suspected while the checks were down, but recovered before it met the paging rule. Forget those
+    # failed requests, or they would later open a ticket for standing errors.
     if suspect and WHOLE not in source.failures and clip(known.totally_down, suspect.traced_to, suspect.counted.until):
         suspect.traced_to = min(suspect.traced_to, *(since for since, _ in known.totally_down))
         subjects.forget_failed_requests({WHOLE: suspect})
     for subject, failure in subjects.failures.items():
-        # The alert hears of a failure only after the tick in which it is found.
+        # The alert has not heard of a failure that was found in this tick, so its acknowledgement cannot cover that.
         if failure.is_due and failure.found_at < now and subject not in subjects.muted:
             failure.follow_acknowledgement(now, is_acknowledged=known.is_acknowledged)

@@ -32,6 +32,7 @@ MAX_SAMPLE_SECONDS = 60.0
 """A count that covers more than this follows a gap. It does not show how often the counter is read."""
 KEPT_SAMPLE_LENGTHS = 9
 SPARED_SECONDS = 60.0
+"""During a failure of the whole, a part is judged to be spared by its counts of this many latest seconds."""
 MAX_BACKGROUND_SHARE = 0.005
 
 
@@ -46,9 +47,9 @@ class SourceTraffic(msgspec.Struct, kw_only=True):
     statuses: dict[str, dict[str, int]] = {}
     """The failed requests since the last tick, by status and part."""
     aside: set[str] = set()
-    """The parts whose failed requests say nothing about a zone or a client, because they are muted or always there."""
+    """The parts that are muted or always fail. They are left out of the search for a failing zone or client."""
     sample_lengths: list[float] = []
-    """The longest count of each of the latest ticks."""
+    """For each of the latest ticks, the seconds that its longest count covers."""
     requested_at: Timestamp = NEVER
     succeeded_at: Timestamp = NEVER
     """The latest ticks with any request, and with a good one."""
@@ -75,7 +76,10 @@ class SourceTraffic(msgspec.Struct, kw_only=True):
 
     @property
     def healthy_share(self) -> float:
-        """The share up to which a place counts as healthy beside the ``failures``. Only the whole has one for all parts."""
+        """The failed share up to which a zone, version or host counts as healthy.
+
+        Their counts mix all parts, so the threshold of a single failing part would not fit, and a fixed one is used.
+        """
         whole = self.failures.get(WHOLE)
         return whole.healthy_share if whole else MAX_BACKGROUND_SHARE
 
@@ -100,7 +104,10 @@ class SourceTraffic(msgspec.Struct, kw_only=True):
         return not self.has_failures and self._idle_seconds(self.requested_at, now) > TICK_SECONDS + self.sample_seconds
 
     def follow_label(self, label: str, policy: Policy, now: float) -> None:
-        """Note the ``part`` setting. After a change, the whole goes on with the worst failure of the former parts."""
+        """Note the ``part`` setting, the label that divides the service into parts.
+
+        A change discards the former parts. The worst of their failures then continues as a failure of the whole.
+        """
         if self.part_label not in (None, label):
             self.split_at = now
         self.part_label = label
@@ -109,6 +116,7 @@ class SourceTraffic(msgspec.Struct, kw_only=True):
         subjects = self.subjects
         if subjects.failures and WHOLE not in subjects.failures:
             worst = max(subjects.failures.values(), key=lambda failure: failure.counted.bad)
+            # Restate it as a share of all requests. If that is below the limit, it can no longer be followed.
             everything = subjects.history.table().together().between(worst.counted.since, worst.counted.until)
             good = max(worst.counted.good, round(everything.requests) - worst.counted.bad)
             worst.counted = msgspec.structs.replace(worst.counted, good=good)
@@ -172,6 +180,7 @@ class SourceTraffic(msgspec.Struct, kw_only=True):
         self.statuses = {}
 
     def _may_fail(self, arrived: CountTable) -> bool:
+        """Return whether enough requests have failed for a search to find anything. Healthy ticks skip the search."""
         history = self.subjects.history
         return (
             bool(arrived.failed.any()) and history.failed_since(history.until - WINDOWS[HOUR].seconds) >= LEAST_FAILURES
@@ -216,6 +225,7 @@ class SourceTraffic(msgspec.Struct, kw_only=True):
         return any(self.hosts.is_missing_after(host, last_failing) for host in self.places.failing_hosts)
 
     def _lost_instance_at(self, failure: Failure) -> float:
+        """Return when Prometheus lost an instance that may have had the latest failed requests, or ``NEVER``."""
         return self.hosts.lost_instance_at(failure.counted.last_failing, self.sample_seconds)
 
     def end_reasons(self, now: float) -> dict[str, str]:
@@ -267,7 +277,7 @@ class SourceTraffic(msgspec.Struct, kw_only=True):
 
 
 def _seem_well(table: CountTable, whole: Failure) -> Array:
-    """Return the columns of the parts that would have had more failures of late, if they shared that of the whole."""
+    """Return a mask of the parts that have lately had too few failed requests to share the failure of the whole."""
     sums = table.between(max(whole.counted.since, table.until[-1] - SPARED_SECONDS), inf)
     expected = sums.requests * whole.recent_share
     seem_well: Array = (sums.share <= whole.healthy_share) & (expected - sums.failed >= MISSING_TO_SEEM_WELL)

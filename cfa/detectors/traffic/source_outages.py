@@ -2,6 +2,9 @@
 
 A part's outage has that part's failed requests. The outage of the whole has all others of its time, and *names* the
 parts with the most. If more parts fail by themselves than can have an outage each, it takes in that *crowd* as well.
+
+To name a part is to record its own downtime too. An outage's *settled* time is final, and the rest is measured again at
+each tick.
 """
 
 from collections.abc import Sequence
@@ -26,10 +29,13 @@ MAX_PART_OUTAGES = 32
 MAX_NAMED_PARTS = 256
 MIN_FAILURES_TO_NAME = 3
 REACH_SECONDS = 3_900.0
-"""Older counts are too coarse to measure, and their failed requests are left to the ledger."""
+"""An outage is dated back at most this far. Older counts are too coarse, and stay scattered failures in no outage."""
 RETRY_FACTOR = 1.5
 MIN_RETRIED_SECONDS = 3.0
-"""A blip is recorded if the requests rose by that factor, and would cost so much too much as scattered failures."""
+"""A blip is recorded if retries raised the requests by ``RETRY_FACTOR``, and would overstate it by this much.
+
+Without a record, each retry would count as a failed request of its own.
+"""
 
 
 class EndedOutage(NamedTuple):
@@ -54,6 +60,7 @@ class SourceOutages(msgspec.Struct):
     def assign(self, subjects: Subjects, table: CountTable) -> dict[str, list[Failure]]:
         """Return the subjects that are to have an outage, each with the failures that it is about."""
         of_parts = {part: failure for part, failure in subjects.failures.items() if part != WHOLE}
+        # While there is a crowd, further parts join it. Those that have an outage already keep it.
         has_room = len(of_parts) <= MAX_PART_OUTAGES and not self.crowd_size
         assigned = {part: [failure] for part, failure in of_parts.items() if has_room or part in self.open}
         of_whole = [failure for subject, failure in subjects.failures.items() if subject not in assigned]
@@ -92,7 +99,7 @@ class SourceOutages(msgspec.Struct):
                 is_lone_client=False,
             )
         outage = self.open[subject]
-        # A suspect is dated by its last half minute. A longer window may then show that it is older.
+        # A suspect is dated by its last half minute. If it proves older, move the start unless time is settled.
         if since < outage.since == outage.settled.until:
             outage.since = since
             outage.settled = Cost(since)
@@ -126,7 +133,7 @@ class SourceOutages(msgspec.Struct):
         return outage
 
     def latest_downtime(self, subject: str, now: float) -> list[Stretch]:
-        """Return what a subject has cost the service of late, or else what all subjects have."""
+        """Return the service's recent downtime from a subject's outages, or from all outages if it has none."""
         by_subject = [(each.subject, each.latest_stretches) for each in self.ended if each.until > now - KEPT_SECONDS]
         by_subject += [(each.subject, each.cost.overall.stretches) for each in self.open.values()]
         chosen = [each for each in by_subject if each[0] == subject] or by_subject
@@ -143,6 +150,7 @@ class SourceOutages(msgspec.Struct):
             own = CountTable(*(values[rows] for values in table.select(columns[outage.subject])))
             return OutageCounts(own, all_requests, {outage.subject: own})
 
+        # The whole gets the failed requests that no part's outage has taken. ``rest`` is a copy.
         rest = CountTable(*(values[rows] for values in table))
         taken = [(each.subject, each.failing) for each in self.open.values()]
         taken += [(each.subject, (each.since, each.until)) for each in self.ended]

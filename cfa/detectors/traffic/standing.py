@@ -27,15 +27,15 @@ from fivenines_core.wire.traffic import UNSPLIT, FailedShare, FailingTraffic, Tr
 
 MIN_FAILURES = 30
 ALLOWED_FACTOR = 2
-"""A subject has standing errors with so many failed requests in a day, and so many times the allowed share."""
+"""Standing errors need ``MIN_FAILURES`` failed requests in a day, and this many times the allowed share."""
 BURST_SIZE = 3
-"""Failed requests come in bursts, as at a failover. So chance explains more of them than if each stood alone."""
+"""Failed requests come in bursts, as at a failover, so the test against chance counts this many as one."""
 STANDS_OUT_FACTOR = 2
 REVIEW_SECONDS = 60.0
 WAIT_SECONDS = 120.0
 """A subject is listed only after this long, so that a failure which is about to page gets no ticket first."""
 NEWLY_DEAD_WAIT_SECONDS = 600.0
-"""A part with a request a minute takes longer to page."""
+"""The longer wait for a part that has just died, because with a request a minute it needs longer to page."""
 HOUR_SECONDS = 3_600
 
 
@@ -57,7 +57,7 @@ class StandingErrors(msgspec.Struct):
     first_reviewed_at: Timestamp = NEVER
     reviewed_at: Timestamp = NEVER
     moved_count: int = 0
-    """The number of failures that had moved here by then. The ticket follows a change of these at once."""
+    """The number of failures that had moved here by ``reviewed_at``. If it changes, a review is due at once."""
 
     def review(
         self, sources: Mapping[TrafficSource, SourceTraffic], policy: Policy, now: float
@@ -72,10 +72,11 @@ class StandingErrors(msgspec.Struct):
         self.reviewed_at = now
         self.moved_count = moved_count
         listed = []
-        is_undecided = False  # whether an empty list may be followed by a new ticket
+        is_undecided = False  # true if it is too early to say that there are no standing errors
         for name, source in sources.items():
             known = self.found_at.get(name, {})
             errors = {each.subject: each for each in _errors_of(name, source, known, policy, now)}
+            # A known subject cannot be judged while it has an open failure or is muted, so it keeps its ``found_at``.
             undecided = known.keys() & (source.failures.keys() | source.subjects.muted)
             is_undecided |= bool(undecided or errors) or self._lacks_counts(source, policy, now)
             self.found_at[name] = {subject: known.get(subject, now) for subject in sorted(errors.keys() | undecided)}
@@ -90,7 +91,10 @@ class StandingErrors(msgspec.Struct):
         return StandingReport(description=None, has_successes=has_successes)
 
     def _lacks_counts(self, source: SourceTraffic, policy: Policy, now: float) -> bool:
-        """Return whether an open ticket may rest on counts that an outage, a new ``part`` setting or an upgrade took."""
+        """Return whether too few counts are left to close a ticket.
+
+        An outage, a new ``part`` setting or an upgrade discards counts, and the ticket may have rested on those.
+        """
         dropped_at = max(source.subjects.whole_failed_at, source.split_at)
         if now - dropped_at < HOUR_SECONDS or now == self.first_reviewed_at:
             return True
@@ -127,6 +131,7 @@ def _errors_of(
 def _errors_of_day(
     name: TrafficSource, source: SourceTraffic, known: Mapping[str, float], policy: Policy, now: float
 ) -> Iterator[_Errors]:
+    """Yield the subjects with too many failed requests in the last day. The ``known`` ones have lower limits."""
     subjects = source.subjects
     table = subjects.table_outside_outages()
     table.failed[:, subjects.history.mask(source.failures.keys() | subjects.muted)] = 0
@@ -195,5 +200,6 @@ def moves_to_ticket(subject: str, failure: Failure, subjects: Subjects, everythi
     is_as_ever = failure.worked_at == NEVER if isnan(usual) else not is_clearly_worse(failure.counted.share, usual)
     if now - failure.acknowledged_at < (HOUR_SECONDS if is_as_ever else DAY_SECONDS):
         return False
+    # The page stays open while a tenth of the whole service's requests fail, in the last minute or hour.
     shares = [everything.between(subjects.history.until - seconds, inf).share for seconds in (60, HOUR_SECONDS)]
     return bool(max(shares) < NEVER_USUAL_SHARE)

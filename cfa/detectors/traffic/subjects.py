@@ -24,9 +24,9 @@ from fivenines_core.wire.traffic import HIGHEST_PARTS_MAX
 BROKEN_SHARE = 0.1
 """A part of which so much usually fails is left out of the whole. It would raise the limit for all the others."""
 BROKEN_WINDOWS_SECONDS = (300, 3_600)
-"""The times over which such parts may not fail a tenth of the service's requests."""
+"""Such parts count in the whole again if their failures are a tenth of all requests in one of these windows."""
 OWN_RUN_CHANCE = 0.001
-"""A part's failed requests in a row are not put down to a failure of the whole if that makes them this unlikely."""
+"""A part's run of failed requests is its own if the whole's failed share gives it a probability below this."""
 FLAKY_FAILURES = 3
 """A subject that fails so often, without a good half hour in between, has never really recovered."""
 
@@ -35,11 +35,12 @@ class _Spell(msgspec.Struct):
     """The half hours in a row in which a subject has had a failure. They are forgotten when a good one follows."""
 
     shares: list[float] = []
-    """Those of the half hours that are over."""
+    """The share of its failure in each of the completed half hours."""
     current_share: float | None = None
     """The share of its failure in the current half hour, if it has had one."""
     recoveries: int = 0
     has_given_up: bool = False
+    """True if its latest failure ended without a recovery, because its requests stopped."""
 
 
 class Subjects(msgspec.Struct, kw_only=True):
@@ -49,9 +50,9 @@ class Subjects(msgspec.Struct, kw_only=True):
     usual: UsualShares = msgspec.field(default_factory=UsualShares)
     runs: FailedRuns = msgspec.field(default_factory=FailedRuns)
     failures: dict[str, Failure] = {}
-    """Those that have met the paging rule."""
+    """The failures that have met the paging rule."""
     suspects: dict[str, Failure] = {}
-    """Those that may be about to. They are dated anew at each tick, and are forgotten if they do not last."""
+    """The failures that may soon meet it. They are found anew at each tick, and are forgotten if they do not last."""
     standing: dict[str, Failure] = {}
     """Those that have moved to the ticket for standing errors. Their share is the usual one until they recover."""
     muted: set[str] = set()
@@ -72,7 +73,7 @@ class Subjects(msgspec.Struct, kw_only=True):
         return self.usual.of(subject)
 
     def set_aside(self) -> set[str]:
-        """Return the parts whose failed requests are known to be there, without being a failure."""
+        """Return the parts that are expected to fail: those that usually do, and those with a standing failure."""
         return self._broken_parts() | (self.standing.keys() - {WHOLE})
 
     def _broken_parts(self) -> set[str]:
@@ -129,7 +130,7 @@ class Subjects(msgspec.Struct, kw_only=True):
     def record_end(self, subject: str, failure: Failure) -> None:
         """Note that a subject has recovered, or has stopped making requests."""
         spell = self.spells.setdefault(subject, _Spell())
-        # What goes from dead to working has been repaired, however often it breaks again.
+        # Recovering from a total failure is a repair, and does not count towards being flaky.
         if failure.has_recovered and failure.counted.share < DEAD_SHARE:
             spell.recoveries += 1
         spell.has_given_up = not failure.has_recovered
@@ -148,10 +149,11 @@ class Subjects(msgspec.Struct, kw_only=True):
 
         self._follow_spells()
         table = self.history.table()
-        # A failure of the whole is in every part's counts.
+        # Learn nothing from a half hour in which the whole failed, because that is in every part's counts.
         if self.whole_failed_at <= self.half_hour_since:
             self._learn(table)
         self.half_hour_since = self.history.until
+        # With too many parts, forget those that have neither requests in the history nor a failure.
         if len(self.history.columns) > HIGHEST_PARTS_MAX:
             self.keep_parts(table.requests.any(axis=0) | self.history.mask([*self.failures, *self.suspects]))
 
