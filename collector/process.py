@@ -1,6 +1,7 @@
 """Entry point of the collector process: build its components and run them behind the HTTP server (shell).
 
-An optional feature is imported by the function that wires it, and only if it is configured.
+An optional feature is imported by the function that wires it, and only if it is configured. Where ``ledger`` is a
+string, it is the ledger's name.
 """
 
 # ruff: noqa: PLC0415
@@ -178,6 +179,7 @@ def build(config: CollectorConfig, ports: Ports) -> Collector:
 
 
 def _bookmark_owners(config: CollectorConfig) -> set[str]:
+    """Return the names whose bookmarks (notes on how far a source has been counted) are kept. Others are deleted."""
     targets = (target for counters in config.service_counters for target in counters.targets)
     scraped = {target.name for target in targets if config.should_scrape(target)}
     return scraped | {log.name for log in config.own_logs} | set(config.services_with_a_past)
@@ -223,8 +225,9 @@ def _build_scraping(
     writer = shared.writer
     clear_removed_targets(config)
     if not (config.scrape or config.service_counters):
+        # With no router to ask about a failed probe, only the metric of such look-ups is kept up to date.
         writer.status.on_stored.append(metrics.count_unknown_routers)
-        return list, []
+        return list, []  # calling ``list`` gives no states
     from collector.scrape.checkpoint_files import CheckpointFiles
     from collector.scrape.network import Network
     from collector.scrape.scraper import Scraper

@@ -120,6 +120,7 @@ def connect(config: GrafanaConfig) -> GrafanaClient:
         timeout=TIMEOUT_SECONDS,
     )
     if not token:
+        # Otherwise the client would send an empty bearer token.
         client.api.auth = None
     return cast("GrafanaClient", client)
 
@@ -136,6 +137,7 @@ def _read_token(path: Path | None) -> str:
 
 def _folder_uid(client: GrafanaClient, title: str) -> str:
     """Return the uid of the folder from an earlier push (even if renamed), else one with this title, else a new one."""
+    # Grafana allows only these characters in a uid, and at most 40.
     uid = re.sub(r"[^A-Za-z0-9_-]+", "-", title)[:40]
     if _get_or_none(client.folder.get_folder, uid) is not None:
         return uid

@@ -27,6 +27,7 @@ def lint(dashboard: Json) -> list[str]:
 
 def _lint_board(dashboard: Json) -> list[str]:
     """Check the rules that apply to the dashboard as a whole."""
+    # Each rule maps the message for a violation to whether it is met. Grafana's refresh 2 is "on time range change".
     variables = dashboard["templating"]["list"]
     rules = {
         "it has no uid": bool(dashboard.get("uid")),
@@ -41,6 +42,7 @@ def _lint_board(dashboard: Json) -> list[str]:
 def _lint_panel(panel: Json) -> list[str]:
     """Check the rules that apply to one panel."""
     unit = panel["fieldConfig"]["defaults"].get("unit")
+    # Each rule maps the message for a violation to whether it is met.
     rules = {
         "no title": bool(panel.get("title")),
         "no description": bool(panel.get("description")),
@@ -81,7 +83,7 @@ def _lint_layout(panels: list[Json]) -> list[str]:
         }
         if occupied & squares:
             problems.append(f"{panel['title']}: overlaps another panel")
-        if grid["x"] + grid["w"] > 24:
+        if grid["x"] + grid["w"] > 24:  # Grafana's grid has 24 columns
             problems.append(f"{panel['title']}: wider than the page")
         occupied |= squares
     return problems

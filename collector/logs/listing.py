@@ -27,6 +27,7 @@ def paths_of(pattern: Path) -> list[Path]:
 
 
 def _matches(name: str, pattern: str) -> bool:
+    # As in a shell, a pattern selects hidden files only if it begins with a dot.
     if name.startswith(".") and not pattern.startswith("."):
         return False
     return any(each == pattern or fnmatchcase(each, pattern) for each in (name, before_rotation(name)))
@@ -35,12 +36,14 @@ def _matches(name: str, pattern: str) -> bool:
 class Listing:
     """The open files of some ``patterns``.
 
-    Of the last look, ``problems`` say why a current file cannot be read, and ``warnings`` why a rotated one cannot.
+    Each :meth:`look` renews three lists. ``problems`` say why a current file cannot be read, ``warnings`` why a rotated
+    one cannot, and ``unmatched`` has the patterns that select no file.
     """
 
     def __init__(self, patterns: Iterable[Path]) -> None:
         self._patterns = list(patterns)
         self._open: dict[tuple[int, int], OpenFile] = {}
+        """The files by device and inode, which a rename does not change."""
         self.problems: list[str] = []
         self.warnings: list[str] = []
         self.unmatched: list[Path] = []
@@ -91,7 +94,7 @@ class Listing:
             raise LogFileError(f"{path} is a pipe or a device, such as /dev/stdout; have the server write a real file")
         file = self._open.get((status.st_dev, status.st_ino)) or OpenFile(path)
         known = self._open.setdefault(file.key, file)
-        if known is not file:  # an open file was renamed to this path in between
+        if known is not file:  # an open file was renamed to this path between stat and open
             file.close()
         known.path = path
         return known

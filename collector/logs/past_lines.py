@@ -33,17 +33,23 @@ STEP_SECONDS = 1.0
 
 
 class PastLines:
-    """The sums of a log's past. Its methods raise :class:`~collector.logs.files.LogFileError`."""
+    """The sums of a log's past. Its methods raise :class:`~collector.logs.files.LogFileError`.
+
+    ``bookmarks`` say where in each file counting began. The ``published`` parts, such as tenants, are always counted by
+    name.
+    """
 
     def __init__(self, log: LoggedRequests, bookmarks: Mapping[str, bytes], published: Collection[str]) -> None:
         self._log = log
         self._published = published
         self._positions = positions_in(bookmarks)
         self._time_limit = PatternTimeLimit()
+        # The busiest parts are known only at the end, so ``_stored_names`` applies the log's own limit then.
         self._judge = Judge(log, None, PartPlaces(HIGHEST_PARTS_MAX, published), self._time_limit)
         self._parser = LogParser(self._judge.fields, formats_for(log.format))
         self._sums = IntervalSums()
         self._requests_by_part = np.zeros(HIGHEST_PARTS_MAX + len(published) + 1, np.int64)
+        """The requests of each part, by its number in the judge. The extra slot is for ``other``, and stays 0."""
         self._steps: Iterator[float] | None = None
 
     def read_some(self, since: float, now: float) -> float:
@@ -69,6 +75,7 @@ class PastLines:
                 for fraction in self._read_file(files[seen], ends[seen], now):
                     yield (done_bytes + fraction * seen.size) / all_bytes
                 done_bytes += seen.size
+        # Drop the time before the server logged the part, in which every tenant would seem flawless.
         self._sums.begin_with_named_parts(self._judge.parts.get(OTHER))
         lines, _ = self._lines_and_unreadable()
         if lines and not self._requests_by_part.any():
@@ -78,6 +85,7 @@ class PastLines:
             )
 
     def _read_file(self, file: OpenFile, end: int, now: float) -> Iterator[float]:
+        """Count the lines before the offset ``end``, and yield the fraction that is done after each block."""
         lines_before, unreadable_before = self._lines_and_unreadable()
         read = Lines(b"", offset=0, has_more=True)
         while read.has_more:

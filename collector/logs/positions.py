@@ -43,7 +43,11 @@ def before_rotation(name: str) -> str:
 
 
 class SeenFile(NamedTuple):
-    """A file as it is now. One that ``is_listed`` is still found under its path, and the others only because they are open."""
+    """A file as it is now. ``is_packed`` means compressed.
+
+    ``is_listed`` is false if the log's patterns no longer find it, so that it can be read only because it is still
+    open.
+    """
 
     path: str
     inode: int
@@ -60,9 +64,10 @@ class SeenFile(NamedTuple):
 
 
 class Position(msgspec.Struct, frozen=True, array_like=True):
-    """The bytes before ``offset`` are dealt with. Those before ``past_end`` were there before counting began.
+    """How far a file has been read: up to ``offset``. The bytes before ``past_end`` were there before counting began.
 
-    ``origin``, ``inode`` and ``size`` are those of the file in which it was last found.
+    ``origin``, ``inode`` and ``size`` are those of the file in which it was last found. ``missing_since`` is set while
+    it is found in none.
     """
 
     head: Head
@@ -98,12 +103,16 @@ def find_again(positions: Mapping[str, Position], files: Collection[SeenFile]) -
 
 
 def _rank(file: SeenFile, position: Position) -> tuple[bool, ...]:
-    """Return a key that sorts the best file first. A compressed one may be unfinished, and a deleted one replaced."""
+    """Return a key that sorts the best file for a position first.
+
+    A compressed file ranks lower because it may still be being written, and a deleted one because another may have
+    replaced it.
+    """
     return file.origin != position.origin, file.is_packed, not file.is_listed, file.inode != position.inode
 
 
 def _was_truncated(file: SeenFile, position: Position) -> bool:
-    """Return whether a file has begun anew. Within one second, it may have done so with the same lines."""
+    """Return whether a file has begun anew. Its head may not show that, since lines of one second can be identical."""
     return file.inode == position.inode and file.size < position.size and not is_rotated(file)
 
 
@@ -114,6 +123,7 @@ def _current_paths(files: Collection[SeenFile]) -> set[str]:
 def _is_from_another_log(file: SeenFile, origin: str, current: set[str]) -> bool:
     """Return whether a file belongs to another server's log, which may begin with the same health checks."""
     is_named_alike = file.origin.startswith(origin) or origin.startswith(file.origin)  # as access.log.bak is
+    # The logs are separate only if each still has a current file. Otherwise one may have been renamed to the other.
     return not is_named_alike and {file.origin, origin} <= current
 
 

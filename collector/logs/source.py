@@ -38,7 +38,8 @@ class LogSource:
         self._latest: Counted | None = None
 
     async def store(self, counted: Counted) -> None:
-        """Store counts with their bookmarks."""
+        """Store counts with their bookmarks, which say how far the log has been counted."""
+        # Counts always come with a bookmark, so without one there is nothing to store.
         if counted.submission.bookmarks:
             await self.ledger.bookmarks.store(counted.submission)
         self._latest = counted
@@ -58,6 +59,7 @@ class LogSource:
             self._note(_STUCK)
 
     def _note(self, problem: Problem | None) -> None:
+        """Log a new kind of problem at once, but report it as a trouble only once reading has failed for a while."""
         before = self._problem
         self._problem = problem
         if problem is None:
@@ -72,6 +74,7 @@ class LogSource:
             TROUBLES.report(TroubleKind.COUNTERS_UNREADABLE, self._component, problem.detail)
 
     def _report_good_errors(self, statuses: StatusCounts) -> None:
+        """Report a trouble while 5xx responses count as good, because the setting ``bad`` does not select them."""
         if errors := sorted(status for status in statuses.good if status.startswith("5")):
             detail = f"bad does not select the status {', '.join(errors)}"
             TROUBLES.report(TroubleKind.FAILURES_COUNT_AS_GOOD, self._component, detail)

@@ -1,6 +1,6 @@
 """Parse lines of text by a template in the syntax of nginx's ``log_format``, and list the usual ones (pure).
 
-No pattern here crosses the end of a line, and almost none gives back what it has matched, so a line takes linear time.
+No pattern here crosses the end of a line, and almost none backtracks (hence ``*+``), so a line takes linear time.
 """
 
 import re
@@ -36,7 +36,7 @@ _PATTERNS = {
 _REQUEST_IN_QUOTES = rf'(?P<method>[^ "\\\n]*+) ?+(?P<path>[^ ?"\\\n]*+){_QUOTED}'
 _BARE_REQUEST = r"(?P<method>[A-Z-]*+)(?: (?P<path>[^ \n]++) HTTP/[\d.]++)?"
 _USER = r'(?P<remote_user>-|""|(?:(?!(?<= )- )[^"\n]){0,200}?)'
-"""A user's name may have blanks. A lone dash in it shows that the line has a host in front."""
+"""A user's name may have blanks, but no lone dash. Otherwise a line with a host in front would match, one field off."""
 _UPSTREAM_LIST = r"[^ ,\n]++(?:(?:, | : )[^ ,\n]++)*+"
 """After a retry, nginx lists a value for each upstream."""
 
@@ -53,6 +53,7 @@ def pattern_of(template: str) -> str:
 
 
 def _variable_pattern(name: str, following: str) -> str:
+    """Return a variable's pattern. ``following`` is the template's next character, which usually ends the value."""
     if name in _PATTERNS:
         return _PATTERNS[name]
     if name == "request":
@@ -78,7 +79,7 @@ class TextFormat:
         self.fields = tuple(dict.fromkeys(_GROUP.findall(pattern)))
 
     def parse(self, block: str, fields: tuple[str, ...]) -> Parsed:
-        """Return these fields of the lines in a block."""
+        """Return these fields of the lines that match, and the lines that do not. A field the format lacks is empty."""
         pattern = _compiled(self._pattern, fields)
         rows = pattern.findall(block)
         columns: Columns = dict.fromkeys(fields, ("",) * len(rows))
@@ -116,6 +117,7 @@ def custom_format(text: str) -> TextFormat:
     return TextFormat(Conventions("the given format"), pattern_of(template.replace("\\t", "\t")))
 
 
+# The Common Log Format up to the status. The client's address may be a list with commas, as in X-Forwarded-For.
 _COMMON = rf"(?!- )(?:[^ ,\n]++, )*+{_WORD} {_WORD} " + pattern_of('$remote_user [$time_local] "$request" $status ')
 _AFTER_COMMON = (
     rf'[\d-]++(?: "{_QUOTED}" "(?P<user_agent>{_QUOTED})")?'
@@ -166,6 +168,7 @@ TEXT_FORMATS = (
         _COMMON + _AFTER_COMMON,
     ),
     TextFormat(Conventions("the combined format with a host"), rf"(?P<host>[^ ,\n]++) {_COMMON}{_AFTER_COMMON}"),
+    # HAProxy and Envoy log durations in units of 0.001 s.
     TextFormat(Conventions("HAProxy's format", 0.001, is_time_of_start=True, host_remedy=_HAPROXY_REMEDY), _HAPROXY),
     TextFormat(Conventions("Envoy's format", 0.001, is_time_of_start=True), _ENVOY),
     TextFormat(Conventions("the format of AWS' load balancers"), _AWS),

@@ -34,6 +34,7 @@ logger = logging.getLogger("collector")
 
 DAY_SECONDS = 86_400
 MONTH_SECONDS = 32 * DAY_SECONDS
+"""Planning looks this much further back, so that it sees the whole of the month in which the past begins."""
 PIECE_ROWS = 5_000
 PIECE_SECONDS = DAY_SECONDS
 """One transaction stores at most about this much, so that no failed probe waits long for the ledger."""
@@ -54,10 +55,10 @@ class History(Protocol):
         """Do a step of the work that precedes reading, and return the fraction of it that is done."""
 
     async def read(self, since: float, until: float) -> PastCounts:
-        """Return the counts of this time, or only of its last intervals."""
+        """Return the counts of this time, or only of its last intervals. The caller then asks for the rest."""
 
     async def close(self) -> None:
-        """Give back what reading has needed. It may begin again afterwards."""
+        """Release the resources that reading has used. Reading may begin again afterwards."""
 
 
 class _Planned(msgspec.Struct):
@@ -68,12 +69,17 @@ class _Planned(msgspec.Struct):
 
 
 class _Owed(msgspec.Struct):
+    """The ``spans`` that remain to be read. ``total_seconds`` is their length at first, for showing the progress."""
+
     spans: list[Span]
     total_seconds: float
 
 
 class _Judged(msgspec.Struct):
-    """The periods that had a verdict when a service's past from ``since`` on was first planned, at ``at``."""
+    """The weeks and months that the import skips, because they had a verdict (objective met or missed) before it.
+
+    They were first listed at the time ``at``, and the list covers the service's past from ``since`` on.
+    """
 
     at: float
     since: float
@@ -81,7 +87,7 @@ class _Judged(msgspec.Struct):
 
 
 class PastSource(NamedTuple):
-    """A log or a Prometheus. ``name`` is the owner of its bookmarks."""
+    """A log or a Prometheus. Its bookmarks are stored under ``name``, and ``past_seconds`` is its setting ``past``."""
 
     name: str
     service: str
@@ -91,7 +97,7 @@ class PastSource(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class LedgerAccess:
-    """The components that all logs and Prometheus servers share. They take ``turn``s to read their past."""
+    """The components that all logs and Prometheus servers share. The lock ``turn`` lets one at a time read its past."""
 
     config: CollectorConfig
     writer: LedgerWriter
@@ -118,6 +124,7 @@ class PastReading:
             await self._ledger.writer.commit_pending()
             stored = await self._stored_counts(start, start + INTERVAL_SECONDS)
             # Another way of counting may just have been replaced, and the ledger does not show when it stopped.
+            # So if this interval has counts already, the past ends before it, and no request counts twice.
             until = start if stored.counted_by(VANTAGE_OF[self._source.counted_by]) else at
         except (sqlite3.Error, OSError):  # counting must begin even if the ledger is damaged
             until = start
@@ -161,20 +168,21 @@ class PastReading:
         return msgpack.decode(self._bookmarks[_PLANNED], type=_Planned)
 
     def _unplanned(self) -> Span | None:
-        """Return the time that the setting asks for beyond what it did before."""
+        """Return the time that the setting ``past`` asks for and that is neither read nor owed yet, or None."""
         planned = self._planned()
         oldest_kept = self._ledger.clock() - self._ledger.config.interval_retention_seconds
         since = interval_of(max(planned.until - self._source.past_seconds, oldest_kept))
         return (since, planned.since) if self._source.past_seconds and since < planned.since else None
 
     async def _plan(self) -> None:
+        """Mark the unplanned time as owed, except where it has counts already or its week or month has a verdict."""
         wanted = self._unplanned()
         if wanted is None:
             return
         since, until = wanted
         await self._ledger.writer.commit_pending()
         stored = await self._stored_counts(since - MONTH_SECONDS, self._ledger.clock())
-        # If the past ends within an interval, all counts of that one came later.
+        # If the past ends within an interval, that interval's stored counts are later ones, so its start is still owed.
         counted = clip(stored.counted_by(VANTAGE_OF[self._source.counted_by]), since, interval_of(until))
         judged = self._judged(stored, since)
         bookmarks = [
@@ -209,6 +217,7 @@ class PastReading:
     async def _stored_counts(self, since: float, until: float) -> StoredCounts:
         stored = StoredCounts(self._source.service)
         for start in range(int(since), int(until), DAY_SECONDS):
+            # "large" lets the ledger add up a service's small parts, which is faster.
             stored.add(await self._ledger.reader.totals("tables", start, min(start + DAY_SECONDS, until), "large"))
         return stored
 
@@ -229,6 +238,7 @@ class PastReading:
                 await self._store(
                     piece, Bookmark(self._source.name, name, msgpack.encode(owed) if owed.spans else None)
                 )
+        # Record the intervals without data as empty, so that they do not look lost. Each call does a limited number.
         while await self._ledger.writer.work(partial(Ledger.fill_gaps, since=int(oldest), at=self._ledger.clock())):
             pass
         self.notes = ()

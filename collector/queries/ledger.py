@@ -4,7 +4,8 @@ The ledger stores request counts by series (a combination of dimensions) and fiv
 from its SQLite file and are called *local* here. Older ones come from Parquet files, the *history*.
 
 An interval that is still open has version 0. When it is finished it is *sealed* as version 1, and each later correction
-adds a version. A query reads the newest version, or the newest up to a requested one.
+adds a version. A query reads the newest version, or the newest up to a requested one. Each sealed version also has a
+*summary*: the same counts by fewer dimensions, which is faster to read.
 """
 
 import asyncio
@@ -71,6 +72,7 @@ SMALL_SUMMARY_BYTES = 8 * 1024
 BATCH_ROWS = 65_536
 FEED_BYTES_MAX = 4 * 1024 * 1024
 REPAIR_WAIT_SECONDS = 10.0
+"""An unreadable feed is skipped once the newer entries that wait in memory span more than this time."""
 SERIES_LOOKUPS_MAX = 5_000
 """The most series that are looked up individually in an open interval; for more, the whole interval is read."""
 
@@ -134,13 +136,14 @@ class LedgerReader:
         if after < tail.after:
             loop = asyncio.get_running_loop()
             page = await loop.run_in_executor(self._feed_thread, self._read_stored_feed, after, limit, tail)
+            # If the file gave no entries, go on with those in memory.
             if page[1]:
                 return page
         rows = tail.select(after, limit)
         return max(after, tail.after) + 1, _unpack_entries(body for _, _, body in rows)
 
     def _read_stored_feed(self, after: int, limit: int, tail: FeedTail) -> tuple[int | None, list[bytes]]:
-        """Read the feed from the file. An unreadable part is skipped once newer entries wait, so that paging goes on."""
+        """Read the feed from the file. An unreadable part is skipped once newer entries wait, so that alarms go on."""
         try:
             try:
                 return _read_feed(self._get_connection(), after, limit, tail)
@@ -250,6 +253,8 @@ class LedgerReader:
         version, table = self._read_with_exclusions(
             database, start, max_version, summary=rollup.summary_suffices(vantage, by)
         )
+        # Row numbers are ids of series in the file, but indexes into a list for rows that are grouped or from the
+        # history.
         series_lookup: Sequence[Series] | Mapping[int, Series] = self._series
         older = self._read_from_history(database, start, max_version, version)
         if older is not None:
@@ -338,6 +343,7 @@ class LedgerReader:
         kind, first = choose_rollup(where), interval_of(start)
         work = partial(self._read_local_totals, kind=kind, first=first, end=end, max_version=version, where=where)
         ledger, local_starts, local = await self._run_in(self._query_thread, work)
+        # Without a list of subjects, all counts belong to subject 0.
         partial_counts = compute_partial_counts(local).get(0, [])
         if self._history is not None:
             read = partial(self._history.read_partial_counts, ledger, first, end, version=version, leave=local_starts)
@@ -359,7 +365,7 @@ class LedgerReader:
                 logger.warning("cannot roll up the counts of parts, so their queries are slower: %s", error)
 
     async def roll_up_parts(self) -> None:
-        """Store the roll-ups that are due (:mod:`collector.queries.part_rollups`). Queries run between two hours."""
+        """Store the roll-ups that are due (:mod:`collector.queries.part_rollups`). Queries can run after each one."""
         for hour in await self._run_in(self._query_thread, self._hours_to_roll_up):
             await self._run_in(self._query_thread, partial(self._roll_up, hour=hour))
 
@@ -381,7 +387,7 @@ class LedgerReader:
         return {starts[step]: None if is_open else versions for step, is_open, versions in rows}
 
     async def exclusions(self) -> list[Exclusion]:
-        """Return all exclusions, oldest first; undoings are records of their own."""
+        """Return all exclusions, oldest first. Undoing an exclusion adds a record, and does not remove the original."""
         return await self._run_in(self._query_thread, read_exclusions)
 
     async def excluded_times(self) -> list[LedgerExclusion]:
@@ -414,12 +420,15 @@ class LedgerReader:
         ledger = read_ledger_name(database)
         history = self._load_history(database, first, end)
         if history is not None:
+            # Leave an interval to the history if that has the same version or a newer one. For an interval that has
+            # version 0 here, any version in the history is enough.
             local_versions = {
                 s: version
                 for s, version in local_versions.items()
                 if history.catalog.newest_version(ledger, s, max_version if version else None) < max(1, version)
             }
         self._read_new_series(database)
+        # A query that does not need every part's counts can use the hourly roll-ups.
         if parts in self._part_rollups.details():
             starts = range(first, math.ceil(end), INTERVAL_SECONDS)
             return ledger, *self._part_rollups.totals(database, kind, parts, starts, local_versions)
@@ -456,7 +465,7 @@ class LedgerReader:
         if not versions:
             return Totals.empty(kind)
         grouping, batches, remaining = self._total_groupings[kind], [], set(versions)
-        # Every series of these versions is stored by now.
+        # The series are read after the versions, so none that those versions refer to is missing.
         self._read_new_series(database)
         grouping.update(self._series)
         for batch in _read_small_summaries(database, kind, versions):
@@ -527,6 +536,7 @@ _REVISIONS = (
     " UNION SELECT start, version FROM exports WHERE start >= ?1 AND start < ?2"
     " UNION SELECT DISTINCT start, 0 FROM running WHERE start >= ?1 AND start < ?2) GROUP BY 1"
 )
+"""Query for each step's index, whether one of its intervals is open, and the sum of their versions."""
 _NEWEST = "SELECT start, max(version) FROM sealed WHERE start >= ? AND start < ? AND version <= ? GROUP BY start"
 
 
@@ -547,6 +557,7 @@ def _read_small_summaries(
     query = (
         "SELECT start, version, summary FROM sealed WHERE start BETWEEN ? AND ? AND length(summary) <= ? ORDER BY start"
     )
+    # The other kinds need no latency buckets, which take most of the time to decompress.
     unpack = columns.unpack_table if kind in ("latency", "locations") else columns.OutcomeUnpacker().unpack
     batch, rows = [], 0
     for start, version, summary in database.execute(query, (min(versions), max(versions), SMALL_SUMMARY_BYTES)):

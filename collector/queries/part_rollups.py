@@ -2,6 +2,9 @@
 
 One interval of 10,000 tenants has 40,000 rows, so a month would take minutes to read. The collector therefore reduces each
 finished hour once, and stores the result as a *roll-up*. Everything here runs on the reader's query thread.
+
+A *detail* says what a query can do without. ``large`` adds up the small parts, ``failing`` keeps a part only where it
+has a failure, and ``summed`` keeps each part's sum over the whole time (:mod:`fivenines_core.model.part_detail`).
 """
 
 import math
@@ -27,7 +30,7 @@ from fivenines_core.wire.traffic import UNSPLIT
 HOUR = 3600
 CACHED_INTERVALS_MAX = 48
 OPEN_SECONDS_PER_ROW = 0.001
-"""An open interval is read again after this time for each of its rows: 40 s for 40,000."""
+"""An interval that still receives counts is cached for this long per row, so one of 40,000 rows for 40 s."""
 _SEALED = (
     "SELECT start, max(version), max(sealed_at) FROM ("
     "SELECT start, version, sealed_at FROM sealed WHERE start >= ?1 AND start < ?2"
@@ -57,7 +60,7 @@ def has_parts(database: sqlite3.Connection) -> bool:
 
 
 class PartRollups:
-    """The reduced counts of one ledger. ``series`` is the reader's, which it keeps up to date."""
+    """The reduced counts of one ledger. ``series`` maps ids to series, and the ledger's reader keeps it up to date."""
 
     def __init__(self, folder: Path, series: Mapping[int, Series], read_interval: ReadInterval) -> None:
         self._file = RollupFile(folder)
@@ -67,7 +70,7 @@ class PartRollups:
         """The latest intervals in the detail ``large``, by start and version. One page asks for each several times."""
 
     def details(self) -> tuple[PartDetail, ...]:
-        """Return the details that leave anything out of this ledger."""
+        """Return the details that are worth a roll-up. ``large`` saves nothing unless a service has many parts."""
         self.parts.update()
         return ("failing", "summed", "large") if self.parts.has_many_parts else ("failing", "summed")
 
@@ -100,6 +103,7 @@ class PartRollups:
         for hour, (revision, _) in hours.items():
             wanted = [start for start in _intervals_of(hour) if start in starts]
             is_whole = len(wanted) == len(_intervals_of(hour))
+            # An hour's sum cannot be split, so the caller reads the wanted intervals one by one.
             if detail == "summed" and not is_whole:
                 continue
             table = self._file.read(detail, hour, revision)
@@ -132,6 +136,7 @@ class PartRollups:
         hours = {}
         for hour, own in versions.items():
             if len(own) == len(_intervals_of(hour)):
+                # A stored roll-up is outdated once the ledger's name, the details or an interval's version differ.
                 revision = Revision(f"{ledger} {self.details()} {own}", max(local_times[hour], default=None))
                 hours[hour] = _Hour(revision, is_local=len(local_times[hour]) == len(own))
         return hours
@@ -155,6 +160,7 @@ class PartRollups:
             for detail, own in reduced.items():
                 own.append(dated(self.parts.reduce(table, detail), start, version))
             reduced["summed"] = [summed_over_time(reduced["summed"], hour)]
+        # If an interval was corrected meanwhile, nothing is stored, and the hour is still due in the next round.
         has_changed = self._finished_hours(database, hour, hour + HOUR).get(hour) != before
         if before and before.is_local and not has_changed:
             tables = {detail: np.concatenate(own, axis=1) for detail, own in reduced.items()}

@@ -27,6 +27,7 @@ HOUR = 3600
 _ALL_LOCATIONS = "all_locations"
 """The kind ``locations`` summed over all services. It is cached apart, so that reading it stays cheap with thousands."""
 _WIDTHS = {"tables": 2, "cells": 2, "latency": BUCKETS, "locations": WIDTH, _ALL_LOCATIONS: WIDTH}
+"""The number of counts in a point of each kind. Two are the good and the bad requests."""
 
 
 class ServicePoints:
@@ -63,6 +64,7 @@ class ServicePoints:
         for start, revision in (await self._reader.revisions(starts)).items():
             async with self._lock:
                 sums = await self._read_sums(kind, start, min(start + starts.step, starts.stop), revision)
+            # Reading a step may have numbered new lines. Each line is a pair of a service or check, and a location.
             if known < len(self._line_numbers):
                 known = len(self._line_numbers)
                 lines = {number: line for line, number in list(self._line_numbers.items()) if line[0] in wanted}
@@ -74,13 +76,14 @@ class ServicePoints:
             await asyncio.sleep(0)  # a cached step awaits nothing, and batches must not wait for a hundred of them
 
     async def _read_sums(self, kind: str, start: int, end: int, revision: int | None) -> Ints:
-        if revision is None and end - start > HOUR:  # only its last hour is still open
+        if revision is None and end - start > HOUR:  # split an open step, so that its finished hours are cached
             revisions = await self._reader.revisions(range(start, end, HOUR))
             hours = [
                 await self._read_sums(kind, at, min(at + HOUR, end), hour_revision)
                 for at, hour_revision in revisions.items()
             ]
             return await asyncio.to_thread(sum_tables, hours)
+        # The entry is put back at the end, so the first one is always the least recently used.
         cached = self._cache.pop((kind, start, end), None)
         if cached is None or revision is None or cached[0] != revision:
             cached = revision, await asyncio.to_thread(_compress_sum, await self._read_chunks(kind, start, end))
@@ -113,6 +116,7 @@ class ServicePoints:
 
     def _get_line_and_source(self, kind: str, key: TotalKey) -> tuple[int, int]:
         """Return the key's line number and source index; both are -1 for counts that no graph shows."""
+        # Left out are untrusted canaries, excluded times, and storage nodes, which repeat their routers' counts.
         if key.recused or key.excluded or key.at_node or (key.vantage, key.level) not in SOURCES:
             return -1, -1
         if (line := _line_of(kind, key)) is None:

@@ -1,5 +1,8 @@
 """Keep a checkpoint of each metrics page in a file, and resume from it after a restart (shell).
 
+A checkpoint holds the counters' last values (*baselines*) and a *cursor*: a position in the feed, which is the ledger's
+ordered log. Counts that were stored after that position are read from the feed, so that they are not counted again.
+
 If anything is in doubt, a checkpoint is ignored. The time in which the collector was off is then not counted.
 """
 
@@ -72,7 +75,7 @@ class CheckpointFiles:
         return next(filter(Path.exists, paths), None)
 
     async def numbers_by_address(self, reader: ServiceReader) -> dict[str, int]:
-        """Return the servers of a reader's target that have a checkpoint."""
+        """Return the number under which each of the target's servers stored its counts, if it has a checkpoint."""
         stems = {self._stem(reader, name) for name in self._renames.all_names(reader.target.name)}
         try:
             names = await asyncio.to_thread(os.listdir, self._folder)
@@ -128,11 +131,13 @@ class CheckpointFiles:
                         stored[name] = added(stored.get(name), parts)
         for reader in readers:
             checkpoint = checkpoints.get(reader.observer.host)
+            # The feed must reach the checkpoint and have no gap after it. Otherwise it is unknown what was stored
+            # since.
             if checkpoint and complete_after <= checkpoint.cursor <= newest:
                 reader.resume(checkpoint, stored.get(reader.observer.host), now)
 
     def _load(self, readers: Sequence[ServiceReader]) -> dict[str, Checkpoint]:
-        """Return the checkpoints by server. Those of former settings are deleted, since the feed cannot update them."""
+        """Return the checkpoints by server, and delete those that no reader uses, as after a change of settings."""
         names = {self._latest_path(reader): reader.observer.host for reader in readers}
         checkpoints = {}
         for path in self._folder.glob("*"):

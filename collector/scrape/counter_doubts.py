@@ -29,7 +29,12 @@ def doubts_about_counter(
     summed: Sequence[CountedSeries],
     declared_type: str | None,
 ) -> Iterator[str]:
-    """Yield the doubts that some of a counter's series, and its sums by status, raise."""
+    """Yield the doubts about a counter.
+
+    ``examples`` are a few of its series for each status, with all their labels. ``summed`` are the sums of all series
+    by status. In both, those of the setting ``errors`` have ``ERRORS_LABEL``. ``declared_type`` is from the page's ``#
+    TYPE`` line.
+    """
     name, _ = parse_selector(settings.total)
     if name.endswith(_NOT_REQUESTS):
         yield f"{name} is no number of requests; name a counter of them in total, or a histogram's …_count"
@@ -65,6 +70,7 @@ def _doubts_about_errors(
             for series in of_errors
         ):
             yield f"errors has requests that total leaves out; add {format_matchers((matcher,))} to it too"
+    # Without ``bad``, the errors are among the requests of ``total``. With it they are extra, and may well be more.
     if errors == requests > 0 and not settings.bad:
         yield "every request counts as failed; errors must select only the failures"
     if errors > requests and not (settings.bad and requests):

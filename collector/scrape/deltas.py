@@ -45,7 +45,7 @@ def increases(before: ScrapedPage | None, now: ScrapedPage) -> dict[str, int]:
         previous_value = previous.get(name, 0.0)
         if value == previous_value:
             continue
-        if value < previous_value:  # if it had dipped on the last page already, it goes on from there
+        if value < previous_value:  # if it was low on the last page too, count from that lower value
             previous_value = before.dipped.get(name, previous_value)
         if isfinite(value - previous_value) and (increase := growth(previous_value, value)) > 0:
             increased[name] = min(increase, COUNT_MAX)
@@ -55,7 +55,8 @@ def increases(before: ScrapedPage | None, now: ScrapedPage) -> dict[str, int]:
 def next_baseline(before: ScrapedPage | None, now: ScrapedPage) -> ScrapedPage:
     """Return the baseline for the next scrape.
 
-    A counter that is missing or not finite keeps its previous value. So does one that dips, for one page.
+    A counter that is missing or not finite keeps its previous value. So does one that *dips* (falls too little to have
+    been reset), but only for one page. Its lower value is kept in ``dipped``, in case it stays there.
     """
     if before is None:
         return now
@@ -91,7 +92,7 @@ def has_restarted(before: ScrapedPage, now: ScrapedPage) -> bool:
 
 def has_lower_counter(before: ScrapedPage, now: ScrapedPage) -> bool:
     """Return True if a counter is lower than before. One that is gone is not: some exporters drop idle series."""
-    # Each page is asked several times, so the loop is left to built-in functions.
+    # This runs several times for each page, so the loop is left to built-in functions, which are faster.
     later_values = map(now.counters.get, before.counters, repeat(inf))
     return any(map(lt, later_values, before.counters.values()))
 

@@ -1,6 +1,8 @@
 """Find settings of a counter that are valid, but would miscount an outage (pure).
 
 Each *doubt* is a sentence with the cause and the remedy. None is an error, since the settings may be meant.
+
+The setting ``total`` selects the requests, ``bad`` the failures among them, and ``excluded`` those that do not count.
 """
 
 import re
@@ -44,6 +46,7 @@ MONITORING_LISTENERS = {
 """The usual names of the ports on which HAProxy, Traefik and Envoy serve their own pages."""
 _USUAL_FAILURES = ("500", "502", "503", "504", "5xx", "Internal", "INTERNAL", "Unavailable", "UNAVAILABLE")
 _CALLERS_OWN = re.compile("3[0-9x]{2}|40[0134]|4xx|NotFound|NOT_FOUND|InvalidArgument|INVALID_ARGUMENT")
+"""The statuses that any caller can provoke from a healthy service."""
 _TARGET_LABELS = ("metrics_path",)
 """Prometheus adds these to every series of a target, so they are not about its requests."""
 _LOOKS_LIKE_PATTERN = re.compile(r"\.[.*+]|[|*\[]|\\d")
@@ -102,6 +105,7 @@ def _is_literal(matcher: Matcher, seen: set[str]) -> bool:
 
 
 def _failures_outside_total(settings: CountedRequests, all_series: Sequence[CountedSeries]) -> Iterator[str]:
+    """Yield a doubt for each condition in ``total`` that drops failures before ``bad`` can see them."""
     _, of_total = parse_selector(settings.total)
     for bad in matchers_in(settings.bad):
         failures = _matching(bad, possible_values(bad.label, values_of(bad.label, all_series)))
@@ -131,6 +135,7 @@ def _wrong_outcomes(settings: CountedRequests, all_series: Sequence[CountedSerie
 
 
 def _wrongly_good(settings: CountedRequests, series: CountedSeries, of_http: list[str]) -> Iterator[str]:
+    """Yield a doubt if a good series looks failed. ``of_http`` are the labels in ``bad`` that hold HTTP statuses."""
     statuses = statuses_in(series.labels)
     if failure := failure_in(series.labels):
         label, status = failure
@@ -182,7 +187,11 @@ def _unforeseen_failures(settings: CountedRequests, all_series: Sequence[Counted
 
 
 def _overruled_failures(settings: CountedRequests, all_series: Iterable[CountedSeries]) -> Iterator[str]:
-    """Yield the statuses that ``excluded`` takes by accident. A negative ``bad``, or a route, is meant to overlap."""
+    """Yield a doubt for each status that ``excluded`` seems to take by accident.
+
+    Some overlap with ``bad`` is intended: ``excluded`` may narrow a condition such as ``code!~"2.."``, or leave out a
+    whole route.
+    """
     for series in all_series:
         bad = [each for each in parse_alternatives(settings.bad) if match_all(each, series.labels)]
         named_in_bad = {matcher.label for matchers in bad for matcher in matchers if not matcher.is_negative}
@@ -195,6 +204,7 @@ def _overruled_failures(settings: CountedRequests, all_series: Iterable[CountedS
                 yield f"both bad and excluded name {status!r}, so it is left out; make excluded narrower"
             elif not all(map(is_status_label, labels)):
                 continue
+            # A failure that ``excluded`` spells out is left out on purpose, unlike one that a pattern happens to match.
             elif is_failure_status(excluded[0].label, status) and status not in excluded[0].value:
                 yield f"{_explained(spelt_out(excluded[0].label, status))} is left out; take it out of excluded, and add it to bad"
             elif all(map(is_success_status, statuses_in(series.labels).values())):

@@ -28,7 +28,10 @@ class ScrapeError(Exception):
 
 
 async def fetch(reader: ScrapeReader, session: aiohttp.ClientSession) -> tuple[str, str]:
-    """Return the response's text and its Date header. Raises :class:`ScrapeError`."""
+    """Return the response's text and its Date header. Raises :class:`ScrapeError`.
+
+    Several URLs are queries of Prometheus. Their responses are joined in a JSON array, with the date of the last.
+    """
     texts = []
     date = ""
     for url in reader.urls:
@@ -78,6 +81,7 @@ async def _follow_redirects(
                 is_own = is_own and is_same_server(first, url)
                 continue
             body = await _read_body(response, limits.bytes_max)
+            # A compressed response may be twice the limit once it is decompressed.
             text = inflate(body, response.headers.get("Content-Encoding", "identity"), 2 * limits.bytes_max)
             if response.status == 200:
                 return text.decode("utf-8", "replace"), response.headers.get("Date", "")
@@ -105,7 +109,7 @@ def _redirect_target(url: URL, location: str) -> URL:
 
 
 def _credentials(access: ScrapeAccess, url: URL) -> tuple[dict[str, str], ssl.SSLContext | bool]:
-    """Return the headers and the TLS context, from the files' current contents."""
+    """Return the headers and the TLS context, from the files' current contents. True is aiohttp's default for TLS."""
     headers = access.headers | ({"X-Scope-OrgID": access.tenant} if access.tenant else {})
     files = (access.ca_file, access.certificate_file, access.key_file)
     try:

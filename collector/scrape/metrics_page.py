@@ -25,7 +25,7 @@ _UNSELECTED = "unselected"
 _LABELS = r'\{((?:[^"}\n]++|"(?:[^"\\\n]++|\\.)*+")*+)\}[ \t]*'
 _TIMESTAMP = r"(?:[ \t]+([0-9]+(?:\.[0-9]*)?(?:[eE]\+?[0-9]+)?))?"
 _MILLISECONDS_FROM = 1e11
-"""The text format has timestamps in milliseconds, and OpenMetrics in seconds."""
+"""A timestamp this large is in milliseconds, as in the text format. A smaller one is in seconds, as in OpenMetrics."""
 _LABEL = re.compile(r'([a-zA-Z_][a-zA-Z0-9_]*)[ \t]*=[ \t]*"((?:[^"\\]|\\.)*)"')
 
 
@@ -107,6 +107,7 @@ class PageReader:
         all_labels = [labels for labels, _ in samples_of(self._counter, text)]
         if not all_labels:
             return declared_type(self._counter, text) is not None
+        # A negative matcher, such as path!="/health", may rule out every sample so far without being wrong.
         selecting = tuple(matcher for matcher in self._matchers if not matcher.is_negative)
         return any(match_all(selecting, labels) for labels in all_labels)
 
@@ -118,6 +119,7 @@ class PageReader:
         samples: defaultdict[str, dict[str, float]] = defaultdict(dict)
         timestamps = {}
         for line in lines:
+            # Most lines are a known head and a number, and need no regular expression.
             head, _, value = line.rpartition(" ")
             if known := self._heads.get(head):
                 name, labels = known

@@ -10,18 +10,22 @@ from fivenines_core.wire.observation import Outcome
 
 
 class OutcomeRules:
-    """The settings ``bad``, ``errors`` and ``excluded`` of one source."""
+    """The settings ``bad``, ``errors`` and ``excluded`` of one source.
+
+    ``bad`` and ``excluded`` are lists of alternatives, each of which matches if all its conditions do. ``errors`` names
+    a second counter of failures, whose samples have ``ERRORS_LABEL``.
+    """
 
     def __init__(self, settings: CountedRequests) -> None:
         self._part = settings.part
         self._bad = parse_alternatives(settings.bad)
         self._excluded = parse_alternatives(settings.excluded)
         self._optional = {each.label for each in matchers_in(settings.bad) if each.operator == "=" and not each.value}
-        """With ``code=""``, the settings say outright that a request without a status has failed."""
+        """The labels that may be absent: ``code=""`` in ``bad`` says that a request without a status has failed."""
         self.tested_labels = list(dict.fromkeys(each.label for each in matchers_in(settings.bad, settings.excluded)))
 
     def outcome_of(self, labels: Mapping[str, str]) -> Outcome:
-        """Return how requests with these labels count. ``excluded`` comes first."""
+        """Return how requests with these labels count. ``excluded`` comes first, and gives ``CUSTOMER_FAULT``."""
         if labels.get(ERRORS_LABEL):
             # An error has no status, so a condition such as code!~"2..|5.." is not about it.
             applicable = tuple(each for each in self._excluded if all(labels.get(matcher.label) for matcher in each))
@@ -34,7 +38,7 @@ class OutcomeRules:
         """Return the status of failed requests, from the labels by which they failed."""
         for matchers in self._bad:
             if match_all(matchers, labels):
-                # The part is no status, and its label may hold a token that only the part's name masks.
+                # The part's label, such as a route, is no status, and its raw value may hold a secret token.
                 tested = [matcher.label for matcher in matchers if matcher.label != self._part]
                 return status_of({label: labels.get(label, "") for label in tested})
         return None
@@ -52,7 +56,10 @@ class OutcomeRules:
 
     @property
     def labels_of_success(self) -> list[set[str]]:
-        """The labels of each entry in ``bad`` that would fail every request without them, as ``code!~"2.."`` would."""
+        """The sets of labels of which a request needs at least one to count as good.
+
+        For example, ``code!~"2.."`` in ``bad`` fails every request that has no ``code``.
+        """
         needed = []
         for matchers in self._bad:
             deciding = [matcher for matcher in matchers if is_status_label(matcher.label)] or matchers

@@ -3,6 +3,9 @@
 A month of raw samples is too much to read, so each series is asked for its last value in each interval. That loses
 requests where a process starts, and only those intervals are read raw. The increases are then computed as they are
 live, because Prometheus' ``increase`` extrapolates, and misses a series that is born with its first failure.
+
+A *track* is the samples of one series. A *pair* is two Prometheus servers that scrape the same processes, and whose
+series differ only in the ``replica_labels``.
 """
 
 from bisect import bisect_left
@@ -90,10 +93,13 @@ class _Scrapes:
 
     def __init__(self, tracks: Sequence[Track]) -> None:
         self.times = sorted({at for track in tracks for at, _ in track.samples})
+        # A sample counts the requests before it, so one exactly on a boundary belongs to the earlier interval.
         self.first_interval = interval_of(ceil(self.times[0]) - 1)
         self._restarts = set()
         for track in tracks:
             for (previous_at, before), (at, now) in pairwise(track.samples):
+                # A reset dates a restart only if the series was in the previous scrape. Otherwise it may have been
+                # earlier.
                 if now < before and was_reset(before, now) and previous_at >= self._before(at) - SAME_SCRAPE_SECONDS:
                     self._restarts.add(at)
 
@@ -110,7 +116,10 @@ class _Scrapes:
         return track._replace(samples=sorted([*track.samples, *zeros]))
 
     def hole_before(self, increase: Increase, since: float) -> Span | None:
-        """Return the time of an increase from ``since`` on, if the process ran on unscraped for over an interval."""
+        """Return the time over which to spread an increase, if its samples are more than an interval apart.
+
+        That time begins at the process's previous scrape, but not before ``since``. There is none after a restart.
+        """
         if increase.at - increase.since <= INTERVAL_SECONDS or increase.at in self._restarts:
             return None
         return max(since, increase.since, self._before(increase.at)), increase.at
@@ -146,7 +155,7 @@ class HistoryCounter:
         tracks, scrapes = self._tracks(counters + errors)
         tracker = SeriesTracker(self._replica_labels)
         tracker.began_at = since
-        # The range before this one ends with the newest sample of either server of a pair.
+        # Take the baselines from the samples up to ``since`` of both servers of a pair. The earlier range counts those.
         tracker.commit(tracker.advance(list(_up_to(tracks, since))))
 
         numbers: dict[Series, int] = {}
@@ -154,6 +163,7 @@ class HistoryCounter:
         holes: set[Span] = set()
         for labels, increases in groupby(tracker.advance(tracks).increases, key=lambda each: each.track.labels):
             column = _COLUMNS.get(self._rules.outcome_of(labels))
+            # Excluded requests have no column.
             if column is None:
                 continue
             series = self._series(labels, OTHER if is_undivided else self._named.name_in(labels))
@@ -194,7 +204,8 @@ class HistoryCounter:
         for track in counter_tracks(all_series):
             by_process[self._scraper_of(track.labels)].append(track)
         scrapes = {process: _Scrapes(own) for process, own in by_process.items()}
-        # Of a pair of servers, the tracker follows the first to its end. That is the earlier one, or else the fuller.
+        # Of a pair, the tracker takes all samples of the server that it gets first, and only later ones of the other.
+        # So the server whose samples begin earlier comes first, or else the one that has more.
         in_order = sorted(scrapes, key=lambda each: (scrapes[each].first_interval, -len(scrapes[each].times)))
         return [scrapes[process].with_zeros(track) for process in in_order for track in by_process[process]], scrapes
 

@@ -52,7 +52,7 @@ BACKLOG_MAX_SECONDS = 300
 LATE_SECONDS_MAX = 60
 """Prometheus scrapes at least this often. If even its newest sample is older, its clock is taken to be behind."""
 RESUME_SECONDS = 60
-"""A longer gap in which the collector was off is read as the past is, and pages nobody."""
+"""After a stop up to this long, live counting goes on. A longer gap is imported as history, and pages nobody."""
 
 _LIMITS = FetchLimits(bytes_max=32 * 1024 * 1024, timeout_seconds=30.0)
 _HEADERS = {"Accept": "application/json", "Accept-Encoding": "gzip"}
@@ -81,6 +81,7 @@ class PrometheusReader:
         self._labels = [*_meaningful_labels(counters), ERRORS_LABEL]
         self._rules = parts.rules
         self._unmatched: Unmatched = {}
+        """The failures from the counter ``errors`` that have yet to be subtracted from ``total``."""
         self._instances = InstanceWatch()
         self._found_name: str | None = None
         """The counter's name in the last response, with or without ``_total``."""
@@ -100,6 +101,7 @@ class PrometheusReader:
         if errors := self._config.errors:
             name, _ = parse_selector(errors)
             queries += [prometheus_query.samples_query(errors, metric) for metric in counter_names(name)]
+        # Prometheus' metric ``up`` shows whether a process without new samples is down, or is no longer a target.
         if not self._instances.has_begun:
             queries.append(prometheus_query.lost_instances_query(self._config.total))
         elif overdue := self._instances.to_ask_about:
@@ -127,6 +129,8 @@ class PrometheusReader:
         if tracks and (behind := self._tracker.newest - progress.newest) > prometheus_query.LOOKBACK_SECONDS:
             return ScrapeResult(problem="stale_page", detail=f"the samples' clock was set back by {behind:.0f} s")
 
+        # The caller runs this once the readings are stored. Until then, the next response counts the same requests
+        # again.
         def commit(unmatched: Unmatched = self._unmatched) -> None:
             self._tracker.commit(progress)
             self._adapt_to_size(len(counters), len(response.data.result))
@@ -137,6 +141,7 @@ class PrometheusReader:
             return ScrapeResult(problem="no_such_label", detail=", ".join(missing), commit=commit)
         increases = progress.increases
         warning = self._check_histogram(buckets) if self._reads_buckets else ""
+        # A deployment may have renamed the status label in some processes, whose requests then cannot be judged.
         renamed = with_renamed_status(self._rules, counters)
         instances = self._instances.update(
             counters, response.named("up"), {process_of(each.metric) for each in renamed}
@@ -149,10 +154,11 @@ class PrometheusReader:
             missing = [label for label in self._rules.tested_labels if label not in renamed[0].metric]
             warning = f"processes without the label {', '.join(missing)} are not counted"
         by_part = self._readings(increases, builds, _clock_correction(progress.newest, at))
+        # Errors without a part would make every part look flawless, so all requests then count as ``other``.
         if do_errors_lack(self._config.part, counters, errors):
             by_part = tuple(map(undivided, by_part))
         unmatched = self._unmatched
-        if not self._config.bad:
+        if not self._config.bad:  # the errors are among the requests of total, which have all counted as good so far
             by_part, unmatched = without_errors(by_part, unmatched)
         return ScrapeResult(
             by_part=by_part,
@@ -201,7 +207,7 @@ class PrometheusReader:
             else:
                 version = track.labels.get(self._config.version_label or "", "")
             for bound, count in zip(track.bounds or (None,), counts, strict=True):
-                if count or bound:
+                if count or bound:  # a histogram needs all its buckets, even those that did not grow
                     sums[version, bound, track.bounds, values] += count
         by_version: dict[str, dict[str, int]] = {}
         for (version, bound, bounds, values), count in sums.items():
@@ -212,6 +218,7 @@ class PrometheusReader:
         return by_version
 
     def _adapt_to_size(self, counters: int, series: int) -> None:
+        """Choose how to read durations and how often to ask, by how many series the counter and the response have."""
         if self._config.duration and counters > RAW_DURATIONS_SERIES_MAX:
             self.durations.begin()
         self._reads_buckets = not self.durations.has_begun

@@ -30,7 +30,11 @@ def _selected(response: QueryResponse, selector: str) -> list[QuerySeries]:
 
 
 def do_errors_lack(label: str | None, counters: list[QuerySeries], errors: list[QuerySeries]) -> bool:
-    """Return whether only ``total`` has a label. Prometheus drops an empty one, as of requests without a tenant."""
+    """Return whether every series of ``total`` has the label of the part, and no series of ``errors`` has it.
+
+    Prometheus drops empty labels. So if some of ``total`` lack it too, the errors may just be of requests without a
+    tenant.
+    """
     if label is None or not errors:
         return False
     return all(label in series.metric for series in counters) and not any(label in series.metric for series in errors)
@@ -38,8 +42,10 @@ def do_errors_lack(label: str | None, counters: list[QuerySeries], errors: list[
 
 def with_renamed_status(rules: OutcomeRules, counters: Collection[QuerySeries]) -> list[QuerySeries]:
     """Return the series that lack the status label, because a deployment has renamed it in some of the processes."""
+    # With code!~"2.." in ``bad``, such series would all count as failed.
     renamed = [series for labels in rules.labels_of_success for series in _series_without(labels, counters)]
-    # With code=~"5..", such series would all be good. A label that only failures have is rightly missing.
+    # With code=~"5..", they would all count as good. Only labels that successes have are examined, since one that
+    # only failures have is rightly missing. The sign of a rename is another status label, which no setting tests.
     of_successes = {
         label
         for label in rules.tested_labels
@@ -53,9 +59,10 @@ def with_renamed_status(rules: OutcomeRules, counters: Collection[QuerySeries]) 
 
 
 def _series_without(labels: set[str], counters: Collection[QuerySeries]) -> list[QuerySeries]:
-    """Return the series whose process had none of these labels at the time.
+    """Return the series without any of these labels that began after their process's last sample with one.
 
-    A single series may lack one for want of a response. After a restart, the response still has the earlier series.
+    A series beside labelled ones is not returned: it may count requests that got no response. Times are compared
+    because, after a restart, Prometheus still returns the labelled series from before it.
     """
     unlabelled = [series for series in counters if labels.isdisjoint(series.metric)]
     if not unlabelled:

@@ -33,7 +33,11 @@ _WHOLE_TARGET = Server()
 
 
 class ScrapeRecorder:
-    """Takes the scrapes of all targets. ``sources`` maps the targets of services to their source's name in a trouble."""
+    """Records the scrapes of all targets.
+
+    ``sources`` maps each target of a service to the name under which its troubles (faults of the monitoring itself) are
+    reported.
+    """
 
     def __init__(
         self, writer: LedgerWriter, metrics: Metrics, sources: Mapping[str, str], clock: Callable[[], float]
@@ -53,6 +57,7 @@ class ScrapeRecorder:
     def state_of(self, target: ScrapeTarget) -> ScrapeState | None:
         """Return a target's latest state, or None if none of its servers has been scraped."""
         state = self._states.get(target.name)
+        # ``problems`` has an entry for every scraped server, which is "" if the scrape succeeded.
         return state.published() if state and state.problems else None
 
     @contextlib.contextmanager
@@ -81,18 +86,21 @@ class ScrapeRecorder:
         state.record(server, result, at)
         self._report_problems(target, state, result, at)
         self._unreadable.record(target.name, result.problem, now)
+        # If the clock was set forward, the skipped time is taken off the time that the counts cover.
         self._clock_step.follow(self._clock(), now)
         by_part = tuple(map(self._clock_step.taken_off, result.by_part))
         with contextlib.suppress(StorageUnavailableError, BusyError):
+            # If storing fails, the commit is skipped, and the next scrape includes these requests again.
             if result.readings or by_part or bookmarks:
                 await self._writer.submit(
                     ScrapeSubmission(zone=target.zone, readings=result.readings, by_part=by_part, bookmarks=bookmarks)
                 )
             result.commit()
+            # A survey checks the settings against the counters. Its "good errors" are failures that count as good.
             if survey := state.survey_if_due(server, result, now):
                 self._good_errors.record(target.name, survey.good_errors, now)
             if target.name in self._changed and state.problems:
-                # It has an entry of its own, because one with clients' counts has the customers' vantage.
+                # The state is submitted separately, because a feed entry with clients' counts is marked as theirs.
                 self._changed.remove(target.name)
                 await self._writer.submit(ScrapeSubmission(zone=target.zone, targets=(state.published(),)))
 
@@ -125,6 +133,7 @@ class ScrapeRecorder:
             logger.info("server %s is up", name)
 
     def _report_problems(self, target: ScrapeTarget, state: TargetState, result: ScrapeResult, at: float) -> None:
+        # A target is up if at least one of its servers was read.
         self._metrics.scrape_up.labels(target.name).set(int(not all(state.problems)))
         self._metrics.scrapes.labels(result.problem or "ok").inc()
         self._metrics.samples_skipped.inc(result.skipped)

@@ -2,7 +2,7 @@
 
 A load balancer lets its replicas respond in turn, and only the start time on a page shows whose it is. That time may be
 missing, shared by two replicas, or waver in one. One process's counters never fall, however. So whenever a page is in
-doubt, the scraper fetches several more at once (a *burst*), and their order shows what the start times are worth.
+doubt, the scraper fetches several more at once (a *burst*), and sees whether counters fall under one start time.
 """
 
 from collections.abc import Sequence
@@ -28,11 +28,14 @@ FORGET_AFTER_SECONDS = 3600.0
 LEAP_MIN = 1000
 """Counters that more than double between two pages, and grow by this much, may be those of an older replica."""
 JUMP_FACTOR = 10
-"""Without a start time, a counter that grows this many times faster than any before may be a standby's."""
+"""Without a start time, a counter that grows this many times faster than any before may be from a standby server."""
 
 
 class _Replica(NamedTuple):
-    """``baseline`` also has the series that ``page``, the last one stored, lacks."""
+    """One known process. ``page`` is its last stored page, from the time ``seen_at``.
+
+    ``baseline`` has the values that its next page is compared with, including those of series that ``page`` lacks.
+    """
 
     baseline: ScrapedPage
     page: ProcessSnapshot
@@ -48,7 +51,7 @@ class _Replica(NamedTuple):
 
 
 class SavedReplica(NamedTuple):
-    """A replica's state, saved across a restart. ``gone`` are the baseline's samples that its last ``page`` lacks."""
+    """A replica's state, saved across a restart. ``gone`` has the baseline's values that are not on ``page``."""
 
     page: ProcessSnapshot
     gone: dict[str, float]
@@ -129,7 +132,7 @@ class Replicas:
     def counted_since(self, page: ProcessSnapshot, at: float) -> float:
         """Return when the page's increases began: at its replica's last stored page, or at a new replica's start."""
         replica = self._replica_of(page)
-        # A burst enters a new replica with this time, and with an empty baseline.
+        # A newly started replica that ``learn`` has just added has ``seen_at == at`` and an empty baseline.
         if replica is not None and (replica.seen_at != at or replica.baseline.counters):
             return min(replica.seen_at, at)  # the clock may have been set back
         return page.started_at or at
@@ -170,6 +173,7 @@ class Replicas:
         the clock, which wavers by milliseconds.
         """
         distance = abs(known[1] - new[1])
+        # A start time is a pair of labels and seconds. The seconds may differ by 0, 1 or 2, give or take 5 ms.
         is_close = known[0] == new[0] and distance < 2.5 and abs(distance - round(distance)) < 0.005
         theirs = [page for page in pages if self._key(page) in (known, new)]
         last = self._known[known].page
@@ -239,6 +243,7 @@ def _growth(before: ProcessSnapshot, after: ProcessSnapshot) -> dict[str, float]
 def _peak_rate(replica: _Replica, page: ProcessSnapshot, at: float) -> float | None:
     """Return the replica's peak rate with this page. A jump raises it too, so that a lasting surge is counted."""
     has_same_samples = bool(page.timestamps) and page.timestamps == replica.page.timestamps
+    # The rate is needed only without a start time, and can be measured only from newer samples.
     if page.started_at or at <= replica.seen_at or has_same_samples:
         return replica.peak_rate
     changes = _growth(replica.page, page).values()
@@ -266,7 +271,8 @@ def _may_be_standby(replica: _Replica, page: ProcessSnapshot, at: float) -> bool
 def _is_another_process(before: ProcessSnapshot, after: ProcessSnapshot) -> bool:
     """Return True if most counters fell although nothing suggests a restart.
 
-    After a restart the start time is new. Without a start time, the counters must at least be far lower.
+    Both pages have the same start time, if any, and a restart would have changed it. Without a start time, a fall to
+    half or less is taken for a restart.
     """
     if not deltas.has_restarted(before.counts, after.counts):
         return False

@@ -16,12 +16,16 @@ from fivenines_core.wire.traffic import NUMBER_SIGN
 LINGER_SECONDS = 60.0
 """A server that the name no longer lists is read for this long, because it finishes its requests first."""
 START_UP_SECONDS = 600.0
-"""A process that is older than this when it is first listed may have worked for someone else until then."""
+"""A newly listed process counts from zero only if it is younger than this. An older one may have served others."""
 
 
 @dataclass(slots=True)
 class Server:
-    """One server. It has two ``addresses`` if it is the name's only one, with IPv4 and IPv6."""
+    """One server. It has two ``addresses`` if it is the name's only one, with IPv4 and IPv6.
+
+    ``replicas`` holds the baselines (last counter values) of the processes that respond there. ``unlisted_since`` is
+    when the host name stopped resolving to it.
+    """
 
     number: int = 1
     addresses: tuple[str, ...] = ("",)
@@ -37,7 +41,7 @@ class Server:
         """Return whether it is no longer to be read, given its latest page if that could be read."""
         if self.unlisted_since is None:
             return False
-        # Without a start time, it may be the same process as that at the name's new address.
+        # Without a start time, it may be the process at the name's new address, and would be counted twice.
         return process is None or not process.started_at or now - self.unlisted_since > LINGER_SECONDS
 
 
@@ -53,7 +57,7 @@ class Roster:
         self.servers: dict[str, Server] = {}
         self._began_at = inf
         self._former: dict[str, tuple[float, Replicas]] = {}
-        """When each server left, and its baselines. One that was only not ready for a while goes on from them."""
+        """When each server left, and its baselines. If it is listed again, counting goes on from them."""
 
     def begin(self, addresses: Iterable[str], earlier_numbers: Mapping[str, int], now: float) -> list[Server]:
         """Return the first servers. Those that were read before a restart keep their numbers."""
@@ -99,5 +103,6 @@ def _by_server(addresses: Iterable[str]) -> list[tuple[str, ...]]:
     version_4 = distinct - version_6
     if len(version_4) == len(version_6) == 1:  # as with localhost, it may listen on only one of them
         return [(*version_4, *version_6)]
+    # It is unknown which IPv4 and IPv6 addresses belong together, so only the larger family is read.
     family = version_4 if len(version_4) >= len(version_6) else version_6
     return [(address,) for address in sorted(family)]

@@ -32,7 +32,11 @@ REPEAT_SECONDS = 10.0
 
 
 class Scraper:
-    """Scrapes each target once per interval, staggered."""
+    """Scrapes each target once per interval, staggered.
+
+    ``checkpoints`` let metrics pages be counted across a restart. With ``ledger``, earlier counts and gaps are imported
+    from each Prometheus.
+    """
 
     def __init__(
         self,
@@ -72,6 +76,7 @@ class Scraper:
         return [self._with_progress(state) for each in self._targets if (state := self._recorder.state_of(each.target))]
 
     def _with_progress(self, state: ScrapeState) -> ScrapeState:
+        """Add the notes on the import of a Prometheus' past to its warnings."""
         past = self._pasts.get(state.target)
         return replace(state, warnings=(*past.reading.notes, *state.warnings)) if past else state
 
@@ -104,7 +109,7 @@ class Scraper:
         while True:
             await poller.wait(self._scraping.interval_seconds)
             with self._recorder.surviving_errors(reader.target):
-                if reader.urls:
+                if reader.urls:  # a reader of summed durations has none until a period is due
                     result, at = await poller.read()
                     bookmarks = await past.bookmarks_for(result) if past else ()
                     await self._recorder.record(reader.target, result, at, bookmarks=bookmarks)

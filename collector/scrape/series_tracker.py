@@ -19,6 +19,7 @@ PROCESS_LABELS = ("cluster", "namespace", "pod", "job", "instance")
 FORGET_AFTER_SECONDS = 3600.0
 """A series whose last sample is this much older than the newest of all is forgotten."""
 SAME_SCRAPE_SECONDS = 1.0
+"""A fall between two samples that are closer than this is never taken for a restart."""
 REPLICA_SKEW_SECONDS = 10.0
 """The samples of two redundant Prometheus servers can be out of order by up to one scrape timeout."""
 
@@ -50,7 +51,11 @@ class Increase(NamedTuple):
 
 
 class _Baseline(NamedTuple):
-    """A series' last counted sample. ``first_at`` is set while its first sample may yet prove to be an increase."""
+    """A series' last counted sample.
+
+    ``first_at`` is the time of a first sample that has served only as a baseline. It is cleared if
+    :func:`_count_new_series` proves that the series began at zero, and counts that sample too.
+    """
 
     last: Sample
     bounds: tuple[str, ...]
@@ -126,6 +131,7 @@ class SeriesTracker:
             if baseline is None:
                 baseline = _first_baseline(track, began_at)
             elif baseline.bounds != track.bounds:
+                # Histograms with different buckets cannot be compared, so counting begins anew.
                 baseline = _Baseline(track.samples[-1], track.bounds)
             elif self._was_complete and _resumes(track, baseline):
                 progress.resumed[process_of(track.labels), track.samples[0][0]] = baseline.last[0]
@@ -195,6 +201,8 @@ def _follow(
             is_close = at - counted_at < REPLICA_SKEW_SECONDS or 2 * sum(values) > sum(counted)
             if at - counted_at < SAME_SCRAPE_SECONDS or (kept_rising and is_close):
                 continue  # no restart: the other server of a pair is slightly behind, or its clock is ahead
+            # A dip is a fall too small for a reset. If the next sample is low too, counting goes on from the lower
+            # value.
             if is_dip(max(counted), max(values)) and (process_of(track.labels), at) not in restarts():
                 following = track.samples[index + 1 :]
                 if not following or not _has_dropped(counted, following[0][1:]):

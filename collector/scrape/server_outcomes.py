@@ -32,6 +32,7 @@ LOOKUP_DELAY_SECONDS = 1.0
 LOOKUPS_PER_SECOND = 50
 """The maximum number of failures looked up per router and second, oldest first."""
 WAITING_MAX = 1000
+"""The most failures that wait for one router. Further ones are not looked up."""
 RESPONSE_BYTES_MAX = 256 * 1024
 
 PendingLookup = tuple[float, str, Observation]

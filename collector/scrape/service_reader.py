@@ -64,8 +64,10 @@ class ServiceReader:
         self._page_reader = PageReader(counters)
         self._replicas = self.server.replicas
         self._unmatched: Unmatched = {}
+        """The failures from the counter ``errors`` that have yet to be subtracted from ``total``."""
         self._versions = VersionLimiter()
         self._stored_since_checkpoint: PartReadings | None = None
+        """The counts that the last run stored after its checkpoint. They are subtracted, so that none counts twice."""
 
     @property
     def identity(self) -> str:
@@ -75,7 +77,7 @@ class ServiceReader:
         return repr((self.target.url, config.counted_by, *meaning, config.errors, config.part_pattern))
 
     def checkpoint(self, cursor: int) -> Checkpoint:
-        """Return its baselines, for the feed up to ``cursor``."""
+        """Return the last counter values to save. The ledger's feed has their counts up to the position ``cursor``."""
         return Checkpoint(cursor, self._replicas.saved())
 
     def resume(self, checkpoint: Checkpoint, stored_since: PartReadings | None, now: float) -> None:
@@ -117,7 +119,7 @@ class ServiceReader:
         return result
 
     def _confirm(self, process: ProcessSnapshot, text: str, at: float, later_texts: Sequence[str]) -> ScrapeResult:
-        """Count a page in the light of those that were fetched right after it."""
+        """Count a page, after learning from those fetched right after it whether several replicas share the address."""
         burst = [process]
         for later in later_texts:
             with suppress(NotMetricsError):
@@ -148,10 +150,11 @@ class ServiceReader:
             scraped = Period(since, at)
             periods = periods_by_sample(self._replicas.last_timestamps(process), process.timestamps, scraped)
         by_part = self._dated_readings(process, scraped, periods)
+        # Errors without a part would make every part look flawless, so all requests then count as ``other``.
         if self._do_errors_lack_the_part(process):
             by_part = tuple(map(undivided, by_part))
         unmatched = self._unmatched
-        if not self._config.bad:
+        if not self._config.bad:  # the errors are among the requests of total, which have all counted as good so far
             by_part, unmatched = without_errors(by_part, unmatched)
         stored_left = self._stored_since_checkpoint
         if stored:
@@ -206,6 +209,7 @@ class ServiceReader:
         has_versions = self._config.build_info or self._config.version_label
         admitted: dict[str | None, Counter[str]] = {}
         for reported, increases in increases_by_version.items():
+            # The number of versions is limited, and those beyond the limit are counted together under None.
             version = self._versions.admit(reported, sampling.at) if has_versions else None
             admitted.setdefault(version, Counter()).update(increases)
         readings = [self._by_part(increases, sampling, version) for version, increases in admitted.items()]
@@ -267,7 +271,7 @@ class ServiceReader:
             meaning = self._parts.meaning_of(sample)
             if meaning.is_beyond_limit:
                 self._parts.overflowed += 1
-            if meaning.bound is None:
+            if meaning.bound is None:  # a counter, and not a histogram's bucket
                 by_part = counts[meaning.outcome]
                 count = by_part.get(meaning.part, 0) + increase
                 by_part[meaning.part] = min(count, COUNT_MAX)

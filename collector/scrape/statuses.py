@@ -76,7 +76,7 @@ def is_server_error(label: str, value: str) -> bool:
 
 
 def spelt_out(label: str, value: str) -> str:
-    """Return a status as it is, unless it would puzzle: a number of gRPC, a class of HTTP, or the word "none"."""
+    """Make a status readable: gRPC's 14 as ``gRPC Unavailable``, the class 5 as ``5xx``, "none" with its label."""
     if "grpc" in label and value.isdecimal():
         return f"gRPC {({'0': 'OK'} | _GRPC_NAMES).get(value, value)}"
     if label.endswith("class") and value in ("1", "2", "3", "4", "5"):
@@ -85,7 +85,10 @@ def spelt_out(label: str, value: str) -> str:
 
 
 def possible_values(label: str, seen: AbstractSet[str]) -> set[str]:
-    """Return all statuses in the spelling of those that a label has had, or nothing if that is unknown."""
+    """Return every status that a label could have, written like those ``seen``, or nothing if that is unknown.
+
+    For example, a label that has been ``2xx`` can be ``1xx`` to ``5xx``, but never ``503``.
+    """
     if not is_status_label(label):
         return set()
     spellings: tuple[set[str], ...] = _HTTP_SPELLINGS
@@ -106,6 +109,7 @@ def is_failure_status(label: str, value: str) -> bool:
     if value.lower() in ("error", "failed", "failure", "timeout", "io_error"):
         return True
     status = _protocol_status(label.lower(), value) or ""
+    # The status 0 means no response, but an error code of 0 means no error. 499 means that the caller gave up.
     is_unanswered = value == "0" and label.endswith(("code", "status")) and "error" not in label
     return status.startswith("HTTP 5") or status == "HTTP 499" or is_unanswered
 

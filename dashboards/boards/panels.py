@@ -82,6 +82,7 @@ MOMENT = Scale("dateTimeFromNow")
 AVAILABILITY = Scale("percentunit", 4)
 FAILURE_RATIO = Scale("percentunit", 4, round_up=True)
 BUDGET = Scale("percentunit", 0, {-1: "red", 0.1: "orange", 0.5: "blue"}, {-1: "overspent"})
+# At a burn rate of 1 the error budget lasts exactly 30 days. At 14.4, one hour spends 2 % of it.
 BURN = Scale("suffix:×", 1, {0: "text", 1: "orange", 14.4: "red"})
 FAULTS = Scale("none", 0, {0: "blue", 1: "red"})
 WARNINGS = Scale("none", 0, {0: "blue", 1: "orange"})
@@ -178,6 +179,7 @@ def value_table(
     for index, (heading, (scale, expression)) in enumerate(columns.items()):
         name = chr(ord("A") + index)
         panel.with_target(scale.query(expression, name).format(PromQueryFormat.TABLE).instant())
+        # Grafana names a value's column after its query only if there are several queries.
         names[f"Value #{name}" if len(columns) > 1 else "Value"] = heading
         cell = {"type": "color-background", "mode": "basic"} if scale is STATE else {"type": "color-text"}
         shown = {"unit": scale.unit, "decimals": scale.decimals, "mappings": scale.mappings()}
@@ -198,6 +200,7 @@ def value_table(
             _transformation("filterFieldsByName", exclude={"names": ["Time"]}),
             _transformation("merge"),
             _transformation("organize", indexByName=positions, renameByName=names, excludeByName={}),
+            # Each step sorts by one column, so the most important column comes last.
             *(_transformation("sortBy", sort=[{"field": by.lstrip("-"), "desc": by[0] == "-"}]) for by in order[::-1]),
         ]
     )

@@ -52,7 +52,7 @@ DEFAULT_HEADERS = {
     "Cross-Origin-Resource-Policy": "same-origin",
     "Cache-Control": "no-store",
 }
-"""Headers for responses that do not set their own, as reports, badges and static files do."""
+"""Headers that a response may override. Reports, badges and static files do so."""
 HEADERS = {
     "X-Content-Type-Options": "nosniff",
     "Referrer-Policy": "no-referrer",
@@ -106,13 +106,14 @@ class Console:
             app.router.add_get(path, self._proxy)
         app.router.add_get("/metrics", self._own_metrics)
         app.router.add_get("/static/{name:.+}", self._static)
-        app.router.add_get("/ack/static/{name}", self._static)  # the pages of links bypass every login
+        app.router.add_get("/ack/static/{name}", self._static)  # for pages under /ack, which need no login
         return app
 
     @web.middleware
     async def _guard(self, request: web.Request, handler: Handler) -> web.StreamResponse:
         """Check the login, run the handler, and turn HTTP errors into JSON responses."""
         try:
+            # Only reads of existing routes are checked here. A route that changes something is authorised separately.
             is_read = request.match_info.http_exception is None and request.method in READ_METHODS
             if is_read and not await self._visitors.may_read(request):
                 return self._ask_for_login(request)
@@ -120,7 +121,7 @@ class Console:
         except RequestRejected as refused:
             self._metrics.count_rejection(f"http_{refused.status}")
             raise
-        except Unavailable as error:  # nobody can say whose session this is
+        except Unavailable as error:  # without the alarm engine, a session cannot be checked
             return self._links.unavailable(request, error)
         except web.HTTPException as http_error:
             if http_error.status >= 400:
@@ -129,7 +130,7 @@ class Console:
             raise
 
     def _ask_for_login(self, request: web.Request) -> web.Response:
-        """Refuse a reader. A private console makes the browser ask for a token only on request."""
+        """Refuse a reader. The browser prompts for a token only if there is a read token, or at ``/token``."""
         self._metrics.count_rejection("http_401")
         if self._config.private:
             detail = "Open your sign-in link in this browser. To make one, run: fivenines users add NAME"

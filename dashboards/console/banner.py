@@ -6,7 +6,7 @@ and the matrix lists the last minute's results of all cells. The first of these 
 1. The alarm engine does not respond.
 2. There is no fresh data: say for how long.
 3. A probed endpoint has never responded and no incident is paging: name the endpoint.
-4. Incidents are open: count them, apart from tickets for standing errors.
+4. Incidents are open: count them, apart from long-lived tickets for a steady share of errors or for unsent reports.
 5. The first measurements are still under way: show the progress.
 6. Some cells have no usable result.
 7. Probes failed in the last minute: name the incident that just closed, or say that too few failed for an alarm.
@@ -61,6 +61,7 @@ def choose_banner(
     if unanswered and not any(incident.severity == "page" for incident in open_incidents):
         return unanswered
     acute = [incident for incident in open_incidents if is_acute(incident)]
+    # The status may count an incident that the list lacks, since the two are fetched separately.
     if acute or (status.incidents_open and not open_incidents):
         return _incident_banner(status, acute)
     if not status.ready:
@@ -88,6 +89,7 @@ def _no_data_detail(status: Status, open_incidents: Sequence[Incident]) -> str:
 def _incident_banner(status: Status, open_incidents: Sequence[Incident]) -> Banner:
     """Return the banner for open incidents: a failure if one is paging, otherwise a warning."""
     count = len(open_incidents) or status.incidents_open
+    # An incident with ``works_since`` has recovered, and stays open only until that has lasted.
     failing = [incident for incident in open_incidents if not incident.works_since]
     paging = [incident for incident in failing if incident.severity == "page"]
     shown = paging or failing or list(open_incidents)

@@ -84,6 +84,7 @@ def build_groups(rows: Sequence[Availability]) -> tuple[BudgetGroup, ...]:
 
 def kind_of(scope: Mapping[str, str]) -> str:
     """Return a scope's kind, such as ``zone endpoint`` for zone × endpoint or ``partition`` for a table's partition."""
+    # A partition's table, and the region of any narrower scope, only say where it is. They are no part of its kind.
     keys = set(scope) - ({"table"} if "partition" in scope else set())
     if len(keys) > 1:
         keys -= {"region"}

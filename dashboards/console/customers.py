@@ -20,6 +20,7 @@ STATE_MOODS: dict[ReportState, str] = {
     "refused": "failing",
     "changed": "warn",
 }
+"""The style, which sets the colour, for each state of a customer's report."""
 
 
 def period_title(period: str) -> str:

@@ -80,6 +80,7 @@ class AlarmEngineClient:
         self._url = url.rstrip("/")
         self._session = session
         self._cache: OrderedDict[str, tuple[float, asyncio.Task[EngineResponse]]] = OrderedDict()
+        """By path, the monotonic time at which the latest request began, and its task."""
 
     async def get(self, path: str, timeout_seconds: float = TIMEOUT_SECONDS) -> EngineResponse:
         """Return the response to ``GET path``, cached for :data:`FRESH_SECONDS`. Never raise or exceed the timeout."""
@@ -90,6 +91,7 @@ class AlarmEngineClient:
             self._cache[path] = entry
             self._cache.move_to_end(path)
             self._evict()
+        # A caller that is cancelled must not cancel the request that others share.
         return await asyncio.shield(entry[1])
 
     async def read(self, path: str, kind: type[PayloadT], timeout_seconds: float = TIMEOUT_SECONDS) -> PayloadT:
@@ -111,6 +113,7 @@ class AlarmEngineClient:
 
     async def _raise_if_standby(self) -> None:
         """Raise :class:`Standby` if the engine is a standby. Check ``/ready`` first, as ``/v1/status`` may be large."""
+        # A standby gives "follows NAME" as its reason for not being ready.
         if b'"follows ' in (await self.get("/ready")).body:
             pair = decode(await self.get("/v1/status"), Monitoring, "/v1/status").delivery.pair
             if pair is not None:
@@ -127,6 +130,7 @@ class AlarmEngineClient:
         headers = {"Authorization": authorization, "Origin": "null"}
         async with self._request(method, path, headers, timeout_seconds, body) as response:
             if response.ok and method != "GET":
+                # Drop the finished responses, so that the next page shows the change.
                 self._cache = OrderedDict(
                     (cached_path, entry) for cached_path, entry in self._cache.items() if not entry[1].done()
                 )
@@ -149,7 +153,7 @@ class AlarmEngineClient:
             return EngineResponse(response.status, await response.read())
 
     async def send_for_visitor(self, path: str, body: object) -> EngineResponse:
-        """Post a visitor's form with the console's read token, and keep the cache. Never raise."""
+        """Post a status page visitor's form with the console's read token. This never raises, or clears the cache."""
         fields = msgspec.to_builtins(body)
         try:
             async with self._request("POST", path, self._read_headers(), VISITOR_TIMEOUT_SECONDS, fields) as response:

@@ -94,6 +94,7 @@ def _extent(incident: Incident) -> tuple[tuple[str, str], ...]:
 
 
 def _interval(incident: Incident) -> str:
+    """State the failed requests, with the confidence interval of their ratio. Empty if there is no interval."""
     evidence = incident.evidence
     if not evidence.attempts or not evidence.share_high:
         return ""

@@ -20,7 +20,7 @@ BAND_WIDTH_MIN = 0.8
 DAY_BARS_MIN = 14
 """The fewest daily bars, so that the first days do not become wide blocks."""
 BAD_DAY_BUDGETS = 10
-"""A day's bar is red if the day spent this many days' worth of error budget."""
+"""A day's bar is red if the day spent this many days' worth of error budget, or was at most 50 % available."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -68,7 +68,7 @@ def _take(series: Series, first: int, end: int) -> Series:
 
 
 def _hold(series: Series, values: Sequence[float | None]) -> list[float | None]:
-    """Carry each value over the steps in which no probe was due, so that a rarely probed service has a line."""
+    """Carry each value over empty steps for up to two probe intervals, so that a rarely probed service has a line."""
     steps_max, age = 2 * (series.interval_seconds or 0.0) // series.step, 0
     held: list[float | None] = []
     for good, value in zip(series.good, values, strict=False):
@@ -113,6 +113,7 @@ def latency(series: Series, slow_ms: float | None) -> Graph:
     highest = max((value for value in series.p99_ms if value is not None), default=None)
     needed = max(highest or 0.0, slow_ms or 0.0, 1.0)
     decade = 10.0 ** math.floor(math.log10(needed))
+    # The axis ends at the next round number whose half, the middle label, is round too.
     top = next(factor * decade for factor in (1.2, 2, 3, 4, 6, 8, 12) if factor * decade > needed)
     return Graph(
         lines={
@@ -213,6 +214,7 @@ def _bands(series: Series) -> list[Band]:
         right = 100.0 if end is None else min(100.0, (end - series.start) * scale)
         if right > 0 and left <= 100:
             width = max(BAND_WIDTH_MIN, right - left)
+            # A band that was widened stays centred on its incident, and within the graph.
             x = min(max(0.0, (left + right - width) / 2), 100 - width)
             bands.append(Band("failing" if incident.severity == "page" else "warn", round(x, 2), round(width, 2)))
     return bands

@@ -18,8 +18,11 @@ from dashboards.console.engine_client import LONG_TIMEOUT_SECONDS, AlarmEngineCl
 from fivenines_core.wire.api_history import Graph, History, Series
 
 REFRESH_SECONDS = 4.0
+"""A request for an older series reloads it in the background. One without data is reloaded four times as often."""
 STALE_SECONDS = 10.0
+"""A page waits for the reload of a series that is older than this."""
 EXPIRY_SECONDS = 300.0
+"""A series that no page has had reloaded for this long is dropped."""
 WAIT_SECONDS = 1.5
 """Pages wait for a series until this long after its load began."""
 STEPS_MIN = 40
@@ -50,11 +53,15 @@ class HistoryCache:
     def __init__(self, engine: AlarmEngineClient) -> None:
         self._engine = engine
         self._refreshes: dict[tuple[str, HistoryQuery], tuple[float, asyncio.Task[None]]] = {}
+        """By service and query, the monotonic time at which the latest load began, and its task."""
         self._series: dict[tuple[str, HistoryQuery], Series] = {}
         self._loaded_at: dict[tuple[str, HistoryQuery], float] = {}
 
     async def get(self, names: Sequence[str], query: HistoryQuery, wait: float | None = None) -> dict[str, Series]:
-        """Return the series by service name. One that is still loading is missing; one that failed has no points."""
+        """Return the series by service name, waiting for ``wait`` seconds at most, or ``WAIT_SECONDS`` by default.
+
+        One whose first load has not finished is missing, and one that failed has no points.
+        """
         now = time.monotonic()
         for key in [key for key, (at, _) in self._refreshes.items() if now - at > EXPIRY_SECONDS]:
             del self._refreshes[key]

@@ -20,7 +20,8 @@ class IncidentCard:
 
     ``mood`` selects the colour: ``failing`` (paging), ``warn`` (open), ``healthy`` (recovered) or ``unknown`` (closed
     without proof of recovery). ``brief`` has the start time, the failure ratio and the ``chips`` in one line.
-    ``is_muted`` is true if the incident was muted and never paged. ``recovery`` is empty unless it is held open.
+    ``is_muted`` is true if the incident was muted and never paged. ``recovery`` is set only while the failures have
+    stopped and the incident stays open to see whether that lasts. ``chips`` are badges, such as "not acknowledged".
     """
 
     mood: str
@@ -107,10 +108,13 @@ def failure_ratio(incident: Incident) -> str:
 
 
 def narrowed(incident: Incident, services: str) -> Incident | None:
-    """Return the incident with only the ``services`` of a link, such as ``blog,shop``; None if it has none of them."""
+    """Return the incident with only the named ``services``, or None if it has none of them.
+
+    ``services`` is a list such as ``blog,shop``, from a link or a team. The page's buttons then act only on those.
+    """
     affected_services = [
         each for each in incident.affected if f",{each.service}," in f",{services},"
-    ]  # a name may have commas
+    ]  # the list is searched instead of split, because a name may have commas
     names = [each.service for each in affected_services]
     scope = incident.scope | {"service": ",".join(names)}
     return (
@@ -126,7 +130,11 @@ def unacknowledged(incident: Incident) -> list[str]:
 
 
 def silence_scope(incident: Incident) -> dict[str, str]:
-    """Return the patterns that match what fails: parts, a check, services, or else its scope. Empty if none can."""
+    """Return the glob patterns for a silence of this incident, or nothing if it cannot be silenced.
+
+    They are as narrow as possible: the failing parts, or else one check, or else the services, or else the incident's
+    scope.
+    """
     if parts := _silenced_parts(incident):
         return {"table": _patterns(parts)}
     if services := _silenced_services(incident):
@@ -136,6 +144,7 @@ def silence_scope(incident: Incident) -> dict[str, str]:
         return scope
     if incident.scope.keys() & INTERNAL_SCOPE_KEYS:
         return {}
+    # The key "tables" only says that many tables fail, and names nothing to match.
     return {key: glob.escape(name) for key, name in incident.scope.items() if key != "tables"}
 
 
@@ -161,11 +170,12 @@ def silence_text(incident: Incident) -> str:
 
 
 def _patterns(names: list[str]) -> str:
+    """Return a comma-separated list of patterns that match exactly these names, even if they have commas."""
     return ",".join(glob.escape(name).replace(",", "[,]") for name in names)
 
 
 def _still_affected(incident: Incident) -> list[AffectedService]:
-    """Return the services that have not recovered; none if the incident is about a location or a database."""
+    """Return the services that have not recovered, or else all. An incident of a location or database has none."""
     if "observer_zone" in incident.scope:
         return []
     return [each for each in incident.affected if each.state != "recovered"] or list(incident.affected)

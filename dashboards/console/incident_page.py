@@ -121,7 +121,10 @@ def build(incident: Incident, services: Mapping[str, Service], others: Sequence[
 
 
 def with_recovery(incident: Incident, services: Mapping[str, Service]) -> Incident:
-    """Add the time at which a job succeeded again, which only its service's row has."""
+    """Add the time at which a job succeeded again, which only its service's row has.
+
+    An incident that lists ``affected`` services has their times of recovery already, and is returned unchanged.
+    """
     times = (each.recovered_at for row in services.values() for each in row.incidents if each.id == incident.id)
     is_whole = incident.state == "open" and not incident.affected
     return replace(incident, recovered_at=next(times, None) or None) if is_whole else incident
@@ -150,6 +153,7 @@ def graph_span(incident: Incident, now: float) -> tuple[int, int | None]:
         return whole_hour - DAY_SECONDS, None if ended_at is None else int(ended_at)
     margin = 2 ** math.ceil(math.log2(max(100.0, length / 4)))
     if now - incident.started_at + margin > RECENT_SECONDS:
+        # With steps of five minutes, this leaves six of them on each side.
         margin = max(margin, 1_800)
     return int(incident.started_at - margin), None if ended_at is None else int(ended_at + margin)
 
@@ -169,7 +173,10 @@ def _duration_fact(incident: Incident, now: float) -> Fact:
 
 
 def _standing_facts(incident: Incident, own: Sequence[Service]) -> list[Fact]:
-    """Return the share of standing errors and what they cost a day; nothing for any other incident."""
+    """Return the share and the daily cost of standing errors, which are steady failures that are no outage.
+
+    Any other incident has no such facts. ``own`` are the incident's services.
+    """
     traffic = incident.affected[0].traffic if incident.is_about_standing_errors else None
     if traffic is None:
         return []
@@ -182,7 +189,10 @@ def _standing_facts(incident: Incident, own: Sequence[Service]) -> list[Fact]:
 
 
 def _part_facts(incident: Incident, services: Mapping[str, Service]) -> list[Fact]:
-    """Return the worst part's cost beside its service's, if it is higher. A dead tenant costs a service very little."""
+    """Return the downtime of the worst part and of its service, if the part's is over a second more than any service's.
+
+    One tenant can be down entirely while its service loses very little time.
+    """
     worst = next(iter(worst_parts(incident)), None)
     if worst is None or worst.downtime_seconds <= (incident.downtime or 0.0) + 1:
         return []
@@ -270,7 +280,10 @@ def _next_steps(incident: Incident) -> tuple[str, ...]:
 
 
 def _responses(incident: Incident) -> tuple[Response, ...]:
-    """Return a typical failure of each failing check, or a single one for a database."""
+    """Return a typical failure of each of the first few failing checks, or a single one for a database.
+
+    The typical one has the commonest reason, and a response body if possible.
+    """
     by_check: dict[str | None, list[FailureExample]] = {}
     for example in incident.failed_requests:
         by_check.setdefault(example.endpoint if incident.is_about_checks else None, []).append(example)
@@ -349,9 +362,9 @@ def _related_incidents(incident: Incident, others: Sequence[Incident], now: floa
     relations |= dict.fromkeys(incident.children, "merged into this incident")
     known = {other.id: other for other in others if other.id != incident.id}
     for other in known.values():
-        # Standing errors and drafts last for weeks, so everything happens at the same time as they do.
+        # Standing errors and unsent reports last for weeks, so everything happens at the same time as they do.
         are_acute = is_acute(incident) and is_acute(other)
-        # The search goes by the time of closing, which can be well after the end of the failures.
+        # ``others`` were selected by their time of closing, which can be well after the end of the failures.
         if (other.ended_at or now) >= incident.started_at and are_acute:
             relations.setdefault(other.id, "at the same time")
     return tuple(_incident_link(key, known.get(key), relation, now) for key, relation in relations.items())

@@ -14,7 +14,7 @@ PARTS_MAX = 6
 
 @dataclass(frozen=True, slots=True)
 class WorstPart:
-    """One of the tenants or routes that an incident names. ``label`` says which of these it is."""
+    """One of the parts that an incident names. ``label`` is its kind, such as ``tenant``, and ``part`` its name."""
 
     service: str
     label: str
@@ -29,7 +29,7 @@ class WorstPart:
 
 
 def worst_parts(incident: Incident) -> list[WorstPart]:
-    """Return the parts that have lost the most time, or else in the order of the alarm engine."""
+    """Return the parts with the most downtime. Those with equal or unknown downtime keep the alarm engine's order."""
     parts = []
     for service, traffic in _traffic_by_service(incident):
         # Counts that are pushed without a ``part`` setting have no page or graph by part.
@@ -68,7 +68,7 @@ def is_limited_to_parts(incident: Incident, service: str) -> bool:
 
 
 def traffic_findings(incident: Incident) -> Iterator[tuple[str, str]]:
-    """Yield what the servers and clients of each service have counted."""
+    """Yield a label and a text for each fact from the servers' and clients' counts. Callers drop the empty ones."""
     for service, traffic in _traffic_by_service(incident):
         whose = f" ({service})" if len(incident.affected) > 1 else ""
         yield f"Commonest status{whose}", traffic.status

@@ -1,4 +1,7 @@
-"""Produce the texts about locations: their states, and the headline of their page (pure)."""
+"""Produce the texts about locations: their states, and the headline of their page (pure).
+
+A location is a place from which canaries probe services, and the *fleet* is all locations.
+"""
 
 from dashboards.console import wording
 from dashboards.console.overview import Headline, StateDisplay
@@ -31,7 +34,7 @@ def worst_first(fleet: Fleet) -> list[LocationStatus]:
 
 
 def few(names: list[str]) -> str:
-    """Join names, and count those beyond the first few."""
+    """Join names, and count those beyond the first few. A single further name is shown instead of "1 more"."""
     rest = names[NAMES_MAX:]
     return wording.listing([*names[:NAMES_MAX], f"{wording.whole(len(rest))} more"] if len(rest) > 1 else names)
 

@@ -22,14 +22,15 @@ OPERATION_ORDER = ("write", "strong_read", "eventual_read", "query", "transactio
 CONNECTION_ORDER = ("fresh", "pooled")
 ENDPOINT_ORDER = ("standard", "fips", "dualstack", "account")
 FEW_FAILURES_RATIO = 0.05
-"""In the summary, fewer failures are amber, so that a zone that is down stands out from those that it disturbs."""
+"""Below this failure ratio a summary tile is amber, so that a zone that is down stands out from those it disturbs."""
 
 
 @dataclass(frozen=True, slots=True)
 class Tile:
     """The display of one cell's last minute.
 
-    ``verdict`` is a key of :data:`MARKS`, ``note`` a second figure, and ``title`` the tooltip.
+    ``verdict`` selects the style, and is a key of :data:`MARKS` for anything that is probed. ``mark`` is the symbol,
+    ``value`` the main figure, ``note`` a second one, and ``title`` the tooltip.
     """
 
     verdict: str

@@ -9,6 +9,7 @@ from fivenines_core.wire.api_monitoring import Monitoring
 from fivenines_core.wire.api_services import Service, Services
 
 HEALTHY_ROWS = 4
+"""If all services are healthy and do not fit on one page, this many keep their rows."""
 DETAILED_ROWS = 3
 """With at most this many services, the home page shows each in detail."""
 STALE_AFTER_SECONDS = 5.0
@@ -71,6 +72,7 @@ def headline(
         title = f"No data for {wording.roughly(response.monitoring.data_age_seconds or 0.0)}"
         reason = response.monitoring.feed_error or "check the canaries and the collector"
         return Headline("unknown", title, f"The figures below are old: {reason}.")
+    # Standing errors, a steady share of failures that is no outage, last for days and make no headline.
     if acute := [each for each in response.incidents if not each.is_about_standing_errors]:
         worst = min(acute, key=_urgency)
         card = incident.card(worst, response.at, zone)
@@ -118,6 +120,7 @@ def split_rows(response: Services) -> tuple[Sequence[Service], Sequence[Service]
     services = response.services
     if response.total <= len(services):
         return services, []
+    # The alarm engine lists the worst services first.
     troubled = sum(service.state != "ok" or bool(service.incidents) for service in services)
     rows = troubled or HEALTHY_ROWS
     return services[:rows], services[rows:]
@@ -133,6 +136,7 @@ def condition(service: Service, now: float, zone: str) -> str:
         return wording.capital(countdown)
     if service.job and service.job_only and service.state in ("ok", "unknown") and jobs.condition(service.job):
         return jobs.condition(service.job)
+    # No incident explains the state. A note is an incident despite which the service works, as for a certificate.
     if service.state == "degraded" and all(each.is_note or each.recovered_at for each in service.incidents):
         return "The latest requests failed"
     if service.since is None:
@@ -187,6 +191,7 @@ def budget(service: Service, now: float) -> str:
         return f"Budget: {wording.duration(rest)} left of {wording.duration(allowed)}"
     if left <= 0:
         return f"Overspent: {wording.times(1 - left)} the failures allowed" if left < 0 else "Budget used up"
+    # Round down, but first remove the float's error, or 0.29 would be shown as 28 %.
     text = f"{int(round(left * 100, 6)) or '<1'}{wording.THIN}% of budget left"
     if service.budget_ends_at is None:
         return text

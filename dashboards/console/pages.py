@@ -30,11 +30,13 @@ SEARCH_LENGTH_MAX = 200
 TIME_DIGITS_MAX = 10
 RANGES = {"1h": "1 hour", "1d": "24 hours", "30d": "30 days"}
 HOME_TABLES = 24
+"""The most parts, such as tables, that are fetched for a service on the home page."""
 SERVICE_PARTS = 40
+"""The same limit for a service's own page."""
 WORST_PARTS = 6
 MANY_PARTS = 1_000
 MANY_PARTS_WAIT_SECONDS = 0.3
-"""The first graphs of a service with so many parts take seconds, so they come with the page's next update."""
+"""The first graphs of a service with over ``MANY_PARTS`` take seconds, so they come with the page's next update."""
 SEARCH_WAIT_SECONDS = 0.05
 """A search shows its rows at once, and their graphs with the next update."""
 LAST_DAY, DAYS = HistoryQuery("1d"), HistoryQuery("90d")
@@ -79,6 +81,7 @@ class OperatorPages:
             response = await self._read(f"/v1/services?{query}", Services)
             self._last_home_page = response if is_first_screen else self._last_home_page
         except Unavailable as error:
+            # Only the unfiltered home page falls back on old data. A standby is reported as such, not as unreachable.
             if isinstance(error, Standby) or not is_first_screen:
                 raise
             response, problem = self._last_home_page or Services(at=time.time()), str(error)
@@ -178,6 +181,7 @@ class OperatorPages:
         incident = incident_page.with_recovery(incident, services)
         values = {"incident": incident, "now": now, "services": services, "graphed": graphed, "series": series}
         views = {"page": incident_page.build(incident, services, others, now), "evidence": evidence.build(incident)}
+        # A link may name some of the incident's services. The page's buttons then act only on those.
         own = narrowed(incident, request.query.get("services", ""))
         return View(
             "incident.html", values | views | {"own": own, "exclusions": excluded.exclusions if excluded else ()}
@@ -226,11 +230,13 @@ class OperatorPages:
 
     async def _scopes(self, _request: web.Request) -> View:
         status = await self._read("/v1/status", Status, LONG_TIMEOUT_SECONDS)
+        # ``seen_late`` has the tables that no canary probes, where an outage would be detected late.
         groups = budget.build_groups([*status.availability, *status.seen_late])
         return View("scopes.html", {"groups": groups, "windows": budget.WINDOWS, "now": status.at})
 
 
 def _encode_query(**values: str | float) -> str:
+    """Return a query string, by default for one page of rows. Values that are empty or 0 are left out."""
     return urlencode({"limit": PAGE_SIZE, **{name: value for name, value in values.items() if value}})
 
 

@@ -9,12 +9,12 @@ CURRENT_SECONDS = 60.0
 
 
 def heading(parts: Parts) -> str:
-    """Return ``Tenants``."""
+    """Return the heading of the list of parts, such as ``Tenants``."""
     return plural_label(parts.label).capitalize()
 
 
 def summary(parts: Parts) -> str:
-    """Return the sentence on the parts that missed, or say why there is none."""
+    """Return the sentence on the parts that missed their objective, or say why there are no figures."""
     plural = plural_label(parts.label)
     if parts.computed_at is None and parts.problem:
         return f"The uptime of the {plural} is unknown: {parts.problem}."
@@ -37,7 +37,7 @@ def verdict(part: Part) -> str:
 
 
 def allowance(part: Part) -> str:
-    """Return ``down 7 min 3 s, 1 min allowed``."""
+    """Compare the downtime with what the objective allows: ``down 7 min 3 s, 1 min allowed``."""
     if part.downtime_seconds is None:
         return "not watched"
     return f"down {duration(part.downtime_seconds)}, {duration(part.downtime_allowed_seconds or 0.0)} allowed"
@@ -62,7 +62,7 @@ def cause(outage: PartOutage) -> str:
 
 
 def remaining_downtime(part: PartWithOutages, shown: int) -> str:
-    """Return the line that completes the downtime of the newest ``shown`` outages; empty if they have it all."""
+    """Return the line below a list of the newest ``shown`` outages, with the downtime that they leave out, if any."""
     seconds_by_kind = {
         "earlier outages": part.earlier_seconds + sum(outage.downtime_seconds for outage in part.outages[shown:]),
         "scattered failed requests": part.scattered_seconds,

@@ -17,7 +17,7 @@ from fivenines_core.wire.traffic import UNSPLIT
 
 COUNTED_BY = {"canary": "Probes", "server": "Servers", "customer": "Clients"}
 SOURCES = {"canary": "checks", "server": "servers", "customer": "clients"}
-"""The same for a service that has an uptime."""
+"""Who has counted, as named within a part's label. ``COUNTED_BY`` has the headings of columns."""
 LOCATION_COLUMNS_MAX = 4
 """With more locations, a check's tiles wrap instead of forming a table."""
 TABLES_MAX = 8
@@ -36,6 +36,7 @@ def check_locations(service: ServiceDetail) -> list[str]:
     """Return the locations that are to run any of the service's checks, or have a current result of one."""
     names = {name for check in service.checks for name in check.locations or ()}
     results = (result for check in service.checks for result in check.results)
+    # If the alarm engine names no locations for the checks, even those with an outdated result are shown.
     return sorted(names | {result.location for result in results if not names or result.state != "unknown"})
 
 
@@ -72,7 +73,7 @@ def _check_tile(service: ServiceDetail, check: Check, location: str, result: Che
 
 
 def caveats(service: ServiceDetail) -> list[str]:
-    """Say what the service's state leaves out: sources that cannot be read, and red tiles below the word "Healthy"."""
+    """Say what the service's state leaves out: unreadable sources, and recent failures although it is "Healthy"."""
     sentences = sources.unreadable(service)
     if (
         service.state == "ok"
@@ -122,7 +123,10 @@ def failed_checks(series: Series | None, location: str) -> str:
 
 
 def tables(service: ServiceDetail) -> tuple[list[str], dict[str, dict[str, WindowCounts]]]:
-    """Return who counts the service's tables, and the last five minutes of the worst tables by who counted them."""
+    """Return who counts the service's tables, and the last five minutes of the worst tables by who counted them.
+
+    For a service with an uptime, the "tables" are its parts, such as tenants.
+    """
     windows: dict[str, dict[str, WindowCounts]] = defaultdict(dict)
     for part in service.parts:
         if "table" in part.scope and part.vantage in COUNTED_BY:
@@ -172,6 +176,7 @@ def part_label(service: ServiceDetail, part: ServiceComponent) -> str:
     """Name a part of a service, such as "check shop-home" or "table orders, counted by servers"."""
     if label := traffic_label(service, part):
         return label
+    # Scopes use the bundled store's terms, which are translated for any other service.
     kinds = {} if service.kind == "store" else {"endpoint": "check", "router": "address", "table": "counter"}
     label = " × ".join(f"{kinds.get(kind, kind)} {name}" for kind, name in part.scope.items())
     return label if part.vantage == "canary" else f"{label}, counted by {SOURCES.get(part.vantage, part.vantage)}"
@@ -192,7 +197,7 @@ def explain_shortfall(
     sentences = [f"Healthy now, but below its objective because of {failures} {overview.period(service, zone)}."]
     if service.has_uptime and (service.budget_left or 0.0) > 0:
         sentences.append("That is still within the budget for a full 30 days.")
-    if service.zones:  # the canaries of a failed zone are off, so the healthy zones would be named
+    if service.zones:  # in the store, a failed zone's canaries are off too, so only healthy zones would be named
         figures = None
     locations = [row for row in figures.probing if row.availability is not None] if figures else []
     if 0 < len(failing := [row.location for row in locations if row.bad]) < len(locations):

@@ -8,12 +8,15 @@ from fivenines_core.wire.api_services import ServiceDetail, SourceFigures
 from fivenines_core.wire.api_status import WindowCounts
 
 SILENT_SECONDS = 600.0
-"""A source without results for this long is marked. One that pushes its metrics is never found unreadable."""
+"""A source without results for this long gets a warning. If it pushes its metrics, no failed scrape shows that."""
 
 
 @dataclass(frozen=True, slots=True)
 class SourceCard:
-    """One source as people read it. ``warning`` says that it is silent, or has just begun to fail."""
+    """The texts about one source: the checks, the servers or the clients.
+
+    ``sees`` says what it can observe. ``warning`` says that it is unreadable or silent, or has just begun to fail.
+    """
 
     name: str
     sees: str

@@ -15,6 +15,7 @@ from fivenines_core.model.reasons import phrase_of
 from fivenines_core.wire.api_monitoring import Target
 
 THIN = "\u202f"
+"""A narrow space at which no line breaks."""
 NOTHING = "–"
 OPERATIONS = {
     "write": "write",
@@ -141,7 +142,7 @@ def day(at: float, zone: str = "UTC") -> str:
 
 
 def roughly(seconds: float) -> str:
-    """Format a duration in a single unit, rounded down."""
+    """Format a duration in the largest unit of which it has at least two, rounded down: ``90 min``, ``2 h``."""
     for size, unit in ((86400, "days"), (3600, "h"), (60, "min")):
         if seconds >= 2 * size:
             return f"{int(seconds // size)}{THIN}{unit}"
@@ -170,7 +171,7 @@ def dates(start: float, end: float, zone: str) -> str:
 
 
 def recovered(at: float, now: float) -> str:
-    """Describe a recovery that has yet to last: ``recovered 3 min ago; watching``."""
+    """Describe a recovery that is too recent to close its incident: ``recovered 3 min ago; watching``."""
     return f"recovered {roughly(now - at)} ago; watching"
 
 
@@ -196,6 +197,7 @@ def scope(parts: Mapping[str, str]) -> str:
     """Format a scope, widest element first: ``{"zone": "az1"}`` → zone az1."""
     if not parts:
         return "somewhere"
+    # A tenant such as api/acme is stored under "table", but people know it under "service".
     parts = typed_scope(parts)
     known = [key for key in SCOPE_LABELS if key in parts]
     unknown = sorted(set(parts) - set(SCOPE_LABELS))

@@ -34,7 +34,7 @@ def templates() -> "jinja2.Environment":
 
 
 def render_page(snapshot: Snapshot, page: StatusPage, folder: str, *, has_logo: bool, has_subscriptions: bool) -> bytes:
-    """Render a page. ``folder`` is the relative address of its own path, with which all links start."""
+    """Render a page. ``folder`` is the relative URL of the page's own folder, with which its links start."""
     summary = snapshot.summary
     past = [incident for incident in summary.incidents if incident.state != "ongoing"]
     html = (
@@ -60,7 +60,10 @@ def render_page(snapshot: Snapshot, page: StatusPage, folder: str, *, has_logo: 
 
 
 def _services_by_heading(page: StatusPage, summary: Summary) -> dict[str, list[Service]]:
-    """Group the services. Those without a heading come last, such as one that only the alarm engine knows of yet."""
+    """Group the services by the page's headings, and the rest under "Services".
+
+    The rest includes any service that the alarm engine already lists, but the console's settings do not.
+    """
     by_name = {service.name: service for service in summary.services}
     groups: dict[str, list[Service]] = {}
     grouped: set[str] = set()

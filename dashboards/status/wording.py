@@ -38,6 +38,7 @@ HEADLINES: Mapping[str, str] = {
 REPEATS: Mapping[str, str] = {"daily": "Repeats daily", "weekdays": "Repeats on weekdays", "weekly": "Repeats weekly"}
 MAX_NAMES = 4
 TOTAL_OUTAGE_SHARE = 0.9
+"""An outage is called partial if less than this share of its duration counts as downtime."""
 MAX_OUTAGE_LINES = 10
 _INVALID_IN_XML = re.compile("[^\t\n\r\x20-\x7e\xa0-\ud7ff\ue000-\ufffd\U00010000-\U0010ffff]")
 
@@ -68,7 +69,7 @@ def shown_state(state: str, *, has_notice: bool) -> str:
 
 
 def headline(summary: Summary, state: str) -> str:
-    """Return the banner's text for the shown ``state``. It says so if the degraded services fail only for some."""
+    """Return the banner's text for the shown ``state``. It says so if the degraded services all fail only in part."""
     limits = {service.limited_to for service in summary.services if service.state == "degraded"}
     if state == "degraded" and len(limits) == 1 and (limited_to := limits.pop()):
         return STATES[limited_to]
@@ -158,7 +159,10 @@ class Wording:
         return f"{'Disruption' if incident.outages else 'Notice'}: {self.names(incident.services)}"
 
     def outage_lines(self, incident: Incident) -> list[str]:
-        """Return a line for each outage, after the sum of several. Services share a line if their times read the same."""
+        """Return a line for each outage. Services share a line if their times read the same.
+
+        Once the incident is over, the lines begin with the total downtime of each service that had several outages.
+        """
         totals: dict[str, list[str]] = {}
         by_text: dict[str, list[str]] = {}
         for service in incident.services if incident.state != "ongoing" else ():

@@ -134,7 +134,9 @@ class Dataset:
             return await CustomerFigures(config, record, now).rows(ledger, period)
 
     async def _read_book(self, start: float, end: float) -> UptimeBook:
+        """Read the services' timelines of uptime, from the alarm engine's record of outages and the ledger's counts."""
         now, first = self._clock(), interval_of(start)
+        # ``end`` is exclusive. Taking off a millisecond keeps an end on a boundary from adding another interval.
         stop = max(first, interval_of(min(end - 1e-3, now)) + INTERVAL_SECONDS)
         # The first interval may hold the late counts of an earlier outage.
         record = await self._records.read_record(first - MAX_UNREAD_SECONDS, now)
@@ -162,10 +164,12 @@ class Dataset:
                 ledger, frames.kind, frames.starts.start, frames.starts.stop, parts=frames.parts
             ):
                 frames.add(totals)
+        # The bulk counters come summed by table over the whole time, so they fit only a frame without steps.
         if frames.is_report_totals and (counters := await self._records.read_counters(frames.starts)):
             frames.add(counters)
 
     def _span(self, period: str | None, start: Time | None, end: Time | None) -> Period:
+        """Return the time of :meth:`_exact_span`, widened to whole five-minute intervals."""
         first, last = self._exact_span(period, start, end)
         return Period("", interval_of(first), interval_of(last - 1e-3) + INTERVAL_SECONDS, self.time_zone)
 
@@ -185,6 +189,7 @@ class Dataset:
         if isinstance(value, int | float):
             return value
         moment = pd.Timestamp(value)
+        # When the clocks change, a repeated local time is read as summer time, and a skipped one moves forward.
         return (
             moment if moment.tzinfo else moment.tz_localize(self.time_zone, ambiguous=True, nonexistent="shift_forward")
         ).timestamp()

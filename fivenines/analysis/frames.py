@@ -40,7 +40,11 @@ OUTAGE_COLUMNS = {
 
 
 class CountFrames:
-    """Sums chunks of the ledger by the dimensions ``by`` and by steps of time, keeping only the sums."""
+    """Sums chunks of the ledger by the dimensions ``by`` and by steps of time, keeping only the sums.
+
+    The caller reads the intervals that begin at ``starts``, and asks the ledger for the sums named by ``kind`` and
+    ``parts``. With ``large``, the ledger may add up a service's small parts, which is faster.
+    """
 
     def __init__(
         self, starts: range, zone: str, by: str | Sequence[str], every: str | None, inventory: Inventory
@@ -54,6 +58,7 @@ class CountFrames:
         self.kind = "checks" if {"check", "location"}.intersection(self._by) else "tables"
         self.parts: PartDetail = "all" if "table" in self._by else "large"
         self.is_report_totals = self.kind == "tables" and every is None
+        """True if the sums are those of a report: for the whole time, and not by check or location."""
         self._store = ServiceCatalogue(inventory.services).store
         self._groups: dict[tuple[str | None, ...], int] = {}
         self._chunks = [pd.DataFrame(columns=["start", "group", "good", "bad"], dtype="int64")]
@@ -69,6 +74,7 @@ class CountFrames:
         # The group -1 makes ``add`` drop the key's rows.
         if not is_counted(key):
             return -1
+        # Counts that name no service belong to the store.
         service = service_of_key(key) or self._store
         names = {"service": service, "check": key.endpoint, "location": key.zone or None, "table": key.table}
         group = (*(names[name] for name in self._by), source_name(key.vantage.value, key.level.value))
@@ -84,6 +90,7 @@ class CountFrames:
         local = dt.datetime.fromtimestamp(at, ZoneInfo(self._zone))
         if self._every in PERIOD_FORMATS:
             return Period.parse(local.strftime(PERIOD_FORMATS[self._every]), self._zone).start
+        # The local hour's start. Some time zones are not a whole number of hours from UTC.
         return at - 60 * local.minute
 
     def build(self) -> pd.DataFrame:

@@ -79,6 +79,7 @@ def steps_of(start: float, end: float, every: str | None, zone: str) -> list[Spa
         return [(start, end)]
     if every not in PERIOD_FORMATS:
         raise ValueError(f"every cannot be {every!r}: choose from {', '.join(PERIOD_FORMATS)}")
+    # The week itself is not used, only its method that converts a time to the zone.
     edges, local = [start], Period.week_of(start, zone).local
     while edges[-1] < end:
         edges.append(min(end, Period.parse(local(edges[-1]).strftime(PERIOD_FORMATS[every]), zone).end))
@@ -86,7 +87,7 @@ def steps_of(start: float, end: float, every: str | None, zone: str) -> list[Spa
 
 
 def uptime_frame(book: UptimeBook, objectives_by_step: Mapping[Span, ObjectiveOf], zone: str) -> pd.DataFrame:
-    """Return a row for each service and step. A service that is not configured needs some watched time."""
+    """Return a row for each service and step. A service that is not configured has rows only where it was watched."""
     rows = []
     for service in book.services():
         timeline = book.timeline(service)

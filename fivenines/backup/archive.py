@@ -96,6 +96,7 @@ def _open(archive: Path) -> Iterator[tarfile.TarFile]:
         is_compressed = file.peek(2)[:2] == _GZIP_MAGIC
         with gzip.GzipFile(fileobj=file) if is_compressed else contextlib.nullcontext(file) as stream:
             try:
+                # A tar file begins with the name of its first member, padded with zero bytes.
                 if stream.read(len(MANIFEST_NAME) + 1) != MANIFEST_NAME.encode() + b"\0":
                     raise InvalidArchive("it is empty, or not a backup of fivenines")
                 stream.seek(0)
@@ -115,7 +116,10 @@ def looks_like_backup(path: Path) -> bool:
 
 
 def unpack(archive: Path, folder: Path, known_formats: Mapping[str, int], progress: Progress) -> Manifest:
-    """Unpack the archive into the empty ``folder``. Raises :class:`InvalidArchive` unless it matches its manifest."""
+    """Unpack the archive into the empty ``folder``. Raises :class:`InvalidArchive` unless it matches its manifest.
+
+    ``known_formats`` has the newest version of each data format that this release can read.
+    """
     with _open(archive) as tar:
         encoded = _next_member(tar, MANIFEST_NAME, range(MANIFEST_BYTES_MAX)).read()
         if _next_member(tar, CHECKSUM_NAME, range(1000)).read() != _checksum_line(encoded):
@@ -134,6 +138,7 @@ def unpack(archive: Path, folder: Path, known_formats: Mapping[str, int], progre
                     progress(done / total)
             if digest.hexdigest() != entry.sha256:
                 raise InvalidArchive(f"it is damaged: {entry.path} does not match its checksum")
+            # Drop special bits such as setuid, and always let the owner read and write.
             path.chmod(entry.mode & 0o777 | 0o600)
         if (extra := tar.next()) is not None:
             raise InvalidArchive(f"it holds {extra.name!r}, which its manifest does not list")
@@ -143,6 +148,7 @@ def unpack(archive: Path, folder: Path, known_formats: Mapping[str, int], progre
 
 
 def _next_member(tar: tarfile.TarFile, name: str, sizes: range) -> IO[bytes]:
+    """Return the next member's content. It must be a regular file with this name, and a size within ``sizes``."""
     member = tar.next()
     if member is None:
         raise InvalidArchive(f"it is truncated or damaged: {name} is missing")

@@ -25,13 +25,13 @@ _SKIPPED = (
     "history-index.db",  # rebuilt from the history
     "part-rollups.db",  # rebuilt from the ledger
     "lost+found",  # in the root of a volume, and readable only by root
-    "running.json",
+    "running.json",  # describes the process that runs now
     "given.json",  # it would make commands use the old folders, which resolved.json names
-    "journal-complete-*",
+    "journal-complete-*",  # it would claim that the ledger's journal lacks nothing
     SCHEDULE_FILE,
 )  # fmt: skip
 _ONLY = {STATE: "*.json", CANARY: "*.checks.json"}
-"""Sections of which only these top-level files are saved. A spool's results would be counted twice after a restore."""
+"""Sections of which only these top-level files are saved. A canary's queued results would count twice if restored."""
 
 
 @dataclass(frozen=True)
@@ -134,7 +134,7 @@ def _named_files(setting: Setting) -> list[Path]:
     if setting.file is None or _is_misplaced_url(setting.file):
         return []
     if File.LOCATION_TOKENS in setting.marks:
-        with suppress(OSError):  # the copy reports it
+        with suppress(OSError):  # ``copy_config`` reports what it has to leave out
             return files_in(setting.file)
     return [setting.file]
 
@@ -153,7 +153,7 @@ def _with_imports(files: set[Path]) -> set[Path]:
     found, pending = set(files), [(file.parent, file) for file in files if file.suffix == ".py"]
     # The list grows during the loop, so the imports of each module that is found are followed too.
     for folder, file in pending:
-        with suppress(OSError):  # the copy reports it
+        with suppress(OSError):  # ``copy_config`` reports an unreadable file
             lines = re.findall(r"(?m)^\s*(?:from|import)\s(.*)", file.read_text(encoding="utf-8", errors="replace"))
             for name in set(re.findall(r"\w+", " ".join(lines))):
                 new = {*folder.glob(f"{name}.py"), *folder.glob(f"{name}/**/*.py")} - found
@@ -163,7 +163,10 @@ def _with_imports(files: set[Path]) -> set[Path]:
 
 
 def _is_misplaced_url(path: Path) -> bool:
-    """Return True for a URL in the place of its file. It may be a secret, and ``config check`` reports it."""
+    """Return True if a setting holds a URL instead of the name of a file with that URL.
+
+    The URL may be a secret, so it must not be listed as a missing file. ``config check`` reports the mistake.
+    """
     return bool(re.match(r"\w\w+:/", str(path)))
 
 

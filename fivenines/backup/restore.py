@@ -26,7 +26,10 @@ class PartlyRestored(BackupError):
 
 @dataclass(frozen=True)
 class Restored:
-    """The folder of the former state, if there was any, and the people who came back with the backup."""
+    """The result of a restore. ``set_aside`` is the folder to which the former state was moved, if there was any.
+
+    The users and the status pages' subscribers are those in the backup. ``notes`` are warnings for the operator.
+    """
 
     set_aside: Path | None
     roles_by_user: dict[str, str]
@@ -60,7 +63,7 @@ def restore_state(unpacked: Path, layout: Layout, *, force: bool) -> Restored:
     """
     existing = {section: entries for section in layout.folders if (entries := layout.entries(section))}
     if not (unpacked / HISTORY).exists() and not layout.folders[HISTORY].is_relative_to(layout.folders[COLLECTOR]):
-        existing.pop(HISTORY, None)  # other collectors may share it
+        existing.pop(HISTORY, None)  # leave an external history in place, since other collectors may share it
     if existing and not force:
         folders = _outermost([layout.folders[section] for section in existing])
         raise BackupError(
@@ -107,8 +110,8 @@ def _require_movable(entries: list[Path], target: Path) -> None:
 def _mark_restored(unpacked: Path) -> tuple[dict[str, str], int]:
     """Tell the components that their state is from a backup. Return its users' roles and its number of subscribers."""
     if (unpacked / COLLECTOR).exists():
-        # As after a power cut, the collector skips the cursors that the engine may have read from its memory, and
-        # records the gap as unobserved.
+        # A journal without its marker of completeness looks like a power cut. The collector then skips the feed
+        # positions that the engine may have read before they were on disk, and records the gap as unobserved.
         (unpacked / COLLECTOR / LEDGER_JOURNAL).touch(0o600)
     path = unpacked / ENGINE / ENGINE_DATABASE
     if not path.exists():

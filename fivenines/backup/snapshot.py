@@ -35,7 +35,7 @@ from fivenines_core.model.masking import without_secrets
 PASSES_MAX = 50
 PAGES_PER_STEP = 1024
 MAX_NAMED_FILE_MB = 50
-"""A command may name a database or a log among its arguments."""
+"""A larger file that a setting names is left out. A check's command may name a database or a log, for example."""
 _DATABASE_SUFFIXES = (".db", ".sqlite")
 _MAIN_DATABASES = {ENGINE: Path(ENGINE_DATABASE), COLLECTOR: Path(LEDGER_DATABASE)}
 
@@ -60,7 +60,8 @@ def copy_state(layout: Layout, target: Path, progress: Progress) -> None:
     """Copy each section to its folder in ``target``."""
     for section in (STATE, SECRETS, GATEWAY, CANARY, ENGINE):
         _copy_plain_files(layout, section, target / section)
-    # After a full disk, the journal may hold hours of results. It is copied first, so that a commit leaves no gap.
+    # After a full disk, the journal may hold hours of results. It is copied before the ledger, so that results
+    # that move from it to the ledger meanwhile are in at least one copy.
     with contextlib.suppress(FileNotFoundError):
         _copy_file(layout.folders[COLLECTOR] / LEDGER_JOURNAL, target / COLLECTOR / LEDGER_JOURNAL)
     main = [(section, name) for section, name in _MAIN_DATABASES.items() if (layout.folders[section] / name).exists()]
@@ -74,7 +75,7 @@ def copy_state(layout: Layout, target: Path, progress: Progress) -> None:
 
 
 def _copy_plain_files(layout: Layout, section: str, target: Path) -> None:
-    """Copy the section's other files, until a pass during which none was added, replaced or deleted.
+    """Copy all but databases and the journal, until a pass during which no file was added, replaced or deleted.
 
     Their owners only append to a file or replace it by renaming, so the files then belong together.
     """
@@ -163,7 +164,7 @@ def copy_config(files: ConfigFiles, layout: Layout, target: Path) -> tuple[dict[
     for path in files.named:
         try:
             if path.is_relative_to(layout.folders[SECRETS]) and path.is_file():
-                continue
+                continue  # it is copied with the state
             if reason := _reason_to_leave_out(path, root):
                 left_out.append(without_secrets(f"{path}, which {reason}"))
             else:

@@ -19,7 +19,7 @@ class UnconfirmedBackup(BackupError):
 
 
 class Storage(Protocol):
-    """A flat collection of archives."""
+    """A flat collection of archives. ``prepare`` gets None for a name that will be generated later."""
 
     def address(self, name: str) -> str:
         """Return the path or URL of an archive."""
@@ -98,6 +98,7 @@ class Bucket(Storage):
     def put(self, archive: Path, name: str) -> None:
         """Upload the archive, and read it back."""
         key, sent, stored = f"{self._root}/{name}", hashlib.sha256(), hashlib.sha256()
+        # Without compression=None, pyarrow would compress a file whose name ends in .gz a second time.
         with archive.open("rb") as file, self._filesystem.open_output_stream(key, compression=None) as upload:
             while chunk := file.read(CHUNK_BYTES):
                 sent.update(chunk)
@@ -146,6 +147,7 @@ def split_location(location: str) -> tuple[str, str | None]:
     """
     if location.startswith("s3://"):
         folder, _, name = location.rpartition("/")
+        # "s3:/" remains if the URL names only a bucket, whose name may have a dot.
         return (folder, name) if folder != "s3:/" and "." in name else (location, None)
     path = Path(location)
     return (location, None) if location.endswith("/") or path.is_dir() else (str(path.parent), path.name)

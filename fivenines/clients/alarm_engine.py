@@ -71,8 +71,9 @@ class RequestRejected(Exception):
 class AlarmEngineClient:
     """Client for the alarm engine at ``base_url``, e.g. ``http://127.0.0.1:8082``.
 
-    ``token`` is sent as a bearer token; operator actions need the operator token. A method whose name ends in
-    ``_json`` returns what the engine sent, with the fields that this release does not know.
+    ``token`` is sent as a bearer token; operator actions need the operator token, and record ``by`` as their author.
+
+    A method whose name ends in ``_json`` returns what the engine sent, including fields unknown to this release.
     """
 
     def __init__(self, base_url: str, timeout_seconds: float = TIMEOUT_SECONDS, token: str | None = None) -> None:
@@ -105,6 +106,7 @@ class AlarmEngineClient:
         standby.
         """
         status = self._get("/v1/status")
+        # A standby has no data, so its status has no time.
         if "at" not in status and (pair := status.get("delivery", {}).get("pair")):
             raise EngineUnreachable(
                 f"The alarm engine {pair['name']} is the standby; the active one is {pair['holder'] or 'not chosen yet'}. "
@@ -213,7 +215,10 @@ class AlarmEngineClient:
         return self._request("POST", path, {"by": by, "text": text, **({"services": services} if services else {})})
 
     def publish_update(self, name: str, by: str, text: str, to: Sequence[str]) -> dict[str, Any]:
-        """Add a public update to an incident, and return the updated incident."""
+        """Add a public update to an incident, and return the updated incident.
+
+        ``to`` chooses the status pages that show it, by naming services, parts or ``/status``.
+        """
         body: dict[str, Any] = {"by": by, "text": text}
         if to:  # an older engine refuses the field
             body["to"] = to
@@ -381,6 +386,7 @@ def _is_after_sending(error: Exception) -> bool:
 
 
 def _opener(tls: ssl.SSLContext | None) -> urllib.request.OpenerDirector:
+    """Return an opener that connects directly, ignoring any proxy in the environment."""
     return urllib.request.build_opener(urllib.request.ProxyHandler({}), urllib.request.HTTPSHandler(context=tls))
 
 

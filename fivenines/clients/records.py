@@ -44,7 +44,7 @@ INCIDENTS_FILE = "cfa.sqlite"
 
 
 class HistorySource:
-    """A report's data source that adds up all ledgers in a history."""
+    """A report's data source that adds up all ledgers in a history, the collectors' long-term Parquet files."""
 
     def __init__(self, history: History) -> None:
         self._history = history
@@ -78,6 +78,8 @@ class Records:
     def of(cls, config: Config) -> Self:
         """Use the files of the components that keep them on this machine, and the APIs of the others."""
         collector, cfa = config.collector, config.cfa
+        # For settings that the file leaves out, assume what ``fivenines up`` does: the engine reads this collector, and
+        # both keep their files in ``state_dir``.
         if "collector" not in cfa.model_fields_set:
             cfa = cfa.model_copy(
                 update={
@@ -150,6 +152,7 @@ class Records:
         if self.incidents is None:
             return UptimeRecord()
         if isinstance(self.incidents, Path):
+            # If the file is STATE_DIR/cfa/cfa.sqlite, prefer an engine that is running in that state folder.
             if running := running_in(self.incidents.parent.parent):  # its file is up to two minutes behind
                 with contextlib.suppress(OSError):
                     return await fetch_record(running.url, since, AlarmEngineClient.from_config(self.config).headers)

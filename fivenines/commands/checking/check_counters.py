@@ -37,6 +37,7 @@ class CounterCheckResult(msgspec.Struct, frozen=True):
 
     ``counter`` is the configured metric that counts all requests, or the log's files. ``message`` describes the result
     to the user. ``problem`` is a short error code, or "" on success. ``doubts`` say why working settings may be wrong.
+    ``breakdown`` shows how each status is counted.
     """
 
     server: str
@@ -75,6 +76,7 @@ async def _check_target(
         servers = Roster().begin(await network.addresses(target.url), {}, time())
     except ScrapeError as failure:
         return [_unreadable(target.name, counters, failure)]
+    # A Prometheus is asked once, however many addresses its name has.
     if counters.source == "prometheus" or len(servers) == 1:
         return [await check(target.name, ())]
     return await asyncio.gather(*(check(f"{target.name} at {each.address}", each.addresses) for each in servers))
@@ -110,6 +112,7 @@ async def _check_server(
             f"there is no counter {counters.total}{_suggest_counters(counters, text)}",
             parsed.problem,
         )
+    # The only remaining problem is no_such_label.
     if parsed.problem:
         labels = ", ".join(reader.labels(process)) or "none"
         return CounterCheckResult(
@@ -120,7 +123,8 @@ async def _check_server(
     totals = format_totals([item for counts in reader.total(process).values() for item in counts.items()])
     requests = ", ".join(filter(None, (parts.description, *totals)))
     survey = reader.survey(process, text)
-    # A comparison would mostly repeat the survey's doubts, which have the better remedies.
+    # ``departures`` compares the settings with those for a known program. It would mostly repeat the survey's doubts,
+    # which have the better remedies.
     doubts = survey.doubts or tuple(departures(counters, text) if is_page else ())
     return CounterCheckResult(
         name,
@@ -154,6 +158,7 @@ def _check_histogram(
     description = f"durations with bounds {_format_bounds(bounds)} {unit_name}"
     if slow_ms is None:
         return description, ""
+    # A histogram tells durations apart only at its bounds, so the first bound at or above the limit takes its place.
     above = [bound_ms for bound in bounds if (bound_ms := round(bound * unit, 6)) >= slow_ms]
     if not above:
         return f"{description}: no request can count as slow; add a bound at {slow_ms:g} ms", "no_such_bound"

@@ -28,6 +28,7 @@ class CheckResult(msgspec.Struct, frozen=True):
     ``trace`` holds the timings and the response, and ``verdict`` the reason for a failure. ``address`` is set if the
     check has addresses to choose from. ``setup_problem`` says why the check was not run at all.
     ``fails_only_over_ipv6`` is True if this address is IPv6, and the same name has passed over IPv4 alone.
+    ``written`` is the check's form in the configuration file, so that a remedy can name the user's own keys.
     """
 
     check: Kind
@@ -46,7 +47,8 @@ class CheckResult(msgspec.Struct, frozen=True):
         if self.verdict.reason:
             return FAILS
         if self.trace.warning:
-            return FAILS if self.trace.http_ms is None else WARNING  # without a response, the certificate is the check
+            # A check that reads no response tests only the certificate, so a warning about that fails it.
+            return FAILS if self.trace.http_ms is None else WARNING
         return OK
 
     @property
@@ -61,7 +63,7 @@ class CheckResult(msgspec.Struct, frozen=True):
 
     @property
     def total_ms(self) -> float:
-        """The duration of all steps, or else of all phases."""
+        """The duration of all steps, or for a check without steps that of DNS, connecting, TLS and the response."""
         return sum(step.ms for step in self.trace.steps) or sum(ms or 0.0 for ms in _phase_times(self.trace).values())
 
     @property

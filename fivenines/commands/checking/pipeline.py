@@ -27,6 +27,7 @@ from fivenines_core.model.plain_text import shorten
 from fivenines_core.model.similar_names import similar_names
 
 RETRY_SECONDS, WRITING_RETRY_SECONDS, PROGRESS_SECONDS = 2.0, 20.0, 10.0
+"""The pauses between attempts, between attempts of a check that may change data, and between lines of progress."""
 _UNFINISHED = Case("fivenines", "fivenines test", SETUP, "The command did not finish. Its output says why.")
 
 
@@ -85,12 +86,14 @@ def _load(path: Path | None, named: Collection[str]) -> tuple[Config, CanarySect
             choices = ", ".join(similar_names(name, known) or known)
             fail(f"fivenines test: there is no service {name!r}; choose from: {shorten(choices, 200)}")
     wanted = dict.fromkeys(named) or known
+    # ``owners`` has the service of each check and endpoint. A "location" or place is here a path of keys in the file.
     places = zip(owners, (*check_locations(tree), *endpoint_locations(tree)), strict=False)
     unused = {place for name, place in (*places, *((name, ("services", name)) for name in known)) if name not in wanted}
     config = load_config_or_exit(path, purpose=Purpose(("canary",), unused=unused))
     checks = tuple(check for check in config.canary.checks if _service_of(check) in wanted)
     endpoints = tuple(endpoint for endpoint in config.canary.endpoints if _service_of(endpoint) in wanted)
     everywhere = config.canary.model_copy(update={"checks": checks, "endpoints": endpoints}) if named else config.canary
+    # Keep only what runs from this machine's locations.
     here = everywhere.share_of(*config.own_zones)
     skipped = [Case(name, name, SKIPPED, "has no check; give it a url") for name in wanted if name not in owners] + [
         Case(_service_of(target), target.name, SKIPPED, f"runs elsewhere; add {config.own_zones[0]} to its `from`")
@@ -124,6 +127,7 @@ async def run_until_passing(config: Config, chosen: CanarySection, wait_seconds:
         failing = [check for check in failing if any(result.label == FAILS for result in latest[check.name])]
         awaited = [*(check.name for check in failing), *(table.endpoint for table in tables if table.error)]
         left = deadline - now()
+        # After the deadline, stop only after a round that included the checks that write, so that each gets a last try.
         if not awaited or (may_write and left <= 0) or any(result.label == SETUP for result in probed):
             return PreflightResults([result for results in latest.values() for result in results], tables)
         if now() >= report_at and left > 0:

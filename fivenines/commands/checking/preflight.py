@@ -145,12 +145,12 @@ def _with_routing(
         is_paged = page.destination in paged
         doubt = running.doubt_about(destinations[page.destination], should_be_paged=is_paged)
         if not is_paged and is_meant_for_pages(page.destination, cfa):
-            doubt = "no outage can page it"  # a reload would not help
+            doubt = "no outage can page it"  # the file itself is at fault, so this replaces any advice to reload
         yield msgspec.structs.replace(page, doubt=doubt, is_paged=is_paged)
 
 
 def _counter_rows(result: CounterCheckResult) -> Iterator[tuple[str, ...]]:
-    """Yield a server's summary, and below it what counts as what, and the doubts."""
+    """Yield a server's summary, and below it any remedy, how each status is counted, and doubts about the settings."""
     label = WARNING if result.doubts and not result.problem else _status_label(result.problem)
     summary, *remedy = result.message.split("\n")
     yield label, result.server, result.counter, summary

@@ -30,13 +30,15 @@ from fivenines_core.io.validation_errors import locate
 
 HOST, LOCATION = "fivenines", "here"
 MAX_CONCURRENT_PROBES = 64
-"""More could use up this process's files, or delay each other past their timeouts."""
+"""More could use up this process's file descriptors, or delay each other past their timeouts."""
 
 
 async def run_configured_checks(config: Config, checks: Iterable[Kind] | None = None) -> list[CheckResult]:
     """Run ``checks`` of a loaded file, or all that this machine runs, with remedies in the terms of that file."""
     tree, written = config.origin.tree, {}
     for check, location in zip(config.canary.checks, check_locations(tree), strict=False):
+        # ``location`` is the check's path of keys in the file. Note which keys it has, and whether it is under
+        # ``services``.
         node = locate(location, tree)[1]
         written[check.name] = Written(node.value if isinstance(node.value, dict) else (), location[0] == "services")
     checks = config.canary.share_of(*config.own_zones).checks if checks is None else checks
@@ -46,7 +48,7 @@ async def run_configured_checks(config: Config, checks: Iterable[Kind] | None = 
 
 async def run_checks(checks: Iterable[Kind], canary: CanaryConfig) -> list[CheckResult]:
     """Probe each address of each check once, with the canaries' timeouts and resolvers; failures are in the results."""
-    prepared = [(check, setup_problem(check)) for check in checks]  # up front: loading blocks, and would delay probes
+    prepared = [(check, setup_problem(check)) for check in checks]  # it blocks, so it must not run beside a probe
     slots = asyncio.Semaphore(MAX_CONCURRENT_PROBES)
     by_check = await asyncio.gather(*(_run_check(check, problem, canary, slots) for check, problem in prepared))
     return [result for results in by_check for result in _marking_ipv6_failures(results)]
@@ -59,13 +61,14 @@ def _marking_ipv6_failures(results: list[CheckResult]) -> list[CheckResult]:
     if not passed or passed != over_ipv4:
         return results
     check = results[0].check
-    if isinstance(check, AddressedCheck) and check.addresses:  # ``ip`` chooses only among those of a name
+    if isinstance(check, AddressedCheck) and check.addresses:  # ``ip`` does not apply to listed addresses
         return results
     return [msgspec.structs.replace(result, fails_only_over_ipv6=not result.passed) for result in results]
 
 
 async def _run_check(check: Kind, problem: str, canary: CanaryConfig, slots: asyncio.Semaphore) -> list[CheckResult]:
     if problem:
+        # The verdict is only a placeholder, which ``setup_problem`` overrules.
         return [CheckResult(check, Trace(), SUCCESS, setup_problem=problem)]
     timeout = check.deadline_seconds or canary.deadline_seconds
     network = Network(Party(HOST, LOCATION, "canary"), {}, PathMap(canary))

@@ -17,7 +17,7 @@ MOST_KEYS_SHOWN = 10
 
 @dataclass(frozen=True)
 class RunningSettings:
-    """The answers of the processes that use the file. ``errors`` says why there may be more than these."""
+    """The answers of the processes that use the file. ``errors`` says why other processes could not be asked."""
 
     comparisons: list[Comparison] = field(default_factory=list)
     errors: list[str] = field(default_factory=list)
@@ -56,6 +56,7 @@ class RunningSettings:
                 return "the running fivenines would not page it, and cannot reload this file"
             if each.changed:
                 return "the running fivenines would not page it; reload, and test again"
+            # The engine sees no change in the file, so the difference must come from its environment.
             return "the running fivenines has other variables for it than this shell; if these are right, restart it"
         return "it is unknown whether a running fivenines would page it" if self.errors else None
 

@@ -64,6 +64,7 @@ def send(
     _print_plan(msgspec.structs.replace(listed, customers=tuple(going.values())))
     if not yes:
         confirm_or_exit("Send now?")
+    # With the digest, the alarm engine refuses to send if the reports are no longer those that were just shown.
     body = SendBody(operator_name(by), period, tuple(names or ()), listed.digest)
     with exit_on_error("customers send"), spinner("Storing the reports"):
         result = client.send_reports(body)
@@ -112,6 +113,7 @@ def _follow(client: AlarmEngineClient, period: str, names: Collection[str], seco
                 rows = [row for row in client.customers(period).customers if row.name in names and row.sent]
             except (EngineUnreachable, RequestRejected) as error:
                 fail(f"The reports are stored and will be sent, but their progress is unknown: {error}", FINDING)
+            # ``sent`` lists a report's released versions, oldest first, including one that still waits to be mailed.
             waiting = [row for row in rows if row.sent[-1].waiting]
             if not waiting or time.monotonic() >= deadline:
                 return rows

@@ -31,6 +31,7 @@ def customer_lines(listed: CustomerList) -> Iterator[str]:
 
 
 def _cells(row: CustomerRow, period: str) -> Iterator[tuple[str, ...]]:
+    """Yield a customer's rows of the table. A contract's period is named if it differs from the list's ``period``."""
     name = one_line(row.name if row.period == period else f"{row.name} ({row.period})")
     target = f"{row.target * 100:.10g} %"
     state = customer_wording.state(row)
@@ -52,7 +53,7 @@ def _figures(row: CustomerRow, line: CustomerLine) -> tuple[str, str, str]:
 
 
 def _table(rows: Sequence[tuple[str, ...]]) -> Iterator[str]:
-    """Yield the aligned rows. A long name gets its own line instead of being cut, since other commands need it."""
+    """Yield the aligned rows. A long name gets its own line instead of being cut, since users type it in commands."""
     names = [row[0] for row in rows]
     figures = align_columns([row[1:] for row in rows])
     room = WIDTH - 2 - max(map(len, figures))

@@ -56,6 +56,7 @@ def render_overview(
     head += _incident_lines(overview.incidents, overview.incidents_open, overview.at)
     head += _pending_lines(overview.services, overview.at)[:MAX_PENDING]
     head += [_line("")] if alone else []
+    # Three rows go to the table's heading, its caption and the footer.
     room, by_location = ROWS - len(head) - 3, render_locations(figures, MAX_LOCATIONS)
     if room - len(by_location) < min(MIN_SERVICES, overview.total):
         by_location = []
@@ -175,9 +176,11 @@ def _line(text: str, style: str = "") -> Text:
 
 def _summary_line(overview: Services, *, monitoring_ok: bool) -> Text:
     counts, open_count = {state: n for state, n in overview.counts.items() if n}, overview.incidents_open
-    # Tickets for standing errors do not count. They are listed last, so all other incidents come before the first.
+    # Tickets for standing errors (steady failures that are no outage) do not count. The list may be cut off, but they
+    # come last, so if it has one, it has all other incidents.
     if any(each.is_about_standing_errors for each in overview.incidents):
         open_count = sum(not each.is_about_standing_errors for each in overview.incidents)
+    # The alarm engine lists the states worst first.
     worst = next(iter(counts), "unknown")
     worst = "degraded" if worst == "ok" and (open_count or not monitoring_ok) else worst
     prefix = (

@@ -17,7 +17,11 @@ STATES = {
 
 
 def service_lines(services: Sequence[Service], at: float, width: int, time_zone: str) -> list[tuple[str, str]]:
-    """Return the text and style of the heading, each service and a caption. The objective gives way to long names."""
+    """Return the text and style of the heading, each service and a caption.
+
+    The objective's column is dropped if the names need its room. A service that is only a job shows its runs instead of
+    figures.
+    """
     measured = [service for service in services if not service.job_only]
     in_time = any(service.has_uptime for service in measured)
     headings = {"ratio": "uptime" if in_time else "availability", "objective": "objective"}
@@ -27,10 +31,11 @@ def service_lines(services: Sequence[Service], at: float, width: int, time_zone:
     states = [_state(service, at) for service in services]
     state_width = max(map(len, ["state", *states]))
     name_width = max(map(len, ["service", *(service.name for service in services)]))
+    # The sign and its blank take two characters, as does each gap between columns.
     room = width - 4 - state_width - sum(size + 2 for size in widths.values())
     if room < name_width:
         room += widths.pop("objective") + 2
-    name_width = max(7, min(name_width, room))
+    name_width = max(7, min(name_width, room))  # the heading "service" must fit
 
     def line(sign: str, name: str, state: str, rest: dict[str, str] | str) -> str:
         text = rest if isinstance(rest, str) else "  ".join(rest[key].rjust(size) for key, size in widths.items())
@@ -57,7 +62,8 @@ def _figures(service: Service, at: float) -> dict[str, str]:
     if not service.has_uptime:
         remaining = service.budget_left
         budget = "spent" if remaining is not None and remaining <= 0 else format_percent(remaining, 0)
-        if service.budget_ends_at and service.state != "ok":  # the forecast extends the last hour, even past a recovery
+        # The forecast assumes that the last hour's failures go on, so it would mislead once the service is healthy.
+        if service.budget_ends_at and service.state != "ok":
             budget += f", for {_rough_duration(service.budget_ends_at - at)}"
         return cells | {"ratio": format_percent(service.availability), "budget": budget}
     if service.downtime_seconds is None or service.downtime_allowed_seconds is None:
