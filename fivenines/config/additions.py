@@ -1,6 +1,6 @@
 """Add services, their URLs and ``notify`` entries to the text of ``fivenines.yaml``, keeping its comments and layout (pure).
 
-``watch`` and ``import`` use this. Text is only inserted, except for the value of a setting that is given again. The
+``watch`` and ``import`` use this. Existing text is replaced only where a setting or a service's form changes. The
 result is parsed again and must equal the old content plus the additions, so a file in an unsupported YAML style is
 rejected instead of damaged.
 """
@@ -132,9 +132,12 @@ def _set_service_key(text: str, name: str, key: str, value: Any) -> str:
     service = _find_node(services, (name,))
     newline = "\r\n" if "\r\n" in text else "\n"
     if old := _find_node(service, (key,)):
+        # A key without a value needs a blank after its colon. The new value is dumped as a list of one, without the
+        # brackets, which keeps it on one line.
         gap = " " if text[old.start_mark.index - 1] == ":" else ""
         return f"{text[: old.start_mark.index]}{gap}{_dump([value], flow=True)[1:-1]}{text[old.end_mark.index :]}"
     if isinstance(service, yaml.SequenceNode) and not service.flow_style:
+        # The new key and "checks:" go above the first dash, in its column. YAML allows a list at its key's indentation.
         start = service.start_mark.index
         lines = (*_dump({key: value}).splitlines(), "checks:", text[start:])
         return text[:start] + f"{newline}{' ' * service.start_mark.column}".join(lines)
@@ -215,7 +218,8 @@ def _content_end(text: str, node: yaml.Node | tuple[yaml.Node, yaml.Node]) -> in
 def _comments_end(text: str, at: int, column: int) -> int:
     """Return the end of the comments below ``at`` that are indented beyond ``column``.
 
-    They belong to the last entry. Below a new one, a setting that is commented out would come back in the wrong place.
+    They belong to the last entry, so a new entry goes below them. Otherwise a setting that is commented out would
+    become part of the new entry when someone removes its #.
     """
     comments = re.compile(rf".*(?:\n(?:[ \t\r]*\n)* {{{column + 1},}}#.*)*").match(text, at)
     return comments.end() if comments else at

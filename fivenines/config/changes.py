@@ -32,7 +32,10 @@ def changed_keys(old: Any, new: Any, key: str = "") -> list[str]:
 
 
 def edited_keys(old: Config, new: Config, changed: list[str]) -> list[str]:
-    """Return the edits of the file that lie behind the ``changed`` settings, without what shorthand expands into."""
+    """Return the keys that the user edited, such as ``services.shop``, given the keys of the ``changed`` settings.
+
+    ``changed`` also has what is derived from the shorthand sections (``Watched``), such as ``canary.checks``.
+    """
     sections = {key.partition(".")[0] for key in changed}.union(Watched.model_fields)
     before, after = _written_values(old.origin.tree), _written_values(new.origin.tree)
     return [
@@ -73,9 +76,11 @@ def renamed_destination_problems(old: Config, new: Config) -> list[str]:
         f"add new ones after it, or give it 'name: {old_name}'"
         for name, destination in after.items()
         for old_name, old_destination in before.items()
+        # The same destination has left its old name, and did not have the new one before.
         if _same_except_name(destination, old_destination)
         and not _same_except_name(destination, after.get(old_name))
         and not _same_except_name(destination, before.get(name))
+        # Only a name that passes from one destination to another is refused. A change to an unused name is allowed.
         if old_name in after or name in before
     ]
 

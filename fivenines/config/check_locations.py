@@ -1,4 +1,8 @@
-"""Find where each entry of ``canary.checks`` and ``canary.endpoints`` was written, in ``services`` or in full."""
+"""Find where each entry of ``canary.checks`` and ``canary.endpoints`` was written, in ``services`` or in full.
+
+A "location" here is a path of keys in the file, such as ``("services", "shop", "checks", 0)``. It is not a place from
+which canaries probe.
+"""
 
 from collections.abc import Iterator
 
@@ -43,6 +47,7 @@ def _services(tree: Node) -> dict[str, Node]:
 
 
 def _within_service(service: Node) -> Iterator[KeyPath]:
+    """Yield the keys from a service to each of its checks. They are empty if the service is itself the check."""
     if not isinstance(service.value, dict):
         yield from ((index,) for index in range(len(service.as_list())))
     elif checks := service.get("checks"):

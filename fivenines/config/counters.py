@@ -139,7 +139,10 @@ class TrafficSettings(ScrapeAccess, CountedRequests):
 
     @classmethod
     def _refuse_other_settings(cls, written: Mapping[str, Any], own: tuple[str, ...], kind: str) -> None:
-        """Refuse what a kind of source does not use. The first of its ``own`` settings selects it."""
+        """Refuse the settings that are neither this kind of source's ``own`` nor common to all kinds.
+
+        ``own[0]`` is the setting that selects the kind, such as ``log``.
+        """
         for key, field in cls.model_fields.items():
             is_set = written.get(key) and written[key] != field.default
             if is_set and key not in (*own, *SortedRequests.model_fields):
@@ -280,6 +283,7 @@ def _target_name(prefix: str, url: str) -> str:
     """Name a scrape target after both service and server, because one server may count for several services."""
     parts = urlsplit(url)
     path = "" if parts.path == "/metrics" else parts.path.rstrip("/")
+    # A token in the path must not show in the name. The digest keeps two masked paths apart.
     if digest := path_fingerprint(path):
         path = f"{without_secrets(path, anywhere=True)}/{digest}"
     return f"{prefix}/{parts.netloc}{path}"

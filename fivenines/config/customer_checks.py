@@ -1,6 +1,7 @@
 """Check customers against the contracts, services, pages, reports and mail servers of the configuration (pure).
 
-Each function yields the place and the message of its findings.
+Each function yields the place and the message of its findings. A "line" is an entry of a customer's ``services``:
+a whole service, or a part of one such as ``api/acme``.
 """
 
 from collections.abc import Collection, Iterator, Mapping
@@ -54,7 +55,7 @@ def _line_problem(name: str, inventory: Inventory) -> str | None:
 
 
 def customer_warnings(cfa: CfaConfig, slas: Collection[str]) -> _Findings:
-    """Yield what has no effect, may show one customer's figures to another, or may cost a page."""
+    """Yield the settings that have no effect, may show one customer's figures to another, or may make mail fail."""
     if slas and not cfa.customers:
         yield ("slas",), "they have no effect without customers; add customers, each with its sla and services"
     yield from _part_warnings(cfa)

@@ -74,7 +74,7 @@ def _build_tree(cells_by_row: dict[int, dict[str, str]], file: str) -> Node:
     customers: dict[str, Node] = {}
     first_rows: dict[str, int] = {}
     for row, cells in cells_by_row.items():
-        # A page's address follows from the name, so it must not depend on how a program encodes accents.
+        # The address of the customer's status page follows from the name, and must not depend on how accents are coded.
         name = unicodedata.normalize("NFC", " ".join(cells["name"].split()))
         if _ROUNDED_NUMBER.fullmatch(name):
             raise FileError(file, row, f"the spreadsheet has rounded the name {name}; format the column as text")
@@ -82,7 +82,7 @@ def _build_tree(cells_by_row: dict[int, dict[str, str]], file: str) -> Node:
         if first_row != row:
             remedy = "keep one row, with all its services in one cell"
             raise FileError(file, row, f"the customer {name} is already in row {first_row}; {remedy}")
-        # Whoever edits the spreadsheet must not be able to publish a variable's secret.
+        # ${NAME} stays plain text, or whoever edits the spreadsheet could publish the secret in a variable.
         settings = {key: Node(file, row, escape_variables(cell)) for key, cell in cells.items() if key != "name"}
         customers[name] = Node(file, row, settings, key_lines=dict.fromkeys(settings, row))
     return Node(file, 1, customers, key_lines={name: node.line for name, node in customers.items()})

@@ -1,4 +1,8 @@
-"""Find values that are well-formed but probably not what was meant (pure)."""
+"""Find values that are well-formed but probably not what was meant (pure).
+
+A "leaf" is a single value in the file. It is ``plain`` if it has no quotes, and ``filled`` if a variable was filled
+into it. A setting's ``marks`` come from the schema, and say what kind of value it holds.
+"""
 
 import re
 from collections.abc import Iterator
@@ -20,6 +24,7 @@ _TWO_URLS = re.compile(r"\s*\w+://\S+\s+(?:[-*]\s*)?\w+://")
 _STATUS_LINE = re.compile(r"(?i)(?:HTTP(?:/[\d.]+)? |status:? )?([1-5]\d\d)[ (-]*([a-z -]*)\)?")
 _STATUS_PHRASES = {str(status.value): status.phrase.lower() for status in HTTPStatus}
 _VARIABLE_AS_HOST = re.compile(r"https?://[\w.-]*\$[^{@][^@]*")
+# In https://ann:12/ab@shop.example, the slash in the password makes "ann:12" read as the host and port.
 _POSSIBLE_LOGIN = re.compile(r"https?://(?!localhost:)[A-Za-z][\w.-]*:\d*[/?#][^=@]*[^/=@]@[A-Za-z]")
 _DOCUMENTS = frozenset({Holds.FIELDS, Holds.EXPECTATION})
 _FREE_TEXT = _DOCUMENTS | {Holds.PARAMETERS, Holds.BODY, Holds.SECRET_URL}
@@ -74,6 +79,7 @@ def _setting_doubt(tree: Node, path: KeyPath, leaf: Node) -> str | None:
         return 'the typographic quotes are part of this text; write straight ones: "…"'
     if setting == "json" and leaf.plain and re.match(r"\w+[:=](?!//)", text):
         return "this is sent as one text; for keys and values, write a colon and a blank after each key"
+    # The first two keys are skipped, since a service may be called "expect". The last may be an index into a list.
     return _status_doubt(tree, path, leaf) if setting == "expect" and "expect" in path[2:][-2:] else None
 
 
@@ -90,6 +96,7 @@ def _status_doubt(tree: Node, path: KeyPath, leaf: Node) -> str | None:
 
 
 def _lacks_http_status(tree: Node, path: KeyPath) -> bool:
+    """Return whether the ``expect`` at ``path`` belongs to an HTTP check that has no setting for the status."""
     check = locate(path[: -1 if path[-1] == "expect" else -2], tree)[1].mapping()
     url = written_key("url", check)
     is_http = url is not None and str(check[url].value).startswith(("http", "/"))
@@ -112,6 +119,7 @@ def _unreachable_latency_limits(tree: Node, cfa: CfaConfig) -> Iterator[str]:
             continue
         path, node, _ = locate(("services", name, "slow"), tree)
         timeout_key = "within"
+        # ``locate`` stops at the last key that exists, so a shorter path means that the limit is not in ``services``.
         if len(path) < 3:
             (path, node, _), timeout_key = locate(("cfa", "objectives", "slow", name), tree), "deadline_seconds"
         yield node.message(

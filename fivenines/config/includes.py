@@ -33,7 +33,7 @@ _DEFINED_ONCE: dict[KeyPath, str] = {
 class Includes:
     """Reads one configuration. ``files`` lists the included files in the order in which they were read.
 
-    ``patterns`` lists the entries with wildcards, each after the folder in which it starts.
+    ``patterns`` has a pair for each entry with wildcards: the folder to which it is relative, and the entry.
     """
 
     def __init__(self, environ: Mapping[str, str]) -> None:
@@ -80,6 +80,7 @@ class Includes:
         return expand_home(filled.text())
 
     def _matches(self, node: Node, folder: Path, chain: tuple[Path, ...]) -> Iterator[Path]:
+        """Yield the files that an entry of ``include`` names. ``chain`` has the entry's file and those including it."""
         pattern = self._filled_path(node, "include")
         if not glob.has_magic(pattern):
             if (folder / pattern).resolve() in chain:
@@ -125,6 +126,7 @@ def _merge(first: Node, second: Node, path: KeyPath) -> Node:
     values, lines = dict(first.mapping()), dict(first.key_lines)
     for key, new in second.mapping().items():
         old, at = values.get(key), (*path, key)
+        # ``notify`` may be a single destination without a list, so it is joined whatever its form.
         is_notify = at == ("notify",) or (at[0] == "teams" and at[2:] == ("notify",))
         if old is None or old.is_null:
             values[key], lines[key] = new, second.key_lines[key]

@@ -40,7 +40,11 @@ class AlertProblem(NamedTuple):
 def build_inventory(
     canary: CanaryConfig, collector: CollectorConfig, cfa: CfaConfig, joined: tuple[str, ...] = ()
 ) -> Inventory:
-    """Return the inventory without digests. Services with only a DynamoDB endpoint, traffic or a job have no checks."""
+    """Return the inventory. ``joined`` names the locations that have joined through the gateway.
+
+    Its ``digests`` of each location's checks are left empty, because they are computed from the inventory. A service
+    with only a DynamoDB endpoint, traffic or a job is listed too, without checks.
+    """
     part_labels = _part_labels(collector)
     with_tables = [endpoint.service for endpoint in canary.endpoints if endpoint.service]
     measured = [*(name for name in cfa.services if name not in cfa.jobs), *with_tables, *part_labels]
@@ -71,6 +75,7 @@ def build_inventory(
             probed_parts={check: probed_parts[check] for check in by_id if check in probed_parts},
         )
         services[name] = _with_settings(service, cfa)
+    # A job's heartbeat gives no uptime, so such a service is measured only if it has checks too.
     for name in cfa.jobs.keys() - measured:
         services[name] = replace(services[name], is_measured=bool(checks[name]))
     expects_results = bool(canary.checks or canary.endpoints or part_labels or not cfa.jobs)
@@ -112,7 +117,7 @@ def _label_of_field(log: LoggedRequests) -> str:
 
 
 def _probed_parts(canary: CanaryConfig, collector: CollectorConfig) -> dict[str, str]:
-    """Return, for each HTTP check whose probes its servers count, the name that its path has as a part."""
+    """Map each HTTP check to the part, such as a route, under which the service's servers would count its probes."""
     sources: list[ServiceCounters | PushedRequests] = [*collector.service_counters, *collector.customers.pushed]
     of_servers = {source.service: source for source in sources if source.counted_by == "servers"}
     parts = {}
@@ -126,6 +131,7 @@ def _probed_parts(canary: CanaryConfig, collector: CollectorConfig) -> dict[str,
 
 def _leaves_out(source: ServiceCounters | PushedRequests, path: str) -> bool:
     """Return whether a condition on paths, such as ``route!="/health"`` in ``total``, keeps this one from counting."""
+    # The label that holds the path is unknown, so a condition with a slash in its value is taken to be about paths.
     for matchers in parse_alternatives(source.excluded):
         if all("/" in matcher.value and matcher.matches({matcher.label: path}) for matcher in matchers):
             return True
@@ -156,6 +162,7 @@ def _destination_titles(cfa: CfaConfig, inventory: Inventory) -> Iterator[tuple[
     """Yield each destination's name and title. A name that the user chose is kept, after the team if there is one."""
     for name, destination in destinations_by_name(cfa.destinations).items():
         owner, channel = inventory.teams.get(destination.team, destination.team), name
+        # A generated name is [SERVICE- or team-TEAM-]KIND[-NUMBER], such as shop-webhook-2.
         if generated := re.fullmatch(rf"(?:(.+)-)?{destination.kind}(?:-(\d+))?", name):
             service = inventory.renames.name(generated[1] or "")
             if generated[1] in (None, f"team-{destination.team}") or (not owner and service in inventory.services):

@@ -66,7 +66,8 @@ def _list_syntax_doubt(text: str, setting: SchemaShape) -> str | None:
 
 
 def _name_doubts(text: str, setting: SchemaShape) -> Iterator[str]:
-    # Unlike other names, those of locations have always been split within the entries of a list too.
+    # A text in place of a list is split into names, but an entry of a list is not. The exception is ``from``, whose
+    # entries have always been split too.
     is_split = "array" in setting.types or setting.setting == "from"
     if is_split:
         doubtful = [name for name in split_names(text) if _LIKE_A_SEPARATOR.search(name) and "/" not in name]
@@ -90,11 +91,13 @@ def _seconds_doubt(text: str) -> str | None:
         return f"{text} means milliseconds; for minutes write {match[1]}m"
     if re.fullmatch(r"[1-5]", text):  # other monitors count their intervals in minutes
         return f"{text} is read as seconds; write {text}s or {text}m"
+    # 500 or 30000 is a round number of milliseconds. Whole hours, such as 18000, are probably meant as seconds.
     is_like_milliseconds = _BARE_NUMBER.fullmatch(text) and float(text) % 500 == 0 and float(text) % 3600 != 0
     return f"{text} is read as seconds; write {text}ms or {text}s" if is_like_milliseconds else None
 
 
 def _minutes_doubt(text: str) -> str | None:
+    """Warn of a bare number, which means seconds, in a setting that people think of in minutes or hours."""
     if _BARE_NUMBER.fullmatch(text) and (0 < float(text) <= MAX_LIKELY_MINUTES or float(text) == MINUTES_OF_A_DAY):
         return f"{text} is read as seconds; write {text}s, {text}m or {text}h"
     return _seconds_doubt(text)
@@ -108,6 +111,7 @@ def _retention_doubt(text: str) -> str | None:
 
 
 def _one_place_doubt(text: str) -> str | None:
+    """Warn if the name of one folder looks like several places, or like a remote one such as ``host:/backups``."""
     if len(split_names(text)) > 1 or any(map(is_unmistakable, split_words(text)[1:])):
         return f"{text!r} is read as the name of one folder"
     if re.match(r"[^/]*[@:](?!//)", text):

@@ -32,7 +32,7 @@ def misfit_settings(tree: Node, cfa: CfaConfig, public_services: Iterable[str]) 
 
 
 def objectives_of_parts(cfa: CfaConfig) -> Iterator[tuple[KeyPath, str]]:
-    """Yield the place and the message for each objective of a part, such as ``api/acme``."""
+    """Yield the place and a warning for each objective of a part, such as ``api/acme``, that its alerts ignore."""
     for name in cfa.objectives.tables:
         service = service_of(name)
         if cfa.inventory.has_traffic_alert(service):
@@ -84,7 +84,7 @@ def misfit_mutes(mutes: Iterable[Mute], inventory: Inventory) -> Iterator[str]:
     """Yield a line for each service or team in a silence or window, as the API lists them, that matches no service."""
     for mute in mutes:
         kind = "silence" if mute.kind == "silence" else "maintenance window"
-        if mute.teams:  # its services will follow the new configuration
+        if mute.teams:  # it covers whichever services the teams own, so only the teams are checked
             for team in mute.teams:
                 if not inventory.services_of(team):
                     yield f"the {kind} {mute.id} is for the team {team}, which owns no service"

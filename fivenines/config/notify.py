@@ -35,6 +35,7 @@ def _expand(kind: str, value: Any) -> Any:
     if not isinstance(value, dict):
         traits = KINDS[kind]
         is_secret_itself = traits.is_secret and _SECRET_ITSELF.fullmatch(str(value))
+        # For a secret address, the kind's first field takes the name of a file, and its second the secret itself.
         value = {(traits.address or traits.options)[1 if is_secret_itself else 0]: value}
     return {"kind": kind, "severities": ["page", "ticket"]} | value
 
@@ -80,7 +81,8 @@ def _expand_mail(value: Any) -> dict[str, Any]:
 def parse_mail_server(text: str) -> dict[str, Any]:
     """Return the host, port and security of ``HOST`` or ``HOST:PORT``, which may follow ``smtp://`` or ``smtps://``."""
     if "://" in text and not _is_smtp_url(text):
-        # An error here would stop the start, and with it all other destinations. The check of the host names this one.
+        # Raising here would keep fivenines from starting, and so silence all other destinations too. The malformed
+        # host is passed on instead, and ``setting_checks.check_form`` reports it.
         return {"host": without_login_and_query(text)}
     server = urlsplit(text if "://" in text else f"//{text}")
     host = server.hostname or ""
@@ -130,6 +132,7 @@ class _Notice(BaseModel):
         return destination
 
 
+# ``Notice`` gets a further field for each kind of destination. Type checkers cannot follow that, and see only the base.
 if TYPE_CHECKING:
     Notice = _Notice
 else:

@@ -32,11 +32,12 @@ def paged_destinations(cfa: CfaConfig) -> set[str]:
     # A fallback may have a fallback of its own.
     while further := {fallbacks[name] for name in paged if name in fallbacks} - paged:
         paged |= further
+    # Names with the same address count as one destination. ``aliases`` maps each to the first, which ``paged`` has.
     return {name for name, first_name in routes.aliases.items() if first_name in paged}
 
 
 def _sample_outages(cfa: CfaConfig) -> Iterator[Incident]:
-    """Yield an outage of each service or table, and one for each route that asks for more, such as a zone."""
+    """Yield an outage of each service or table, and outages that fit each route with a scope or with categories."""
     services = cfa.inventory.services
     has_tables = _has_tables(cfa)
     named = {name for route in cfa.routes for name in _subjects_of(route)}
@@ -65,7 +66,7 @@ def _sample_outages(cfa: CfaConfig) -> Iterator[Incident]:
 
 
 def _has_tables(cfa: CfaConfig) -> bool:
-    """Return whether there may be tables. They can be known from their traffic alone, so they may have any name."""
+    """Return whether DynamoDB tables may be monitored. They need not be configured, so any name may be a table's."""
     return not cfa.inventory.services or bool(cfa.inventory.endpoints or cfa.counters_feed)
 
 

@@ -71,8 +71,10 @@ def _derive_region_config(config: Config, name: str, number: int) -> Config:
         "customers": {},
         "customer_mail": default.customer_mail,
         "status_url": None,
+        # A pager that several regions share must not take their incidents for duplicates of each other.
         "cfa.dedup_prefix": f"{config.cfa.dedup_prefix}{name}/",
         "canary.admin_ports": {zone: port + port_offset for zone, port in _canary_ports(config).items()},
+        # Port 0 turns the listener off, so it stays 0 in every region.
         "collector.customers.csm_port": 0 if csm_port == 0 else (csm_port or CSM_PORT) + number,
         **{key: _get(default, key) for key in keys_to_reset},
         **{key: _get(config, key) + port_offset for key in _PORTS},

@@ -13,12 +13,16 @@ RENAMES_FILE = "renames.json"
 
 
 def current_names(remembered: Mapping[str, str], services: Mapping[str, Service]) -> dict[str, str]:
-    """Map each former name to the current one. A name that is in use is never a former name."""
+    """Map each former name to the current one. A name that is in use is never a former name.
+
+    ``remembered`` is the content of ``RENAMES_FILE``.
+    """
     renamed: dict[str, str] = {}
     for names in _connected_names(remembered, services):
         in_use = [name for name in names if name in services]
         # The keys of ``remembered`` are former names, so ``latest`` has the names that are not recorded as former.
         latest = [name for name in names if name not in remembered]
+        # A name in ``services`` is preferred. A service that has been removed keeps its latest name.
         current = next(iter([name for name in latest if name in services] or in_use or latest or names))
         renamed |= {name: current for name in names if name != current and name not in services}
     return renamed

@@ -87,6 +87,11 @@ Reports = Annotated[
 
 
 def _reports_by_place(cfa: CfaConfig, written: Reports | None) -> dict[KeyPath, ReportConfig]:
+    """Return each report under the keys at which it is written. ``written`` is the top-level ``report``.
+
+    The order is that of ``cfa.all_reports``: the entries of ``cfa.reports``, those of a list in shorthand, and last the
+    single report, if there is one.
+    """
     listed = len(written) if isinstance(written, tuple) else 0
     places: list[KeyPath] = [("cfa", "reports", index) for index in range(len(cfa.reports) - listed)]
     places += [("report", index) for index in range(listed)]
@@ -120,6 +125,7 @@ def report_warnings(cfa: CfaConfig, written: Reports | None) -> Iterator[tuple[K
 
 
 def _duplicates(report: ReportConfig, customer: Customer) -> bool:
+    """Return whether a configured report repeats the one that the customer already gets under its SLA."""
     if not report.public or report.unit != customer.sla.every or not set(report.only) <= set(customer.services):
         return False
     if any(map(is_part, report.only)):

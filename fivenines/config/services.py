@@ -60,6 +60,7 @@ def _expand_service(value: Any) -> Any:
     if "checks" in value or value.keys().isdisjoint(CHECK_KEYS):
         return value
     check = {key: value[key] for key in own_check_keys(value)}
+    # A ``url`` without further settings of a check stays where it is, since a service has that field itself.
     if check.keys() == {"url"}:
         return value
     return {key: value[key] for key in value if key not in check} | {"checks": [check]}
@@ -68,7 +69,8 @@ def _expand_service(value: Any) -> Any:
 def own_check_keys(keys: Collection[str]) -> list[str]:
     """Return those ``keys`` of a service that describe its single check, and not the service."""
     own = [key for key in keys if key not in _SERVICE_KEYS or key == "url"]
-    has_table = "table" in keys and "dynamodb" not in keys  # a database check has one too
+    # ``table`` is a key of a ``dynamodb`` service, but also one of a database check.
+    has_table = "table" in keys and "dynamodb" not in keys
     return [*own, "table"] if has_table and own != ["url"] else own
 
 
@@ -295,6 +297,7 @@ def inherited_settings(check: AnyCheck, service: Service, defaults: Defaults) ->
     for key in SHARED_OPTIONS:
         if source := next((source for source in (service, defaults) if key in source.model_fields_set), None):
             shared[key] = getattr(source, key)
+            # The password comes from the same place as the proxy, so that it is never sent to another proxy.
             if key == "proxy":
                 shared["proxy_password_file"] = source.proxy_password_file
     names = inheritable_settings(check)

@@ -1,4 +1,7 @@
-"""Check one setting as its marks demand: the form of its text, or the content of its file (shell)."""
+"""Check one setting as its marks demand: the form of its text, or the content of its file (shell).
+
+Marks, such as ``Form.URL`` or ``File.TOKEN``, are annotations on the fields of the configuration's models.
+"""
 
 import re
 import ssl
@@ -29,7 +32,10 @@ def check_form(setting: Setting, text: str) -> None:
 
 
 def check_file(setting: Setting) -> None:
-    """Load a file as its component will; raise OSError or ValueError if that fails. A key goes with its certificate."""
+    """Load a file as its component will; raise OSError or ValueError if that fails.
+
+    A private key is not checked alone, but when its certificate is.
+    """
     if (file := setting.file) is None:
         return
     if re.match(r"\w\w+:/", str(file)):

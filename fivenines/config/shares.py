@@ -27,10 +27,14 @@ CheckOrEndpoint = Check | EndpointConfig
 
 
 class TargetEntry:
-    """The :class:`~canary.config.share.ShareEntry` of one check or endpoint, as JSON values."""
+    """The :class:`~canary.config.share.ShareEntry` of one check or endpoint, as JSON values.
+
+    ``whole`` is the entry with nothing withheld.
+    """
 
     def __init__(self, target: CheckOrEndpoint, unfilled: dict[str, Any] | None) -> None:
         self.target, self.unfilled = target, unfilled
+        # A target with variables is sent entirely as written. Only its service is taken from the validated settings.
         included = {"service"} if unfilled else None
         settings = target.model_dump(
             mode="json", include=included, exclude={"name", "locations"}, exclude_defaults=True
@@ -64,7 +68,7 @@ class EntryCache:
 
 
 class Shares:
-    """The shares of one configuration. ``inventory`` needs no digests."""
+    """The shares of one configuration. ``inventory.digests`` may still be empty, since this class computes them."""
 
     def __init__(
         self, canary: CanaryConfig, inventory: Inventory, unfilled: Unfilled, state_dir: Path, cache: EntryCache
@@ -74,6 +78,7 @@ class Shares:
         self._checks = [cache.entry(check, unfilled) for check in canary.checks]
         self._endpoints = [cache.entry(endpoint, unfilled) for endpoint in canary.endpoints]
         self._groups = {name: _group(canary, name, unfilled.groups.get(name, {}), state_dir) for name in SETTING_GROUPS}
+        # A hop that is named after its own address comes from a service's ``zones``. The others are real routers.
         self._zone_of = {hop.address: hop.zone for hop in canary.path_hops if hop.router == hop.address}
 
     def share(self, location: str, *, withhold: bool = True) -> Share:
@@ -101,6 +106,7 @@ class Shares:
         return {entry.target.name: entry.secret for entry in sent if entry.secret}
 
     def _timings(self, names: Iterable[str]) -> dict[str, ServiceTiming]:
+        """Return the alert settings that a canary gets for these services. ``needs`` names only others among them."""
         services = {name: self._inventory.services[name] for name in names}
         return {
             name: ServiceTiming(

@@ -95,7 +95,9 @@ def expand_shorthand(values: dict[str, Any]) -> dict[str, Any]:
         settings = merge_settings({"cfa": {"reports": reports}}, settings)
     elif watched.report is not None:
         settings = merge_settings({"cfa": {"report": watched.report.settings(watched.service_teams)}}, settings)
-        if isinstance(cfa := values.get("cfa"), dict) and not cfa.get("report"):  # null, as in the annotated file
+        if isinstance(cfa := values.get("cfa"), dict) and not cfa.get("report"):
+            # An explicit ``cfa.report: null``, as in the annotated example file, would otherwise win over the
+            # shorthand.
             values = values | {"cfa": cfa | {"report": {}}}
     expanded: dict[str, Any] = _override(merge_settings(values, settings), _alert_settings(watched))
     return expanded
@@ -104,12 +106,14 @@ def expand_shorthand(values: dict[str, Any]) -> dict[str, Any]:
 def _alert_settings(watched: Watched) -> dict[str, Any]:
     """Return ``cfa.alerts``, the default objective and the time zone.
 
-    These replace what the ``cfa`` section says, because a copy of the annotated file spells out every default there.
+    These replace what the ``cfa`` section says. Users copy the annotated example file, which spells out every default
+    there, and those defaults would otherwise override their shorthand.
     """
     by_service = _without_empty({name: service.alert_settings for name, service in watched.services.items()})
     titles = {name: team.title or name for name, team in watched.teams.items()}
     for name, team in watched.service_teams.items():
         if team in titles:
+            # The owner is the first that is set of: the service's owner, its team, the default owner, the default team.
             owner = titles[team] if watched.services[name].team else watched.defaults.owner or titles[team]
             by_service[name] = {"team": team, "owner": owner} | by_service.get(name, {})
     alerts = _without_empty({"default": watched.defaults.alert_settings, "services": by_service, "teams": titles})
@@ -163,6 +167,7 @@ def _build_routes(watched: Watched) -> dict[str, Any]:
         return {"destinations": _dump_destinations(global_destinations)} if global_destinations else {}
     destinations = list(_with_names(global_destinations))
     routes: list[dict[str, Any]] = [{"to": [destination.name for destination in destinations]}] if destinations else []
+    # Unlike the route above, that of ``routes_to`` takes only tickets if none of its destinations pages a person.
     routes = routes_to(destinations) if watched.teams else routes
     for service, service_destinations in by_service.items():
         named_destinations = list(_with_names(service_destinations, f"{service}-"))
@@ -195,6 +200,7 @@ def _expand_teams(watched: Watched) -> dict[str, Any]:
 def _with_names(destinations: list[Destination], prefix: str = "") -> Iterator[Destination]:
     """Yield each destination with a name that a route can refer to."""
     for name, destination in destinations_by_name(destinations).items():
+        # This skips the default log, which ``destinations_by_name`` adds. A configured log keeps its fixed name.
         if destination in destinations:
             yield destination.model_copy(
                 update={"name": destination.name or (name if destination.kind == "log" else prefix + name)}

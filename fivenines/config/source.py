@@ -29,7 +29,8 @@ from fivenines_core.model.masking import register_secrets, without_secrets
 class MergedFiles:
     """The merged files of one configuration. Raises ``FileError`` if one cannot be parsed.
 
-    ``tree`` has the variables filled in, and ``written`` has not. ``problems`` lists the reasons not to validate it.
+    ``tree`` has the variables filled in, and ``written`` has not. ``problems`` lists the errors that make
+    validation pointless, such as a needed variable that is unset.
     """
 
     def __init__(self, text: str, name: str, purpose: Purpose, shape: SchemaShape) -> None:
@@ -74,7 +75,11 @@ class MergedFiles:
         return True
 
     def _unset_near(self, path: KeyPath) -> list[Use]:
-        """Return the unset variables within ``path`` or else beside it, where one may decide what a key means."""
+        """Return the unset variables whose stand-ins may have caused an error at ``path``.
+
+        They are those within ``path``, or else those in a ``url`` beside it: the URL decides the kind of a check, and
+        thus which other keys are valid.
+        """
         within, beside = (
             [use for use in self._variables.unset if use.path[: len(start)] == start] for start in (path, path[:-1])
         )

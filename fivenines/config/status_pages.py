@@ -1,4 +1,7 @@
-"""Parse ``status_pages``, and check the services and parts that they name (pure)."""
+"""Parse ``status_pages``, and check the services and parts that they name (pure).
+
+A part is one tenant or route of a service, and is written like ``api/acme``.
+"""
 
 import re
 from collections.abc import Iterable, Iterator, Mapping

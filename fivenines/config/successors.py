@@ -54,6 +54,7 @@ def keep_names(config: Config, previous: Saved) -> Config:
 def _kept_destination_names(config: Config, previous: Saved) -> dict[str, str]:
     chosen = {notice.destination.name for service in config.services.values() for notice in service.notify}
     chosen |= {destination.name for destination in config.cfa.destinations if destination.team}
+    # The route for a service's own ``notify`` has the service's name as its first table.
     owners = {name: route.tables[0] for route in config.cfa.routes if route.tables for name in route.to}
     derived = {name: service for name, service in owners.items() if name not in chosen}
     in_use = {destination.name or "" for destination in config.cfa.destinations}
@@ -63,7 +64,10 @@ def _kept_destination_names(config: Config, previous: Saved) -> dict[str, str]:
 def _kept_names(
     config: Config, owners: Mapping[str, str], in_use: Collection[str], previous: Sequence[Saved]
 ) -> dict[str, str]:
-    """Map each new name that begins with its service's to the name in ``previous`` that begins with a former one."""
+    """Map each name that changed with its service to the one in ``previous``: ``store-slack`` to ``shop-slack``.
+
+    ``owners`` maps each derived name to its service. A former name that is ``in_use`` again is not taken.
+    """
     known, renames = {entry.get("name") for entry in previous}, config.cfa.inventory.renames
     return {
         name: kept

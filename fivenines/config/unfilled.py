@@ -21,7 +21,9 @@ from fivenines.config.services import ENDPOINT_KEYS, own_check_keys
 from fivenines_core.io.yaml_node import KeyPath, Node
 
 _DEPENDS_ON_MACHINE = re.compile(r"\$\{|^~[\w.-]*(/|$)")
+# The machine that has the file settles these keys for all locations, so they are never sent in their written form.
 _DECIDED_BY_CENTRE = ("name", "service", "from")
+# The keys of a service or of ``defaults`` that a check can inherit, each with the name under which it is sent.
 _SHARED_KEYS = {
     "every": "cadence_seconds",
     "within": "deadline_seconds",
@@ -83,12 +85,16 @@ def _check_entry(tree: Node, location: KeyPath) -> dict[str, Any]:
 
 
 def _offered(service: dict[str, Node], defaults: dict[str, Node]) -> dict[str, Node]:
-    """Return what :func:`fivenines.config.services.inherited_settings` chooses from."""
+    """Return the written settings that a check can inherit. Those of its service override ``defaults``.
+
+    This mirrors :func:`fivenines.config.services.inherited_settings`.
+    """
     offered: dict[str, Node] = {}
     for source in (defaults, service):
         offered |= {
             name: source[key] for key, name in _SHARED_KEYS.items() if key in source and not source[key].is_null
         }
+        # A service with its own proxy must not inherit the password of the default one.
         if "proxy" in source:
             offered.pop("proxy_password_file", None)
             offered |= {key: source[key] for key in ("proxy_password_file",) if key in source}

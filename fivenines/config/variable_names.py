@@ -48,7 +48,11 @@ def _name_checks(service: str, filled: Any, written: Any) -> Any:
 
 
 def _default_name(service: str, target: dict[str, Any]) -> str:
-    """Return the kind's own name for the target or, if a variable hides the kind or the port, a name by the path."""
+    """Return the name that a check of ``target`` gets by default.
+
+    If a variable stands for the scheme or the port, the target may not be valid. It is then named like an HTTP check of
+    the same path.
+    """
     url = next((value for value in target.values() if isinstance(value, str)), "")
     path = re.sub(r"^(\w+://)?[^/?]*", "", url)
     for candidate in (target, {"url": f"https://host{path}"}):
@@ -59,6 +63,7 @@ def _default_name(service: str, target: dict[str, Any]) -> str:
 
 
 def _with_names_of_variables(value: Any) -> Any:
+    """Replace each ``${NAME}`` by ``NAME``, and the escape ``$${`` by ``${``."""
     if isinstance(value, dict):
         return {key: _with_names_of_variables(child) for key, child in value.items()}
     if isinstance(value, list):

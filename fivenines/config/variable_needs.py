@@ -1,8 +1,8 @@
 """Decide which components need a variable, and what stands in for one that this process does not need (shell).
 
 Components on several machines share one file. A canary's machine then lacks the key of a webhook, and the alarm
-engine's machine lacks the passwords of the checks. No machine needs the variables of a check that only other locations
-run.
+engine's machine lacks the passwords of the checks. Nor does a canary need the variables of a check that only other
+locations run.
 """
 
 from collections.abc import Collection, Iterator
@@ -48,6 +48,7 @@ def probed_elsewhere(tree: Node, zone: str | None) -> set[KeyPath]:
         )
         owners = [location[:2], ("defaults",)] if location[0] == "services" else []
         (used if runs_here else elsewhere).update([location[:-1] if is_single else location, *owners])
+    # A service's settings and ``defaults`` are needed as soon as one check that inherits from them runs here.
     return elsewhere - used
 
 

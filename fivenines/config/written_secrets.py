@@ -20,10 +20,12 @@ _SECRET_FIELD = re.compile(
     r"(?i)(pass(w(or)?d|phrase)?|pwd|secret|token|credentials?|authorization|cookie|[a-z][_-]?key)$"
 )
 """Stricter than ``SECRET_NAME``, because a body or a command has many ordinary fields such as ``key``."""
+# Harmless words that contain "key", "auth", "sig" or "pass". They are removed from a name before it is tested.
 _ORDINARY_NAME = re.compile(
     r"(?i)keyword|author(?!i[sz])|design|assign|signal|passenger|(idempotency|partition|sort|cache)[_-]?key"
 )
 _FLAG = re.compile(r"(?i)[01]?|true|false|yes|no|on|off|none")
+# A whole URL, or a text that begins with a path or with a variable (\ue000 is ``_NAMED``).
 _URL = re.compile(
     r"(?:\w+://(?:(?P<login>[^/?#\s]*)@)?[^/?#\s]*|^(?=[/\ue000]))(?P<path>[^?#\s]*)(?:\?(?P<query>\S*))?"
 )
@@ -38,6 +40,7 @@ _PASSWORD_OPTION = re.compile(
 )
 """The one-letter options that take a password in common clients."""
 _XML_FIELD = re.compile(r"<(?:\w+:)?([\w-]+)(?:\s[^<>]*)?>([^<>]+)</")
+# A login in a line-based protocol, such as Redis's AUTH, POP3's PASS or IMAP's LOGIN. The group is the password.
 _LOGIN_LINE = re.compile(r"(?im)^(?:AUTH|PASS|\w+ LOGIN) +(?:\S+ +)?(?!(?:TLS|SSL|LOGIN|PLAIN)\s*$)(\S+)\s*$")
 
 
@@ -81,6 +84,7 @@ def _text(value: object) -> str:
 
 
 def _is_literal(text: str) -> bool:
+    """Return whether a value could be a written secret: it has no variable, and is not empty or a mere yes or no."""
     return _NAMED not in text and not _FLAG.fullmatch(text)
 
 
@@ -91,11 +95,12 @@ def _has_token(text: str, identifier: re.Pattern[str]) -> bool:
 
 
 def _is_secret_parameter(name: str, text: str) -> bool:
-    """Decide on a header or a parameter of a query."""
+    """Return whether a header or a query parameter holds a credential, judging by its name and its value."""
     if _has_secret_url(text):
         return True
     if not SECRET_NAME.search(_ORDINARY_NAME.sub("", name)):
         return _has_token(text, _UUID) and name.lower() not in ("user-agent", "accept", "content-type", "host")
+    # One cookie may come from a variable while another in the same header is written out.
     cookies = (cookie.partition("=") for cookie in text.split(";") if "=" in cookie)
     return _is_literal(text) or any(SECRET_NAME.search(key) and _is_literal(value) for key, _, value in cookies)
 
@@ -133,4 +138,5 @@ def _has_secret_argument(line: str) -> bool:
     text = re.sub(r"\$\{?\w+\}?|\$\([^)]*\)", _NAMED, _text(line))  # the shell fills these in
     fields = [*_ASSIGNMENT.findall(text), *_OPTION.findall(text)]
     has_login = any(map(_is_literal, [*_LOGIN_OPTION.findall(text), *_PASSWORD_OPTION.findall(text)]))
+    # The leading blank keeps a command such as /usr/bin/check from being read as the path of a URL.
     return has_login or any(_is_secret_field(*field) for field in fields) or _has_secret_url(f" {text}")

@@ -1,4 +1,8 @@
-"""List the counters at an address that may hold a service's requests, each with its settings (pure)."""
+"""List the counters at an address that may hold a service's requests, each with its settings (pure).
+
+A "program" is a known kind of server, proxy or client library, with the names of its metrics. The "side" says whose
+counts are wanted: those of the service's servers, or those of its clients.
+"""
 
 import re
 from collections import defaultdict
@@ -50,6 +54,8 @@ class Candidate:
             "bad": _one_or_list(failures.bad),
         }
         if self.program.errors:
+            # The separate counter of failures need not have the other labels, so only those for the service are
+            # matched.
             shared = (*_JOB_LABELS, "instance", *self.program.service_labels)
             of_errors = tuple(matcher for matcher in self.matchers if matcher.label in shared)
             settings["errors"] = _selector(self.program.errors, of_errors)
@@ -58,6 +64,7 @@ class Candidate:
         return settings
 
     def _without_own_routes(self, page_path: str) -> Matchers:
+        """Return a matcher that leaves out health checks and the metrics page, if the counter has a route label."""
         label = next((label for label in self.program.route_labels if label in self.labels), None)
         if label is None:
             return ()
@@ -98,6 +105,7 @@ def _candidates_of(counter: str, metrics: Metrics, side: TrafficSource, given: M
     given_labels = {matcher.label for matcher in given}
     # The callers of one service are in many jobs.
     job_labels = () if program.side == "clients" else _JOB_LABELS
+    # Each combination of values of these labels, which the user's selector leaves open, becomes one candidate.
     open_labels = [
         label for label in dict.fromkeys((*job_labels, *program.service_labels)) if label not in given_labels
     ]
@@ -125,7 +133,7 @@ def _program_of(counter: str, metrics: Metrics, side: TrafficSource, given: Matc
 
 
 def _counted_once(candidates: list[Candidate], innermost: Matchers) -> list[Candidate]:
-    """Return only the innermost handler if all the others have counted its requests once more."""
+    """Keep only the innermost handler's candidates if all have about the same count; see ``_STACKED_SHARE``."""
     inner = [each for each in candidates if innermost and set(innermost) <= set(each.matchers)]
     counts = [requests_in(each.samples) for each in candidates]
     if inner and min(counts) >= _STACKED_SHARE * max(counts):

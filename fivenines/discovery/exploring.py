@@ -22,11 +22,13 @@ from fivenines.discovery.program import Metrics, Samples
 
 PAGE_PATHS = ("/metrics", "/actuator/prometheus", "/stats/prometheus")
 UNKNOWN_METRICS_MAX = 30
-"""Each metric in Prometheus takes a query of its own."""
+"""The most metrics of unknown programs to read from a Prometheus, where each takes a query of its own."""
 _LIMITS = FetchLimits(bytes_max=32 * 1024 * 1024, timeout_seconds=30.0)
 _HEADERS = {"Accept": "text/plain;version=0.0.4,*/*;q=0.1", "Accept-Encoding": "gzip"}
 _SAMPLE_NAME = re.compile(r"^([a-zA-Z_:][\w:]*)(?:\{.*\})?[ \t]+[-+.0-9]\S*(?:[ \t]+[0-9#].*)?\r?$", re.MULTILINE)
+# Names that sound like counters of requests, except those of Prometheus and Kubernetes themselves.
 _ABOUT_REQUESTS = re.compile(r"(?!prom|apiserver_|rest_client_)\w*(request|response|call|handled)\w*_(total|count)")
+# The prefixes of the own metrics of Prometheus, and of the servers that offer its query API.
 _OF_A_QUERY_SERVER = ("prometheus_engine_", "vm_", "thanos_", "cortex_")
 
 
@@ -82,7 +84,8 @@ class Explorer:
         raise failures[0]
 
     async def _page(self, url: str) -> Explored:
-        await self._get(url)  # a program that counts the requests for its page shows that only on the next one
+        # The page is fetched twice. An idle program may have no counter until it has counted our first request.
+        await self._get(url)
         text = await self._get(url)
         sampled = set(_SAMPLE_NAME.findall(text))
         declared = set(list_counters(text))

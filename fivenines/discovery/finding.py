@@ -21,16 +21,21 @@ from fivenines.discovery.unknown_programs import UNKNOWN
 from fivenines_core.model.similar_names import similar_names
 from fivenines_core.wire.traffic import TrafficSource
 
+# How much history a new source reads from the time before it was added.
 PAST = "30d"
 _PUSHED = re.compile(r"otlp:(?![0-9]+(?:/|$))(.+)")
-"""With a port, ``otlp`` is the name of a host."""
+"""Matches ``otlp:NAME``, but not ``otlp:9090``, which is a host and its port."""
 _PUSHED_HEALTH_CHECKS = f'http.route=~"{USUAL_ROUTES}|/actuator/.*"'
 _TIMEOUT_SECONDS = 30.0
 
 
 @dataclass(frozen=True, slots=True)
 class FoundSource:
-    """The ``settings`` for a program. ``labels`` are its counter's, or None for a log and for pushed metrics."""
+    """A source of request counts, with the ``settings`` to write under ``counters`` or ``clients``.
+
+    ``labels`` are those of its counter, or None for a log and for pushed metrics. The other fields are texts for the
+    user: ``cannot_see`` says which failures the source misses, and ``tenant`` where the program records the tenant.
+    """
 
     program: str
     counter: str
@@ -106,6 +111,7 @@ def _only_candidate(places: list[Explored], side: TrafficSource, total: str | No
     names = sorted({name for place in places for name in place.metrics})
     metrics = {name: [sample for place in places for sample in place.metrics.get(name, ())] for name in names}
     candidates = candidates_in(metrics, side, total)
+    # An unknown program's counter is only a guess, so the user must choose it even if it is the only one.
     is_confirmed = total or any(each.program.name != UNKNOWN for each in candidates)
     if not is_confirmed and (reason := _why_not_counting_yet(places[0])):
         raise NotFoundError(reason)

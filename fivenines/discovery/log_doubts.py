@@ -25,6 +25,7 @@ def doubts_about_log(sample: LogSample, probed_paths: Collection[str], *, has_sl
     """Yield the doubts. The service's checks request the ``probed_paths``, and it may have the setting ``slow``."""
     if has_slow and not sample.has_durations:
         yield f"no request can count as slow, because {describe_absent(DURATION, sample.parser.seen)}"
+    # Status 499 means that the client gave up. Without a duration, an impatient client looks like a server that hung.
     if untimed := sample.lines_with(Verdict.GAVE_UP_UNTIMED):
         share = describe_untimed(untimed, sample.lines_with(*FAILURES))
         yield f"{share} To leave them out, {_exclusion(STATUS, '=', '499')}"
@@ -77,8 +78,9 @@ def settings_for(sample: LogSample) -> dict[str, object]:
 
 
 def _health_checks(sample: LogSample) -> Iterator[Matcher]:
+    """Yield matchers for the health checks and scrapes in the sample, by their paths and by their user agents."""
     found = (path for path in sample.paths if re.fullmatch(MONITORING_PATHS, path))
-    # A stranger may have written anything after /actuator.
+    # Any client can request any path after /actuator, so that text must not get into the pattern.
     if paths := {re.sub("^/actuator.*", "/actuator.*", path) for path in found}:
         yield Matcher(PATH, "=~", "|".join(sorted(paths)))
     if agents := [f"{name}.*" for name in _HEALTH_CHECKERS if _has_agent(sample, name)]:
@@ -90,6 +92,7 @@ def _has_agent(sample: LogSample, name: str) -> bool:
 
 
 def _own_probes(sample: LogSample, probed_paths: Collection[str]) -> Iterator[str]:
+    """Yield a doubt for each probed path whose probes would count as requests, since no user agent identifies them."""
     if sample.user_agents or sample.lines_with(Verdict.OWN_PROBE):
         return
     excluded = parse_alternatives(sample.log.excluded)

@@ -69,7 +69,8 @@ class AutoReload:
             self._due_at = now + (HALF_WRITTEN_SECONDS if _has_lost_content(self._settled, stamps) else QUIET_SECONDS)
         if now >= self._due_at or (self._is_settled and now >= self._retry_at):
             content = await asyncio.to_thread(self.read_content)
-            if not await asyncio.to_thread(self.is_unchanged):  # the files may also name further ones
+            # A file may have changed meanwhile, or reading may have found new includes. Those must settle first.
+            if not await asyncio.to_thread(self.is_unchanged):
                 return
             self._settled, self._due_at = stamps, math.inf
             if content != self._tried or now >= self._retry_at:
@@ -78,7 +79,10 @@ class AutoReload:
             self._report()
 
     def record(self, content: bytes, problems: Sequence[str], now: float, *, may_pass: bool = False) -> None:
-        """Record the outcome of any reload, also of a manual one. ``content`` was read just before it."""
+        """Record the outcome of any reload, also of a manual one. ``content`` was read just before it.
+
+        ``may_pass`` means that the cause of a rejection lies outside the files, so the same content is tried again.
+        """
         self._tried, self.problems = content, tuple(problems)
         self._retry_at = now + RETRY_SECONDS if may_pass else math.inf
         if not problems:
@@ -87,7 +91,8 @@ class AutoReload:
     def read_content(self) -> bytes:
         """Find the included files again, and return a digest of all files' names and texts. It blocks."""
         includes, digest = Includes(os.environ), hashlib.sha256()
-        with contextlib.suppress(Exception):  # whatever is wrong must be corrected in a file that is known by then
+        # If parsing fails, the mistake is in one of the files found so far, so it is enough to watch those.
+        with contextlib.suppress(Exception):
             includes.parse(read_text_file(self._path), self._path)
         self._includes = includes
         for file in self._files():
@@ -120,6 +125,7 @@ class AutoReload:
         return stamps
 
     def _report(self) -> None:
+        """Have a ticket opened for the present problems, or closed if there are none."""
         self._reported = self.problems
         TROUBLES.clear(TroubleKind.RELOAD_REJECTED, COMPONENT)  # so that another mistake counts as news
         if self.problems:

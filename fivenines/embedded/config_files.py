@@ -24,6 +24,7 @@ from fivenines_core.io.yaml_values import expand_home
 from fivenines_core.model.masking import without_login_and_query, without_secrets
 from fivenines_core.model.settings import NeededBy, Setting, fields_with, walk
 
+# These settings are copied into the components' sections, and are checked there.
 _COPIED_INTO_SECTIONS = (*Watched.model_fields, "supplier", "customer_mail")
 SECTIONS = tuple(
     name
@@ -39,11 +40,13 @@ _DESTINATION_KEYS = tuple(f"cfa.{name}." for name in fields_with(CfaConfig, Need
 def find_problems(config: Config, files_of: Collection[str], *, permissions: bool = True) -> Iterator[str]:
     """Yield ``file:line: key: problem`` for each problem.
 
-    Files that the settings name are read only for the sections in ``files_of``.
+    Files that the settings name are read only for the sections in ``files_of``. With ``permissions``, it is also a
+    problem if this process lacks a permission that a check needs.
     """
     problems = list(_setting_problems(config, _settings_of(config, SECTIONS), files_of))
     yield from (problem for _, problem in problems)
     if "canary" in files_of:
+        # The first three keys name an entry, such as canary.checks.0. One that has a problem is not reported again.
         skip = {".".join(key.split(".")[:3]) for key, _ in problems}
         yield from check_problems(config, skip, permissions=permissions)
     if "cfa" in files_of:
@@ -55,7 +58,10 @@ def find_problems(config: Config, files_of: Collection[str], *, permissions: boo
 
 
 def check_problems(config: Config, skip: Collection[str] = (), *, permissions: bool = False) -> Iterator[str]:
-    """Yield a line for each check that this machine is to run and cannot, unless ``skip`` has ``canary.checks.0``."""
+    """Yield a line for each check that this machine is to run and cannot.
+
+    ``skip`` names the checks to leave out, by keys such as ``canary.checks.0``.
+    """
     locations, skipped = check_locations(config.origin.tree), {*skip, *_probed_elsewhere(config)}
     for index, (check, location) in enumerate(zip(config.canary.checks, locations, strict=False)):
         if f"canary.checks.{index}" not in skipped and (problem := setup_problem(check, permissions=permissions)):
@@ -147,6 +153,7 @@ def _setting_problems(
     elsewhere = _probed_elsewhere(config)
     for setting in settings:
         key, _, name, value = setting
+        # An unset variable was replaced by a dummy value, which there is no point in checking.
         is_unknown = config.origin.unset and is_stand_in(str(value))
         is_local = _section_of(key) in files_of and ".".join(key.split(".")[:3]) not in elsewhere
         try:
@@ -155,6 +162,7 @@ def _setting_problems(
             if is_local and not (is_unknown or _is_generated_later(value, config)):
                 check_file(setting)
         except UnusableFile as error:
+            # The fault may lie in a neighbouring setting, such as the key of this certificate.
             place = written.place(key.replace(name, error.setting), error.file)
             yield key, without_secrets(f"{place}: {error.file} {error.problem}")
         except (OSError, ValueError) as error:

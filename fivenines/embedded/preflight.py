@@ -78,7 +78,8 @@ def check_ports(components: tuple[ComponentSpec, ...]) -> None:
 def check_new_ports(old: tuple[ComponentSpec, ...], new: tuple[ComponentSpec, ...]) -> None:
     """Run :func:`check_ports` before a reload, for the components in ``new``.
 
-    A component is skipped if it has a port that the running components (``old``) listen on.
+    A component is skipped if it has a port that the running components (``old``) listen on, because our own
+    listener would be reported as a conflict.
     """
     current_ports = {address.port for component in old for address in component.listens}
     check_ports(

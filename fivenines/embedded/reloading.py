@@ -51,7 +51,7 @@ _SHARED_KEYS = (
 )  # fmt: skip
 """The top-level settings that belong to no single component."""
 _STORING_SECTIONS = {"alarm engine": "cfa", "collector": "collector"}
-"""The section of each component that works from memory while it cannot store."""
+"""The components that keep their data in memory while they cannot write to disk, each with its section."""
 
 
 class _StillChanging(Exception):
@@ -144,6 +144,7 @@ class Reloader:
                 task.cancel()
 
     async def _handle_request(self, runner: ComponentRunner, request: ReloadRequest) -> ReloadOutcome | None:
+        """Validate or apply the file. Return None if the request is for another file than this process reads."""
         if request.file not in (None, str(self._path.resolve())):
             return None
         outcome = await self._try_reload(runner, self._load_file, apply=request.apply, auto=self._auto)
@@ -170,7 +171,8 @@ class Reloader:
             if new_config.joined_locations != self.config.joined_locations:  # these are applied without a reload
                 new_config = new_config.with_joined_locations(self.config.joined_locations)
             keys, _, problems = self._find_change(runner, new_config, old, runner.resolve(new_config))
-            # A component may have started from the settings that ``up`` saved, whose text differs throughout.
+            # The user's own edits are named if both come from the same file. A component may instead have started from
+            # the settings that ``up`` saved, whose text differs throughout.
             if self.config.origin.tree.file == new_config.origin.tree.file:
                 keys = edited_keys(self.config, new_config, keys) or keys
         except Exception as error:  # noqa: BLE001 -- a reload would be rejected for any error too
@@ -189,6 +191,7 @@ class Reloader:
         known_problems = auto.problems
         with contextlib.suppress(_StillChanging):
             outcome = await self._try_reload(runner, load_settled, apply=True, auto=auto)
+            # Only news is announced, so a retry that fails in the same way stays silent.
             if auto.problems != known_problems or (outcome.changed and not outcome.problems):
                 self._publish(runner, outcome)
 
@@ -274,6 +277,7 @@ class Reloader:
             self.config = new_config
             self._reloaded.set()
             return ReloadOutcome(runner.name, os.getpid(), keys, restarted, warnings=warnings, edited=edited)
+        # Roll back. This is outside the except block, where the traceback would keep the failed component alive.
         gc.collect()  # closes the files and locks of a partly constructed component
         old = await asyncio.to_thread(runner.resolve, self.config)
         with contextlib.suppress(OSError):  # a full disk may be the reason for the rollback
@@ -300,7 +304,10 @@ class Reloader:
         return new_config, keys, sections
 
     def _find_change(self, runner: ComponentRunner, new_config: Config, old: Config, new: Config) -> _Change:
-        """Compare the configuration in effect with ``new_config``. ``old`` and ``new`` are their resolved forms."""
+        """Compare the configuration in effect with ``new_config``. ``old`` and ``new`` are their resolved forms.
+
+        "Resolved" means that the runner has filled in the derived values.
+        """
         own_sections = {component.section for component in (*runner.components(old), *runner.components(new))}
         keys = keys_under(
             changed_keys(comparable_settings(self.config), comparable_settings(new_config)),
@@ -314,6 +321,8 @@ class Reloader:
         problems += runner.problems(old, new)
         resolved_keys = changed_keys(old.model_dump(exclude={"services"}), new.model_dump(exclude={"services"}))
         sections = {key.partition(".")[0] for key in (*keys, *resolved_keys)} & own_sections
+        # A component may also depend on other sections, as the gateway does on the collector's address and token. In
+        # these cases, ``keys or …`` makes sure that the outcome names some changed key.
         if "gateway" in own_sections and (collector_keys := keys_under(resolved_keys, COLLECTOR_KEYS)):
             keys, sections = keys or collector_keys, sections | {"gateway"}
         if "cfa" in own_sections and monitored_scopes(old) != monitored_scopes(
@@ -323,8 +332,10 @@ class Reloader:
         if old.cfa.inventory != new.cfa.inventory:  # it is derived from several sections, and is in no dump
             keys, sections = keys or ["services"], sections | ({"canary", "cfa"} & own_sections)
         sections |= runner.further_sections(old, new)
-        reassigned = "gateway" in own_sections and old.cfa.inventory != new.cfa.inventory  # that needs no restart
+        # The gateway hands changed checks to the joined locations without a restart, but that still counts as a change.
+        reassigned = "gateway" in own_sections and old.cfa.inventory != new.cfa.inventory
         if not (sections or reassigned or problems):
+            # No component here is affected. Only the keys that the runner itself applies while running are reported.
             keys = keys_under(keys, runner.followed)
         return _Change(keys, sections, problems)
 

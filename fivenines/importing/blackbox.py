@@ -27,9 +27,10 @@ _STOCK_MODULES = parse_source(
     """,
     "blackbox_exporter's own blackbox.yml",
 )[0].mapping()
+# A shell also writes a default as ${NAME-x}, ${NAME=x} or ${NAME:=x}. These are respelled as ${NAME:-x}.
 _DEFAULT_VALUE = re.compile(r"(\$\{\w+):?[-=]")
 _SHELL_VARIABLE = re.compile(r"\$([A-Z_][A-Z0-9_]*)\b")
-"""As in a template for envsubst. Lower-case names, such as OData's ``$filter``, are part of the URL."""
+"""Matches ``$NAME``, as in a template for envsubst. Lower-case names, like OData's ``$filter``, are part of the URL."""
 
 
 def import_blackbox(nodes: Sequence[Node], files: Files, environ: Mapping[str, str], findings: Findings) -> None:
@@ -95,6 +96,7 @@ def _translate(entry: Entry, target: RequestedProbe, module: Section, rules: Seq
     available = scrape_timeout - TIMEOUT_OFFSET_SECONDS if scrape_timeout > TIMEOUT_OFFSET_SECONDS else scrape_timeout
     timeout = min(module.seconds("timeout", available), available)
     entry.checks = [check]
+    # The label ``instance`` becomes the title if it is a name that someone chose, rather than an address.
     if (instance := target.labels.get("instance", "")) not in (
         "",
         target.address,
@@ -102,6 +104,7 @@ def _translate(entry: Entry, target: RequestedProbe, module: Section, rules: Seq
     ) and "://" not in instance:
         entry.settings["title"] = instance
     entry.settings |= {"every": duration_text(target.interval_seconds), "within": duration_text(timeout)}
+    # A check's first setting is its URL, whatever its key.
     has_tls = str(next(iter(check.values()))).startswith(("https://", "tls://", "grpcs://")) or "tls" in check
     apply_rules(entry, rules, target.labels, timeout=timeout, has_tls=has_tls)
     entry.changes += module.leftovers() + [f"the job's parameter {name} is not imported" for name in parameters]

@@ -54,6 +54,7 @@ def http_check(entry: Entry, http: Section, target: str, files: Files, hostname:
     if not all(status.isdecimal() for status in statuses):
         raise ValueError("valid_status_codes must be numbers")
     check["status"] = status_setting([int(status) for status in statuses] or range(200, 300))
+    # Unlike ``and``, ``&`` always reads both keys. A key that is never read is reported as not imported.
     follows = http.flag("follow_redirects", default=True) & (not http.flag("no_follow_redirects"))
     check["follow"] = MAX_REDIRECTS if follows else False
     check |= _login(entry, http, files) | _body_expectations(http) | _header_expectations(http)
@@ -66,6 +67,7 @@ def http_check(entry: Entry, http: Section, target: str, files: Files, hostname:
     http.ignore("skip_resolve_phase_with_proxy", "enable_http2")
     _check_versions(entry, http.texts("valid_http_versions"))
     tls = server_name_setting(url, headers) | tls_settings(http, files)
+    # This is read even with a proxy, where it is not used, so that its keys are not reported as not imported.
     family = ip_setting(http, url)
     return reconcile_redirects(entry, check) | tls | ({} if proxy else family)
 
@@ -126,10 +128,12 @@ def _header_expectations(http: Section) -> Settings:
         for rule in http.sections(key):
             name, pattern = rule.text("header").lower(), from_go(rule.text("regexp"))
             if not (optional := rule.flag("allow_missing")):
+                # Even without a pattern, this entry requires the header to be present.
                 expected.setdefault(name, [])
             if key == "fail_if_header_matches":
                 forbidden.setdefault(name, []).append(pattern)
             elif optional:
+                # "Is missing or matches" is written as "has no value that fails to match".
                 forbidden.setdefault(name, []).append(f"^(?!.*{grouped(pattern)})")
             else:
                 expected[name].append(pattern)

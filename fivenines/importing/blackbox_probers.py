@@ -29,7 +29,10 @@ def tcp_check(_entry: Entry, tcp: Section, target: str, files: Files) -> Setting
 
 
 def _dialogue(tcp: Section) -> list[Settings]:
-    """Return ``talk``. A step of blackbox_exporter expects and then sends; one of fivenines does the reverse."""
+    """Translate ``query_response`` into the steps of a check's ``talk``.
+
+    A step of blackbox_exporter expects and then sends, whereas one of fivenines does the reverse.
+    """
     # Each action begins with its position within a step of fivenines: 0 to send, 1 to expect, 2 to start TLS. An action
     # whose position is not after that of the previous one begins a new step.
     actions: list[tuple[int, str, object]] = []
@@ -85,6 +88,8 @@ def dns_check(entry: Entry, dns: Section, target: str, files: Files) -> Settings
 
 
 def _record_patterns(entry: Entry, rules: Section) -> Settings:
+    """Return the patterns that all, any or none of the records in one section of a DNS response must match."""
+
     def patterns(key: str) -> list[str]:
         return [from_go(pattern) for pattern in rules.texts(f"fail_if_{key}_regexp")]
 

@@ -17,7 +17,7 @@ SOURCE_KEYS = re.compile(r"""(?m)^[ \t{-]*["']?(endpoints|conditions|maintenance
 """Matches text that may configure one of the tools, even if it is not valid YAML."""
 _TRUE, _FALSE = ("true", "yes", "on", "y"), ("false", "no", "off", "n")
 _OPEN, _CLOSE, _BINARY = "\ue000", "\ue001", "\ue002"
-"""Private characters that stand for syntax which the YAML parser refuses."""
+"""Private-use characters that replace what the YAML parser refuses: the braces of ``${NAME}``, and ``!!binary``."""
 
 
 class Files(Protocol):
@@ -31,7 +31,10 @@ class Files(Protocol):
 
 
 def parse_source(text: str, file: str) -> list[Node]:
-    """Parse ``text``, even with ``${NAME}`` inside braces, which is YAML only once the variable is filled in."""
+    """Parse the YAML documents in ``text``, even a template such as ``{url: ${URL}}``.
+
+    That is valid YAML only once the variable is filled in, so its braces are hidden from the parser on a second try.
+    """
     text = re.sub(r"""!!binary +["']?([A-Za-z0-9+/=]+)["']?""", rf"{_BINARY}\1", text)
     try:
         return parse_documents(text, file)

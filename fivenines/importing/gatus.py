@@ -38,7 +38,10 @@ class _Setup:
 
 
 def is_gatus(node: Node) -> bool:
-    """Return True for a mapping with Gatus' checks, or with providers that a folder merges with them."""
+    """Return True for a mapping with Gatus' checks, maintenance window or alerting providers.
+
+    Gatus merges the files of a folder, so one may have no checks. Prometheus has a key ``alerting`` too.
+    """
     return (
         any(has_key(child, "url") and has_key(child, "conditions", "name") for child in children(node, "endpoints"))
         or any(has_key(child, "url") and has_key(child, "conditions") for child in children(node, "services"))
@@ -88,7 +91,11 @@ def _is_disabled(node: Node) -> bool:
 
 
 def _with_variables(config: Node, findings: Findings, *, escaped: bool) -> Node:
-    """Respell ``$NAME`` and ``$$``. In Kubernetes manifests, ``$${NAME}`` hides a variable of Gatus from Flux."""
+    """Rewrite Gatus' ``$NAME`` and ``$$`` in the syntax of fivenines.
+
+    ``escaped`` is true for Kubernetes manifests. There, ``$${NAME}`` is taken for a variable too, because the
+    deployment tool Flux removes one ``$`` before Gatus reads the text.
+    """
 
     def respell(match: re.Match[str]) -> str:
         if name := match[2] or match[4]:
@@ -134,6 +141,7 @@ def _heartbeat(entry: Entry, endpoint: Section, setup: _Setup) -> None:
         raise ValueError("it has no heartbeat.interval; add one, since a heartbeat needs a schedule, and import again")
     token = endpoint.text("token")
     grace = min(max(interval / 10, 10), 3600)
+    # Each job needs a token of its own. In place of an empty one, the user is asked to set a variable.
     entry.settings["heartbeat"] = heartbeat_settings(entry, "" if token in setup.tokens else token, interval, grace)
     setup.tokens.add(token)
     setup.alerting.apply(entry, endpoint, interval)
@@ -142,6 +150,7 @@ def _heartbeat(entry: Entry, endpoint: Section, setup: _Setup) -> None:
 
 
 def _suite(entry: Entry, suite: Section, setup: _Setup) -> None:
+    """Translate a suite into a journey, which is one check with several HTTP steps."""
     interval = suite.seconds("interval", SUITE_INTERVAL_SECONDS)
     context = suite.node.get("context")
     values = {".".join(map(str, keys)): leaf.text() for keys, leaf in context.leaves()} if context else {}
@@ -152,6 +161,7 @@ def _suite(entry: Entry, suite: Section, setup: _Setup) -> None:
     for node in children(suite.node, "endpoints"):
         endpoint = suite.wrap(_with_context(node, values))
         step, timeout = _step(entry, endpoint, setup.files)
+        # Later steps refer to a value that this one stores as {{name}}.
         values |= {key: f"{{{{{_kept_name(key)}}}}}" for key in endpoint.pairs("store")}
         connection = {key: step.pop(key) for key in _JOURNEY_KEYS if key in step}
         if steps and connection != journey:
@@ -189,6 +199,7 @@ def _step(entry: Entry, endpoint: Section, files: Files) -> tuple[Settings, floa
         if not re.match(r"\[BODY\]($|[.\[])", source):
             raise ValueError(f"a step cannot keep {source}")
         path = source.removeprefix("[BODY]")
+        # Without a path, the pattern keeps the whole body, less the white space around it.
         step.setdefault("keep", {})[_kept_name(key)] = json_path(path) if path else {"pattern": r"(?s)(\S(?:.*\S)?)"}
     if endpoint.flag("always-run"):
         step["always"] = True

@@ -49,6 +49,7 @@ class Condition:
         if not self.is_equality:
             return bool(_ORDER[self.operator](whole_number(actual), whole_number(self.value)))
         if self.glob is not None:
+            # Gatus removes the slashes from both sides before it matches a pattern.
             matches = re.search(from_glob(self.glob.replace("/", "")), actual.replace("/", "")) is not None
         else:
             matches = actual in self.options
@@ -60,6 +61,7 @@ class Condition:
         if self.function == "has":
             return self.holds("false")
         if self.path:
+            # Gatus marks a path that it cannot find in the body with this text.
             return self.holds("(INVALID)")
         return self.holds("0" if self.function else _WITHOUT_RESPONSE.get(self.placeholder, ""))
 
@@ -92,7 +94,7 @@ def whole_number(text: str) -> int:
 
 
 def json_path(path: str) -> str:
-    """Return Gatus' path after ``[BODY]`` in the syntax of ``require``."""
+    """Translate Gatus' path after ``[BODY]`` into the JSON path that a check's ``require`` or ``keep`` takes."""
     steps = []
     for step in re.findall(r"\[\d+\]|[^.\[]+", path):
         if re.fullmatch(r"\[\d+\]", step):

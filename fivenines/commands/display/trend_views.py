@@ -1,4 +1,8 @@
-"""Lay out trends as lines for the terminal (shell)."""
+"""Lay out trends as lines for the terminal (shell).
+
+A trend's ``headline`` is its uptime or, if it has none, its share of good requests. A "blip" is an outage that was too
+short to page.
+"""
 
 import textwrap
 from collections.abc import Iterable, Iterator, Sequence
@@ -106,6 +110,7 @@ def _detail(trend: ServiceTrend, trends: Trends, width: int) -> Iterator[Text]:
             yield line.append(f"{'no data':>10}", "dim")
             continue
         style = "red" if week.has_missed(trend.objective) else ""
+        # The bar gets the room that the columns before it leave. Their 56 characters include the gaps.
         bar = "█" * ceil(_burn(week, trend.objective) / max_burn * max(0, min(width, 80) - 56))
         lost = trend_wording.downtime(week.downtime_seconds) if trend.has_uptime else f"{week.bad:,}"
         line.append(f"{_figure(week, week.former_objective or trend.objective):>10}", style)
@@ -121,6 +126,7 @@ def _detail(trend: ServiceTrend, trends: Trends, width: int) -> Iterator[Text]:
 
 
 def _heat_map(trend: ServiceTrend) -> Iterator[Text]:
+    # ``trend.hours`` is sorted with the worst hour first.
     bad, max_bad = {(hour.weekday, hour.hour): hour.bad for hour in trend.hours}, trend.hours[0].bad
     title = f"Failed {trend_wording.unit(trend)}s by hour of the week"
     yield Text.assemble((title, "bold"), (f" (· none, █ up to {max_bad:,})", "dim"))
@@ -133,6 +139,7 @@ def _heat_map(trend: ServiceTrend) -> Iterator[Text]:
 
 
 def _spark(week: WeekTrend, objective: float) -> tuple[str, str]:
+    """Return a week's bar in the column "By week", and its style. The bars from ▅ up exceed the objective's budget."""
     if week.headline is None:
         return " ", ""
     level = sum(_burn(week, objective) > bound for bound in (0, 0.25, 0.5, 1, 2, 5, 10))

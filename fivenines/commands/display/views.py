@@ -234,9 +234,14 @@ def _list_label(incident: Incident) -> str:
 
 
 def _describe_times(incident: Incident) -> str:
-    """Say when an incident began, and for a closed one how long it lasted and what it cost a store."""
+    """Say when an incident began and, once it is closed, how long it lasted.
+
+    A closed incident of DynamoDB operations also shows the share of the error budget that it used.
+    """
     began = format_timestamp(incident.started_at, incident.time_zone)
     if incident.state == "open":
+        # A service that is up again has ``recovered_at`` before its state becomes "recovered". In between, it is
+        # watched for another failure.
         ends = [each.recovered_at for each in incident.affected if each.state != "recovered"]
         return f"open since {began}" + (", recovered; watching" if ends and all(ends) else "")
     seconds, cost = incident.duration_seconds, incident.evidence.budget_burned

@@ -47,7 +47,10 @@ def _holds(path: Path, text: str) -> bool:
 
 
 def _as_started(config: Config) -> Config:
-    """Return the settings that ``up`` would run with, unless it or the user has connected the components already."""
+    """Return the settings with the addresses and token files that ``up`` would fill in.
+
+    If ``cfa.collector`` is set, ``up`` or the user has filled them in already.
+    """
     if "collector" in config.cfa.model_fields_set:
         return config
     if config.services:
@@ -67,13 +70,15 @@ def _token_files(config: Config) -> dict[str, Path]:
 
 
 def _collector_tls(config: Config) -> dict[str, object]:
-    """Return the job's settings for connecting as the alarm engine does, or else as the canaries do."""
+    """Return the TLS settings for scraping the collector: the alarm engine's, or else the canaries'."""
     if not config.collector.tls_certificate_file:
         return {}
     cfa = config.cfa
     tls = cfa.collector_tls if any(dict(cfa.collector_tls).values()) else config.canary.collector_tls
     files = {"ca_file": tls.ca_file, "cert_file": tls.certificate_file, "key_file": tls.key_file}
     settings = {key: str(file.absolute()) for key, file in files.items() if file}
+    # Prometheus scrapes the listening address, which the certificate may not name. So it verifies the name under which
+    # the alarm engine reaches the collector.
     if len(cfa.ledger_urls) == 1 and (name := urlsplit(cfa.ledger_urls[0]).hostname):
         settings["server_name"] = name
     return {"scheme": "https", "tls_config": settings}
@@ -88,5 +93,6 @@ def _scrape_targets(config: Config) -> Iterator[ScrapeTarget]:
     for spec in monitoring_components(config):
         if spec.kind == "console" and config.console.private and not config.console.read_token_file:
             continue  # only people may read it, and no panel needs it
+        # A zone's canary process is labelled with the name of its first host.
         name = f"{spec.zone}-canary-1" if spec.zone else spec.name
         yield ScrapeTarget(job=spec.kind, address=urlsplit(spec.ready_url).netloc, component=name, zone=spec.zone or "")

@@ -52,7 +52,10 @@ def page(
 
 
 def _wait_for_result(client: AlarmEngineClient, drill_id: str) -> dict[str, Any]:
-    """Poll until every destination has received the test page or is late; return the last response."""
+    """Poll until the drill has a verdict, has ended or is overdue, or a newer one has begun. Return the last response.
+
+    The response lists the newest drill first. A drill's ``passed`` is None until it has a verdict.
+    """
     deadline = None
     while True:
         response = client.fire_drills()

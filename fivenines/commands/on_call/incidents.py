@@ -182,7 +182,10 @@ def _failing_services(incident: Incident, team: str, instance: Instance) -> list
 
 
 def _warn_if_unknown(service: str, client: AlarmEngineClient, instance: Instance) -> None:
-    """Keep a misspelt name from passing for an all-clear. It is no error, because the service may have been removed."""
+    """Warn of an unknown service, so that the empty list for a misspelt name is not taken for good news.
+
+    It is not an error, because the service may have existed and been removed.
+    """
     if not instance.services or is_part(service) or service in instance.services:
         return
     try:

@@ -1,8 +1,8 @@
 """The commands ``fivenines maintenance add|list|expire``: manage planned maintenance windows (shell).
 
-A window mutes the pages for its scope, such as ``service=shop``, but failures during it still count. With ``--exclude`` its
-downtime does not. Where the ledger, the collector's database of request counts, can express the window, the command
-also records an exclusion there.
+A window mutes the pages for its scope, such as ``service=shop``. Downtime within it still counts, unless it has
+``--exclude``. If such a window does not repeat and covers exactly one service, zone or host, the command also records
+an exclusion in the ledger, the collector's database of request counts. Its failed requests then do not count either.
 """
 
 import asyncio
@@ -137,7 +137,7 @@ def _span_of(request: dict[str, Any]) -> tuple[float, float]:
 
 
 def _refuse_past_work(request: dict[str, Any], zone: ZoneInfo) -> None:
-    """Exit with status 2 if the window is over, and name the command for that."""
+    """Exit with status 2 if the window is already over, and suggest the commands that exclude past downtime."""
     start, end = _span_of(request)
     if not start < end <= time.time():
         return
@@ -166,7 +166,10 @@ def _incident_command(suggested: list[dict[str, str]], reason: str) -> str:
 
 
 def _suggested_filters(scope: dict[str, str]) -> list[dict[str, str]]:
-    """Return the filters of the exclusions that stand for a scope. The user must fill in ``NAME`` for a pattern."""
+    """Return the options of each ``ledger exclude`` command to suggest for a scope.
+
+    Where the scope gives no exact name, they have the placeholder ``NAME`` for the user to replace.
+    """
     if _fits_ledger(scope):
         return [_ledger_filter(scope)]
     # Without its tenant, check or zone, the exclusion would erase the downtime of the others too.
@@ -285,6 +288,7 @@ def _shorten_exclusion(instance: Instance, ended: dict[str, Any], by: str) -> No
         remedy = f"To remove the whole exclusion: {_undo_command(exclusion)}"
         fail(f"Its exclusion {exclusion} in the ledger could not be shortened: {error}\n{remedy}", FINDING)
     start, end = ended["starts_at"], ended["expired_at"]
+    # A window that was ended before it began leaves no time to exclude.
     if end <= start:
         return
     reason = ended["comment"] or "maintenance"

@@ -86,6 +86,7 @@ def status(
 
 
 def _service_and_part(name: str) -> tuple[str, str]:
+    """Split ``api/acme`` into the service and its part (a tenant or route). A plain service's part is empty."""
     service = service_of(name)
     return (service, part_of(name)) if service else (name, "")
 
@@ -167,6 +168,7 @@ def _by_location(client: AlarmEngineClient, service: str | None = None) -> ByLoc
 
 
 def _fleet(client: AlarmEngineClient) -> Fleet | None:
+    """Return the state of the locations that probe, or None if the alarm engine does not serve it."""
     with contextlib.suppress(RequestRejected):  # an older alarm engine
         return client.locations()
     return None

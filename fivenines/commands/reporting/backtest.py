@@ -97,6 +97,7 @@ def backtest(
     if not results[0].entries:
         fail("fivenines backtest: the ledger has no data for that time")
     _print_findings(results, since, until, original_ratio, zone, as_json=as_json)
+    # The exit status is about the changed settings if there are any, and otherwise about the current ones.
     if results[-1].missed or results[-1].false_pages:
         raise typer.Exit(FINDING)
 
@@ -126,8 +127,10 @@ async def _replay(
     originals = total = 0
     last_progress_at = time.monotonic()
     zone = ZoneInfo(settings.cfa.time_zone)
+    # Rebuilt entries and those of several collectors are renumbered, so that they look like one feed.
     sequencer = EntrySequencer()
     async with _open_sources(settings, offline=offline) as sources:
+        # The replay starts early, so that the alarm engine has learnt its baselines by ``since``.
         async for source_entry, is_original in merge_entries(sources, since - WARM_SECONDS, until):
             entry = sequencer.next(source_entry)
             total, originals = total + 1, originals + is_original

@@ -202,7 +202,7 @@ def exclude(
 
 
 def _check_filters(settings: "Config", filters: dict[str, str], start: float, end: float) -> None:
-    """Exit with status 2 if a filter names a service that is not configured, or anything else that was never counted."""
+    """Exit with status 2 if a filter names a service that is not configured, or anything else that the ledger lacks."""
     counted = dict(filters)
     service = counted.pop("service", None)
     services = settings.cfa.inventory.services

@@ -175,7 +175,10 @@ def _report_on_demand(cfa: CfaConfig, services: list[str], *, public: bool) -> R
 
 
 def _choose_report(cfa: CfaConfig, choice: str | None, *, send: bool) -> ReportConfig:
-    """Return the report that is meant, or raise ``ValueError``. A limited one is never chosen by default."""
+    """Return the report that ``--report`` names, or else the default one. Raise ``ValueError`` unless exactly one fits.
+
+    The default is never a public report or one of only some services. Those are the ones whose ``content`` is set.
+    """
     if choice is None and not send:
         return cfa.default_report
     numbered = {str(number): each for number, each in enumerate(cfa.all_reports, 1)}
@@ -211,7 +214,7 @@ def _parse_period(options: dict[Unit, str | None], zone: str) -> Period | None:
 
 
 def _parse_week(text: str, zone: str) -> Period:
-    """Parse ``--week``. Without the W, a number up to 12 is a month, as releases have documented."""
+    """Parse ``--week``. ``2026-47`` is a week, but ``2026-11`` stays a month, because releases have documented that."""
     match = re.fullmatch(r"(?P<year>\d{4})[-/\s]+(?P<number>\d\d?)", text.strip())
     if match is None:
         return Period.parse(text, zone)
@@ -229,6 +232,7 @@ def _parse_week(text: str, zone: str) -> Period:
 def _load_report(
     settings: Config, chosen: ReportConfig, given: Period | None, history: str | None, services: list[str]
 ) -> Report:
+    # The default is the last period whose counts are final. They are so ``SEALED_SECONDS`` after its end at the latest.
     period = given or period_at(chosen, period_at(chosen, time.time() - SEALED_SECONDS).start - 1)
     with spinner(f"Reading the ledger for {period.name}"):
         if history is not None:
@@ -251,11 +255,12 @@ def _from_engine(cfa: CfaConfig, chosen: ReportConfig, period: Period, services:
 
     url, headers = listener_url(cfa.host, cfa.port), AlarmEngineClient.from_config(cfa).headers
     if not services:
+        # "week" is the id of the default report, which has all services.
         path = "/v1/report" if chosen.id == "week" else f"/v1/report/scheduled/{chosen.id}"
         return asyncio.run(fetch_report(url, period.name, headers, path=path))
     query = {"service": services, "public": "true" if chosen.public else "false"}
     content = asyncio.run(fetch_report(url, period.name, headers, query=query))
-    # An older engine ignores the parameters, and tells everything.
+    # An older engine ignores the parameters and returns the full report, which a customer must not get.
     if not content.services:
         raise ValueError(f"the alarm engine at {url} is too old for --service; upgrade and restart it")
     return content
@@ -282,6 +287,7 @@ async def _send(settings: Config, chosen: ReportConfig, content: Report) -> bool
     with tempfile.TemporaryDirectory() as folder, spinner("Sending"):
         edition = save_edition(chosen, content, Path(folder), logo_file=settings.cfa.supplier.logo_file)
         for receiver, names in list_receivers(settings.cfa, chosen):
+            # ``deliver`` returns only the failures, so a name that keeps None was reached.
             errors |= dict.fromkeys(names) | await deliver(edition, Path(folder), receiver, names, time.time())
     for name, error in errors.items():
         typer.echo(f"Sent to {name}" if error is None else f"Not sent to {name}: {error}", err=True)

@@ -1,4 +1,8 @@
-"""The command ``fivenines join``: make this folder a canary of a centre (shell)."""
+"""The command ``fivenines join``: make this folder a canary of a centre (shell).
+
+The centre is the installation that has the configuration file, stores the results and sends the pages. It gives each
+canary an "assignment": the name of its location and the checks to run there.
+"""
 
 import contextlib
 import os
@@ -103,6 +107,7 @@ def join(
         if saved is None:
             _refuse_a_centre(folder, has_own_state_dir=state_dir is not None)
         address = _url(url, saved)
+        # The saved token is never sent to another address than the one that it was saved with.
         token_text, token_path = _token(token, token_file, saved if saved and saved.url == address else None)
         membership = Membership(
             url=address,
@@ -114,6 +119,7 @@ def join(
             secrets=tuple(secrets or ()),
             health_address=_health_address(health_port) if health_port else None,
         )
+        # This is called only to reject a malformed --allow option before anything is saved.
         permissions_of(membership, folder)
         with folder.lock():
             if no_run or saved is None or (saved.url, saved.token) != (membership.url, membership.token):
@@ -128,6 +134,7 @@ def join(
 
 
 def _refuse_a_centre(folder: JoinedFolder, *, has_own_state_dir: bool) -> None:
+    """Raise ``JoinError`` if a centre uses this folder. With ``--state-dir``, a configuration file is no obstacle."""
     signs = [*(() if has_own_state_dir else CONFIG_FILES), *(folder.state_dir / name for name in CENTRE_FOLDERS)]
     if sign := next((path for path in signs if path.exists()), None):
         raise JoinError(f"this folder belongs to a centre, since it has {sign}; join from an empty folder")

@@ -1,6 +1,8 @@
 """The commands ``fivenines up`` and ``fivenines status`` in a folder that has joined a centre (shell).
 
-They import nothing of the centre, so that the canary stays small.
+The centre is the installation that sends this canary its checks and gets the results. These commands import none of
+its components, so that the canary needs little memory. They accept and ignore ``--quiet`` and ``--once``, which the
+centre's commands of the same names have.
 """
 
 import os
@@ -92,7 +94,7 @@ def run_canary(folder: JoinedFolder, membership: Membership) -> None:
 
 
 def say(line: str) -> None:
-    """Print a line for the operator. Names in it come from the centre."""
+    """Print a line for the operator. It is sanitized, because names in it come from the centre."""
     typer.echo(f"fivenines: {one_line(line)}")
 
 

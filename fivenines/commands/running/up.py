@@ -65,6 +65,7 @@ def up(
             fail("fivenines up: other locations need something to probe; add services to fivenines.yaml first.")
         if auto_reload:
             fail("fivenines up: --auto-reload does not apply to the demo; add services to fivenines.yaml first.")
+        # This imports the demo's entry point by its name, and calls it.
         definition_at(RUN_DEMO)(reloader, "up", quiet=quiet)
         return
     greet = partial(_print_welcome, listen=address, auto_reload=auto_reload)

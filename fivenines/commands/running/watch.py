@@ -219,7 +219,7 @@ def _parse_service_options(page_after: Duration | None, objective: str | None) -
     if page_after is not None:
         seconds = page_after.seconds()
         typed = page_after.text.strip()
-        parse_seconds(typed)  # the setting has an upper limit
+        parse_seconds(typed)  # raises if the duration exceeds the setting's upper limit
         settings["page_after"] = f"{seconds:.12g}s" if typed[-1].isdigit() else typed
     return settings
 
@@ -298,7 +298,7 @@ def _new_checks(
             if uses_ca_file:
                 extras["ca_file"] = str(ca_file)
             if service in config.services and not configured_timeout(config, service):
-                extras["within"] = TIMEOUT  # on the service, it would change the checks that are there already
+                extras["within"] = TIMEOUT  # set on the check, so that the service's other checks keep theirs
             key = "get" if target.url.startswith("http") else "url"
             by_service.setdefault(service, []).append({key: target.url, **extras} if extras else target.url)
         else:
@@ -307,6 +307,7 @@ def _new_checks(
                 typer.echo("To follow its redirect, add follow: true to its check.")
             if uses_ca_file and getattr(existing, "ca_file", None) != ca_file:
                 typer.echo(f"To trust this CA, add ca_file: {ca_file} to its check.")
+            # The default True suppresses this advice for a kind of check that has no such setting.
             if version_header and not getattr(existing, "version_header", True):
                 typer.echo(f"To read its version, write its check as {{get: URL, version_header: {version_header}}}.")
         services.append(service)
@@ -314,6 +315,7 @@ def _new_checks(
 
 
 def _refuse_included_services(services: list[str], config: Config, path: Path) -> None:
+    """Exit if one of the services is defined in an included file, because only the file ``path`` is edited."""
     for service in services:
         node = config.origin.tree.get("services", service)
         if node and node.file != str(path):

@@ -36,7 +36,12 @@ _SIDES: dict[str, TrafficSource] = {"counters": "servers", "clients": "clients"}
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class SourceOptions:
-    """The typed options. ``addresses`` are by ``counters`` and ``clients``, and ``command`` is all the rest."""
+    """The options of ``watch`` that concern its sources of request counts.
+
+    ``addresses`` maps "counters" and "clients" to the values of those options. ``checks`` are those of the URLs in the
+    same command. ``command`` is the command line without ``--counters``, ``--clients`` and ``--total``, from which
+    commands are built to suggest to the user.
+    """
 
     addresses: dict[str, list[str]]
     total: str | None
@@ -78,6 +83,7 @@ def _new_settings(service: str, options: SourceOptions, config: Config) -> dict[
         settings = _as_literal_text(source.settings | _part_settings(source, options))
         alone = _parse(service, key, settings)
         existing = getattr(config.services.get(service), key, None)
+        # ``watch`` chooses these settings itself, so a source that differs only in them counts as the same.
         proposed = {"past"}
         if alone.collector.logs:
             proposed |= {"excluded", "parts_max"}
@@ -133,6 +139,7 @@ def _offer(candidates: list[Candidate], key: str, options: SourceOptions) -> NoR
 
 
 def _has_label(source: FoundSource, label: str) -> bool:
+    """Return whether the source may have the label. The labels of a log or of pushed metrics are not known here."""
     return source.labels is None or label in source.labels
 
 
@@ -151,7 +158,7 @@ def _part_settings(source: FoundSource, options: SourceOptions) -> dict[str, str
     """Return the settings for parts. Of two sources, often only one knows the tenant."""
     if not options.part or not _has_label(source, options.part):
         return {}
-    part = options.part.replace("-", "_") if "log" in source.settings else options.part  # as in the header X-Tenant
+    part = options.part.replace("-", "_") if "log" in source.settings else options.part  # X-Tenant is read as X_Tenant
     if options.part_pattern:
         return {"part": part, "part_pattern": options.part_pattern}
     return {"part": part}
@@ -163,6 +170,7 @@ def _as_literal_text(settings: dict[str, Any]) -> dict[str, Any]:
 
 
 def _parse(service: str, key: str, settings: dict[str, Any]) -> Config:
+    """Return a configuration with this source alone. Errors lose their line and key, since the user wrote no file."""
     try:
         return parse(json.dumps({"services": {service: {key: settings}}}), "")
     except ConfigError as error:

@@ -28,9 +28,10 @@ TIMEOUT = "10s"
 
 @dataclass(frozen=True, slots=True)
 class TriedUrl:
-    """A URL that was tried, with the result at its first unhealthy address, or else at its first.
+    """A URL that was tried. ``result`` is that of its first failing address, or of its first address if none fails.
 
-    ``redirect`` is the result without ``follow``, if that was a redirect.
+    ``identity`` has the settings that the URL itself determines, by which an existing check of it is recognised. A URL
+    that failed with a redirect is tried again with ``follow``, and ``redirect`` then keeps the first result.
     """
 
     service: str
@@ -74,6 +75,7 @@ async def _try(url: str, service: str, config: Config, ca_file: Path | None, **s
     try:
         (own,) = parse(json.dumps({"services": {"new": [{"url": url, **settings}]}}), "").services["new"].checks
     except ConfigError as error:
+        # The line and the key are cut off, because they refer to the made-up file above.
         raise ValueError(re.sub(r"(?m)^\S+ services\S+ ", "", str(error))) from None
     inherited = inherited_settings(own, config.services.get(service) or Service.model_construct(), config.defaults)
     inherited["deadline_seconds"] = configured_timeout(config, service) or parse_seconds(TIMEOUT)

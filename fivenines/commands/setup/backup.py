@@ -33,6 +33,8 @@ from fivenines_core.model.listening import ListenAddress
 from fivenines_core.model.masking import without_secrets
 from fivenines_core.model.plain_text import one_line
 
+# Loading the file for this purpose requires the variables of the section ``backup`` (the "schedule"). Those that this
+# shell lacks are taken from the values that ``up`` saved.
 _FOR_SCHEDULE = Purpose(("backup",), saved_variables)
 
 FileArgument = Annotated[
@@ -125,12 +127,16 @@ def restore(
 def _restore(
     unpacked: Path, verified: Verified, path: Path | None, state_dir: Path | None, *, force: bool
 ) -> tuple[Layout, Restored, list[str]]:
-    """Restore the missing configuration files first, because they say where the state belongs."""
+    """Restore the configuration and the state. Return where the state went, what was restored, and warnings.
+
+    The missing configuration files come first, because they say where the state belongs.
+    """
     manifest = verified.manifest
     main = path or default_file() or DEFAULT_FILES[0]
     files = ConfigRestore(manifest, unpacked, main)
     try:
         files.create_missing()
+        # Variables that this machine lacks are taken from the values in the backup.
         purpose = Purpose((), lambda _: saved_variables(unpacked / STATE))
         config = (load(main, purpose) if main.exists() else Config()).with_state_dir(state_dir)
         layout = find_layout(config, run_by_up=manifest.run_by_up or state_dir is not None)

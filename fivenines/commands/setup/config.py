@@ -97,6 +97,8 @@ def check(
         )
     print_warnings(warnings)
     if problems:
+        # An unreadable file is found after loading, whereas an unset variable prevents loading. With --ask, --files-of
+        # does not excuse an unset variable, so the hint would not help.
         may_be_elsewhere = "cannot be read" in problems if loaded else " is not set; " in problems and not asks
         typer.echo(problems + (REMOTE_FILES_HINT if may_be_elsewhere else ""), err=True)
     with spinner("testing checks, servers and destinations"):
@@ -113,6 +115,7 @@ def check(
             typer.echo("It changes none of the defaults.")
         if asks:
             typer.echo("\n".join(align_columns(results.rows())) or "There are no checks or destinations to test.")
+    # Each row begins with its outcome. SETUP means that the fault lies with this machine, not with the service.
     labels = {row[0] for row in results.rows()}
     if FAILS in labels:
         raise typer.Exit(FINDING)

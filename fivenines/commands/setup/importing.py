@@ -96,6 +96,7 @@ def _check_apprise_urls(findings: Findings) -> None:
         if isinstance(url, Secret):
             from cfa.delivery.destinations.by_apprise import url_problem  # noqa: PLC0415 -- most imports do not need it
 
+            # ``translating`` catches the error, and records it as the reason why the destination is left out.
             with destination.translating():
                 if url_problem(Destination(kind="apprise", url=url.value)):
                     raise ValueError("Apprise does not accept its address or key; add an Apprise URL to notify")

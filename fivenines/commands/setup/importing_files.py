@@ -21,16 +21,21 @@ _BINARY_FORMATS = {
     rb"%PDF": "a PDF document; copy its URLs into a text file",
     rb"\x89PNG|\xff\xd8\xff|GIF8": "an image; write its URLs into a text file",
     rb"\x37\x7f\x06|\x18\xe2\x2d\0": "a companion of an SQLite database; leave it there, and name only the database",
+    # Any other binary file: it has a run of zero bytes, control characters, or a zero byte without beginning like
+    # UTF-16 text.
     rb".*\0{7}|[^\0]*[\1-\6][^\0]*\Z|(?!\xff\xfe|\xfe\xff)[^\0]{2}.*\0": "a binary file; export its URLs as CSV",
 }
 """Maps a pattern for the first bytes of a file that cannot be imported to its description and the remedy."""
 
 
 class SourceFiles:
-    """The files and folders on the command line, and the files that those refer to."""
+    """The files and folders on the command line, and the files that those refer to.
+
+    ``named`` lists the files that were named directly, and ``found`` the possible sources within the named folders.
+    """
 
     def __init__(self, paths: Sequence[Path], output: Path) -> None:
-        """List the folders among ``paths``. The file ``output`` is no source."""
+        """List the folders among ``paths``. ``output``, the file that the import writes, is skipped in them."""
         self._spellings: dict[Path, str] = {}
         self.named = [self._spelling(path) for path in paths if not path.is_dir()]
         self._in_folders = [file for path in paths if path.is_dir() for file in _walk(path)]
@@ -52,7 +57,11 @@ class SourceFiles:
         return read_text_file(path)
 
     def find(self, pattern: str, near: str) -> list[str]:
-        """Return the files for a path that may be one inside a container: those that match its longest end."""
+        """Return the local files for a path or glob that is written in the file ``near``.
+
+        The path may be one inside a container, so leading folders are dropped until something matches:
+        ``/etc/tls/ca.pem`` is also sought as ``tls/ca.pem`` and ``ca.pem``, beside ``near`` and among the given files.
+        """
         parts = PurePosixPath(pattern).parts
         for start in range(len(parts)):
             end = PurePosixPath(*parts[start:])
@@ -77,7 +86,8 @@ def _read_kuma_database(path: Path) -> Settings:
     import sqlite3  # noqa: PLC0415 -- other commands do not need it
 
     lacks_log = not Path(f"{path.resolve()}-wal").exists()
-    uri = f"{path.resolve().as_uri()}?mode=ro&immutable={lacks_log:d}"  # or else SQLite would create a log
+    # A database without a write-ahead log is opened as immutable, or else SQLite would create one beside it.
+    uri = f"{path.resolve().as_uri()}?mode=ro&immutable={lacks_log:d}"
     try:
         with closing(sqlite3.connect(uri, uri=True)) as database:
             database.row_factory = sqlite3.Row

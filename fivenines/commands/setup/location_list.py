@@ -46,7 +46,10 @@ def locations(
 
 
 def read_fleet(instance: Instance, url: str | None = None) -> Fleet:
-    """Return the view of the alarm engine, or in a pair that of the active one. Raises ``EngineUnreachable``."""
+    """Return the state of all locations (the "fleet"). Raises ``EngineUnreachable``.
+
+    Unless ``url`` names an alarm engine, both engines of a pair are tried, since either may be the active one.
+    """
     urls = [url, instance.peer_url] if instance.peer_url and not url else [url]
     errors = []
     for candidate in urls:
@@ -96,6 +99,7 @@ def _with_new_locations(fleet: Fleet, joined: tuple[str, ...]) -> Fleet:
 
 
 def _print_configured(path: Path | None, state_dir: Path | None, *, as_json: bool) -> None:
+    """Print only the names of the locations, for when the alarm engine cannot be asked for their state."""
     from fivenines.commands.shared.options import load_instance_config  # noqa: PLC0415 - slow to import
 
     config = load_instance_config(path, state_dir)

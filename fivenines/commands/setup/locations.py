@@ -1,4 +1,8 @@
-"""The commands ``fivenines locations add`` and ``locations remove`` (shell)."""
+"""The commands ``fivenines locations add`` and ``locations remove`` (shell).
+
+They run on the centre, the installation that canaries in other locations join. They edit the registry, the file in
+which the centre's gateway looks up the location of a token.
+"""
 
 import contextlib
 import secrets
@@ -63,6 +67,8 @@ def add(
         left_behind = f"\n{token_file} may hold a token that is not valid; run this again." if token_file else ""
         fail(f"fivenines locations add: {error}{left_behind}")
     folder, settings = loaded.gateway_folder, loaded.gateway
+    # --listen may have overridden the file, so the address last used wins, unless the gateway is stopped and the file
+    # names one.
     last_address = folder.last_address() if folder.is_listening() or not settings.listen else None
     address = last_address or settings.address
     url = public_url(settings, address)
@@ -99,6 +105,8 @@ def _register(config: Config, name: str, token_file: Path | None, *, replace: bo
         saved = _read_token(token_file)
         owner = registry.location_of(saved.secret) if saved else None
         if saved and owner == name:
+            # The secret stays valid. The token's other half, which pins the gateway's certificate, is brought up to
+            # date.
             token = token._replace(secret=saved.secret)
         elif owner is not None:
             fail(f"{token_file} holds the token of the location {owner}. Name another file.")
@@ -109,7 +117,7 @@ def _register(config: Config, name: str, token_file: Path | None, *, replace: bo
             )
         else:
             registry = registry.with_secret(name, token.secret, time.time())
-        if token_file is not None and token != saved:  # first, so that a failure revokes nothing
+        if token_file is not None and token != saved:  # before the registry, so that a failure revokes nothing
             _write_token(token_file, token)
         return registry
 
@@ -118,7 +126,10 @@ def _register(config: Config, name: str, token_file: Path | None, *, replace: bo
 
 
 def _declaring_file(config: Config, name: str) -> Path | None:
-    """Return the location's file in ``gateway.tokens_dir``, with which the gateway would undo a command's change."""
+    """Return the location's file in ``gateway.tokens_dir``, if it has one.
+
+    The gateway keeps the registry in line with that folder, so it would undo a change to the registry alone.
+    """
     folder = config.gateway.tokens_dir
     return folder / name if folder is not None and name in declared_names(folder) else None
 
@@ -161,7 +172,9 @@ def remove(
         registry = loaded.gateway_folder.update_registry(lambda registry: registry.without(name, time.time()))
     except OSError as error:
         fail(f"fivenines locations remove: {error}")
-    with contextlib.suppress(ConfigError):  # the warnings name lines of the user's file
+    # Print the warnings that the removal causes. They name lines of the user's file, so that is loaded here: ``loaded``
+    # may be the copy that ``up`` saved.
+    with contextlib.suppress(ConfigError):
         before = load(config, FOR_COMMANDS).with_state_dir(state_dir).with_joined_locations(names)
         warnings = before.with_joined_locations(registry.names).origin.warnings
         print_warnings(warning for warning in warnings if warning not in before.origin.warnings)

@@ -45,6 +45,8 @@ def wait_for_rollout(path: Path | None, state_dir: Path | None, processes: Colle
     except ConfigError:  # this shell may lack a variable that the processes have
         return None
     inventory = config.cfa.inventory
+    # A separately run alarm engine may have other locations that read their own copy of the file. Otherwise, only the
+    # locations that joined through the gateway count as others.
     has_others = len(inventory.locations) > 1 if "cfa" in processes else bool(inventory.joined)
     if not has_others or {"up", "cfa", "gateway"}.isdisjoint(processes):
         return None
@@ -68,9 +70,10 @@ def wait_for_rollout(path: Path | None, state_dir: Path | None, processes: Colle
 
 
 def summarize(fleet: Fleet, digests: Mapping[str, str] | None = None) -> Rollout:
-    """Sort the locations by whether they run the centre's configuration.
+    """Group the locations by whether they run the current configuration.
 
-    ``digests`` are this machine's, if ``fleet`` may come from the other machine of a pair.
+    ``digests`` identify the checks that this machine's file gives each location. Pass them in a pair of alarm engines:
+    ``fleet`` may then come from the other machine, which compares the locations with its own, possibly older, file.
     """
     if digests is not None and fleet.digests != digests:
         return Rollout(error="The other machine of the pair has other settings; copy the file, and reload there too.")

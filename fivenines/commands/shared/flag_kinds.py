@@ -22,8 +22,9 @@ from fivenines_core.model.name_lists import split_names, split_recipients
 _TIME_EXAMPLES = "2026-11-24T12:00:00Z, '2026-11-24 13:00', 'today 2pm', 'sun 02:00', '5m ago' or now"
 _HALF_DAY = timedelta(hours=12)
 _HOUR_OF_EITHER_HALF = re.compile(r"([7-9]|1[0-2])[:.][0-5]\d")
-"""A time that is taken for the morning or noon without doubt, unless a start suggests the other half of the day."""
+"""A time from 7:00 to 12:59 without am or pm. It gets a warning only if it ends a span of more than twelve hours."""
 _START_OF_PART = re.compile(r"[\w.-]*/")
+# This finds the -14:00 in "2026-11-24 13:00-14:00", which is read as an offset from UTC but may be meant as a range.
 _NEGATIVE_OFFSET = re.compile(r"(?i)\S[ t]+[\d:.]+(?: ?[ap]m)? ?([-/]\d[\d:]*)(?: [a-z/_]+)?\s*$")
 
 
@@ -123,6 +124,7 @@ class Time(_Typed):
         return self.text
 
     def _warn_of_zone(self, at: datetime, local: datetime, now: datetime) -> None:
+        """Warn if the zone may not be the one meant. ``local`` is what ``at`` would be without ``dates_are_utc``."""
         shown = datetime.fromtimestamp(at.timestamp(), now.tzinfo)
         result = f"so this is {shown:%F %R %Z}"
         offset = _NEGATIVE_OFFSET.search(self.text)
@@ -136,6 +138,7 @@ class Time(_Typed):
             warn(self.flag, f"the clocks change in that hour, {result}")
 
     def _warn_of_small_hour(self) -> None:
+        """Warn that a time such as 2:30 is read as at night, since the afternoon may be meant."""
         if doubt := time_of_day_doubt(self.text):
             warn(self.flag, doubt)
 
@@ -193,7 +196,8 @@ def read_names(flag: str, values: list[str] | None) -> list[str]:
 def _split_value(flag: str, value: str) -> list[str]:
     # An empty value stays, because no name at all often means everything.
     names = split_names(value) or [value]
-    # The name of a part or a file may hold a comma, as api/Acme, Inc. does. So only another such name ends it.
+    # The name of a part or a file may hold a comma, as api/Acme, Inc. does. So the value is split only
+    # if whatever follows a name with a slash begins like another such name, as in api/acme,api/globex.
     if any("/" in name and not _START_OF_PART.match(following) for name, following in pairwise(names)):
         names = [value]
     for name in names:

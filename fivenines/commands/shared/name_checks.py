@@ -69,6 +69,7 @@ def _check_patterns(scope: Mapping[str, str], known: Mapping[str, set[str]], cli
         names_with_counts |= tables if key == "table" else set()
         in_incidents = {incident.scope[key] for incident in client.incidents() if key in incident.scope}
         if not _matches_any(pattern, names_with_counts | in_incidents):
+            # A router may be named by its address, which the lists of names need not have.
             is_address = key == "router" and any(sign in pattern for sign in ".:")
             is_list_complete = key in known and not is_address and len(tables) < MAX_TABLES
             _report_unknown(key, pattern, names | names_with_counts if is_list_complete else None)
@@ -94,6 +95,8 @@ def check_exclusion_filters(
     fixed_values: dict[str, set[str]] = {"vantage": set(Vantage), "operation": set(OperationClass)}
     for key, value in filters.items():
         try:
+            # The last hour is searched first, then the excluded span. The margin of 300 s is one interval of the
+            # ledger.
             names = fixed_values.get(key) or _names_in_ledger(client, key, now - 3600, now + 300)
             if value not in names and start < end:
                 names |= _names_in_ledger(client, key, start - 300, end + 300)
@@ -119,6 +122,7 @@ def _known_names(client: AlarmEngineClient, instance: Instance) -> dict[str, set
     scopes += [{"service": name} for name in instance.services]
     scopes += [{"endpoint": name} for name in instance.endpoints]
     known: dict[str, set[str]] = defaultdict(set)
+    # ``matrix`` has the recent probe results. While there are none, the zones come from the configuration.
     known |= {key: set() for key in ALWAYS_LISTED} if status.matrix else {"zone": set(instance.zones)}
     for scope in scopes:
         for key, name in with_table_alias(scope).items():

@@ -98,6 +98,7 @@ def parse_time_span(lasts: Duration | None, start: Time | None, end: Time | None
 
 
 def _read_end(end: Time, now: datetime, begins: datetime) -> float:
+    """Return the time of ``--end``. Warn if it would be another time in the zone that ``--start`` names."""
     ends = end.read_as_end(now, begins.astimezone(now.tzinfo))
     if parse_time(end.text, now, after=begins, zone_of_dates=begins.tzinfo).timestamp() != ends.timestamp():
         warn(end.flag, f"{end.text} is read in {now.tzinfo}, unlike --start; add its zone, or use --for")

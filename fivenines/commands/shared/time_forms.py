@@ -71,6 +71,7 @@ def _split_zone(words: str, now: dt.datetime) -> tuple[str, dt.tzinfo | None]:
     if not rest or not re.fullmatch(r"(?!sat)[a-z]{2,3}t|[ecmp]t|msk", name):
         return words, None
     # CST means different zones in different countries, so only the configured zone's own abbreviations are known.
+    # All four seasons are tried, so that both CET and CEST are understood throughout the year.
     for season in (now, now + _SEASON, now + 2 * _SEASON, now - _SEASON):
         if season.tzname() == name.upper():
             return rest, dt.timezone(season.utcoffset() or dt.timedelta(), name.upper())
@@ -99,6 +100,7 @@ def _parse_iso(words: str, zone: dt.tzinfo | None) -> dt.datetime:
     """Parse ISO 8601, or a looser form like ``2026/11/24 9.30``. ``zone`` applies unless there is an offset."""
     iso = words.upper().replace("/", "-")
     iso = re.sub(r"(UTC|GMT)$", "Z", iso)
+    # Pad single digits with a zero, and then turn a time such as 09.30 into 09:30.
     iso = re.sub(r"(?<=[- T+])(\d)(?!\d)", r"0\1", iso)
     iso = re.sub(r"(?<=[ T])\d\d(\.\d\d){1,2}(?!\d)", lambda clock: clock[0].replace(".", ":"), iso)
     if re.search(r"(?<!:\d\d:\d\d)(?<!\d{6})(?<!^\d{4}-\d\d-\d\d)[.,]", iso):
@@ -110,7 +112,7 @@ def _parse_iso(words: str, zone: dt.tzinfo | None) -> dt.datetime:
 
 
 def _on_date(date: dt.date, clock: str, zone: dt.tzinfo | None) -> dt.datetime:
-    # Only ISO 8601 has seconds and offsets.
+    # The ISO parser is tried first, because only it understands an offset or a fraction of a second.
     with contextlib.suppress(ValueError):
         iso_clock = _TWELVE_HOUR_TIME.sub(lambda match: f"{parse_time_of_day(match[0]):%R}", clock)
         return _parse_iso(f"{date} {iso_clock}", zone)
