@@ -33,8 +33,9 @@ class Window:
     """One occurrence of a maintenance ``mute``, which was created by the action with this ``number``.
 
     ``start`` and ``planned_end`` are its scheduled times. ``end`` is earlier than ``planned_end`` if an operator ended
-    the window, and before ``start`` if it was cancelled. ``announced_at`` is the time from which it counts as upcoming:
-    for a repetition, that is the end of the previous window.
+    the window, and before ``start`` if it was cancelled. ``announced_at`` is the time from which it counts as upcoming.
+    For the first window of a mute that :meth:`MaintenanceLog.windows` returns, that is the mute's creation or the
+    ``since`` of that call, whichever is later. For each further window, it is the planned end of the previous one.
 
     A team's mute may have had ``revisions`` since it was created, so ask :meth:`pieces` which services it covers.
     """

@@ -1,15 +1,16 @@
 """Decide whether a failure deserves a page, a ticket or only a record ("watch") (pure).
 
 The decision is made for one *scope*, such as a zone or an endpoint. A page needs both *evidence*, meaning that the
-failures are not chance, and *materiality*, meaning that a response cannot wait. Evidence alone gives a ticket, and
-materiality alone gives a watch.
+failures are not chance, and *materiality*, meaning that a response cannot wait. Evidence alone gives a ticket.
+Materiality alone gives a watch, unless it rests only on the estimate described below.
 
 A failure is material in two cases. In the first, a high ratio of attempts keeps failing. In the second, the failure
 will have burned 2 % of the 30-day error budget (the SRE workbook's paging level) by the time the on-call engineer acts.
 
 That estimate is the budget burned so far, plus what the current failure ratio will burn until the engineer acts. At an
-objective of 99.99 %, a failure ratio of 1 % qualifies in under five minutes, and 10 % at once. The estimate ignores the
-worst ten seconds, because a leader fail-over heals itself and is not a trend.
+objective of 99.99 %, a failure ratio of 1 % qualifies in under five minutes, and 10 % in about twelve seconds. The
+estimate ignores the worst ten seconds, because a leader fail-over heals itself and is not a trend. It is therefore zero
+for the first ten seconds of any failure.
 """
 
 from dataclasses import dataclass
@@ -80,23 +81,28 @@ def time_failing(at: NDArray[np.float64]) -> float:
 def latest_failure_run(
     at: NDArray[np.float64], good: NDArray[np.int32], bad: NDArray[np.int32], now: float
 ) -> FailureRun | None:
-    """Return the latest run of failures among the attempts made at the times ``at``, or None if none failed."""
+    """Return the latest run of failures, or None if nothing failed.
+
+    ``good`` and ``bad`` hold the number of successes and of failures at each of the times ``at``.
+    """
     failing = bad > 0
     if not failing.any():
         return None
-    # ``goods`` and ``bads`` have a count for each second from ``base`` on. The run lasts from the second ``first`` to
-    # ``last``, and its attempts are counted in the settled seconds from ``start`` to ``until``.
+    # Sum the counts by second. All seconds below are indexes into ``goods`` and ``bads``, counted from ``base``.
     base = int(at.min())
     second = at.astype(np.int64) - base
     bads = np.bincount(second, bad).astype(int).tolist()
     goods = np.bincount(second, good).astype(int).tolist()
+    # The run lasts from the second ``first`` to the second ``last``.
     last = max(i for i, count in enumerate(bads) if count)
     first = _find_run_start(goods, bads, last)
     in_run = at[failing & (second >= first)]
+    # Its failure ratio is taken only from its settled seconds, ``start`` to ``until``. A new run has none yet.
     until = min(last, int(now - SETTLED_SECONDS) - base)
-    # The first second may include successes from before the failure, so it counts only while it is the only one.
+    # Successes in the first second may predate the failure. If it has any, skip it once a later second has settled.
     start = first + 1 if until > first and goods[first] else first
     until = _extend_settled(goods, bads, until, last) if until >= start else until
+    # Enough later successes end the run. The newest seconds are left out, because their attempts may still time out.
     successes_after = goods[last + 1 : max(last + 1, int(now - RESULTS_COMPLETE_SECONDS) - base)]
     failures = sum(bads[start : until + 1])
     return FailureRun(
@@ -152,6 +158,9 @@ class SeverityInputs:
 
     * ``kind``: the kind of scope, such as ``zone``.
     * ``gates``: the thresholds for materiality.
+    * ``log_evidence``: the logarithm of a score that grows while the scope fails more often than its objective allows.
+      :mod:`cfa.statistics.evidence` computes it.
+    * ``log_threshold``: the value that ``log_evidence`` must reach for the failures to count as more than chance.
     * ``run``: the latest stretch of failures.
     * ``span``: the seconds from the first failure to the last.
     * ``burned``, ``projected_burn``: the fraction of the error budget spent so far, and by the time someone acts.
@@ -168,7 +177,7 @@ class SeverityInputs:
     burned: float
     projected_burn: float = 0.0
     allowed: float = 0.0
-    """The allowed failure ratio (p0) of the strictest affected objective; a looser one lets a page wait longer."""
+    """The failure ratio that the strictest affected objective allows; a higher ratio lets a page wait longer."""
     burn_rule: Severity | None = None
     wrong: int = 0
     wrong_hosts: int = 0
@@ -188,6 +197,8 @@ def decide_severity(inputs: SeverityInputs) -> SeverityDecision:
 
 def _decide_by_gates(inputs: SeverityInputs) -> SeverityDecision:
     """Return page for evidence and materiality, ticket for evidence alone, and watch for materiality alone.
+
+    A burn that is only projected pages with evidence, but gives no watch without it.
 
     Wrong answers need no evidence: enough of them page, as do any that two hosts got. A scope whose kind never pages,
     such as a single canary host, gets at most a ticket.
@@ -211,6 +222,8 @@ def _decide_by_gates(inputs: SeverityInputs) -> SeverityDecision:
         return SeverityDecision(severity="page", reason="evidence_and_budget_burned")
     if kind.pages and inputs.projected_burn >= gates.budget_share:
         return SeverityDecision(severity="page", reason="evidence_and_budget_at_risk")
+    # The "witnesses" are the canaries. The kinds that never page are a canary host and the canaries of one zone:
+    # failures that only they see point to trouble on their side, rather than in the service.
     return SeverityDecision(
         severity="ticket", reason="evidence_without_materiality" if kind.pages else "witnesses_in_trouble"
     )

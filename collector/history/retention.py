@@ -32,7 +32,7 @@ from fivenines_core.wire.interval import INTERVAL_SECONDS
 logger = logging.getLogger("collector.history")
 
 ROUND_SECONDS, BETWEEN_SECONDS = 5.0, 0.05
-"""The pause after a round that did no work, and after one that did some."""
+"""The usual pause between rounds, and the short one after a round that exported, deleted or indexed something."""
 GATHER_SECONDS = 600.0
 """Late versions of an hour wait this long, so that several are exported together."""
 ROWS_PER_ROUND = 24
@@ -94,7 +94,10 @@ class HistoryMaintainer:
             await asyncio.sleep(BETWEEN_SECONDS if done else ROUND_SECONDS)
 
     async def run_round(self, at: float) -> bool:
-        """Run one round and return whether it did any work. An unavailable history is logged, not raised."""
+        """Run one round and return whether it exported, deleted or indexed anything.
+
+        A round that only restores intervals to SQLite returns False. An unavailable history is logged, not raised.
+        """
         try:
             done = await self._run_next_step(at)
         except (HistoryUnavailable, ManifestError) as error:

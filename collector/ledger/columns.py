@@ -71,6 +71,9 @@ class OutcomeUnpacker:
     """
 
     def __init__(self) -> None:
+        # Both hold the bytes of the id, flag and outcome columns. ``_latest`` is from the last interval that was
+        # unpacked in full. ``_usual`` is what lets decompression stop early. It changes only when two full unpackings
+        # in a row agree, so that a single interval with failures does not displace it.
         self._usual = self._latest = b""
 
     def unpack(self, body: bytes) -> Table:
@@ -86,7 +89,9 @@ class OutcomeUnpacker:
             if not stream.eof or len(data) % (8 * COLUMNS):
                 raise ValueError("a sealed interval is damaged: it is incomplete")
             data = data[: len(data) // COLUMNS * _OUTCOME_COLUMNS]
-            # With enough rows the ids end above any flag, so equal bytes also mean an equal number of rows.
+            # The number of rows is not stored, so a table of another size could begin with the same bytes. More than
+            # FLAGS * FLAGS rows (at 8 bytes a value) rule that out: an id has at most FLAGS rows, so the last id is
+            # then greater than any flags value, and the drop after it shows where the id column ends.
             if data == self._latest and len(data) > 8 * _OUTCOME_COLUMNS * FLAGS * FLAGS:
                 self._usual = data
             self._latest = data

@@ -43,11 +43,16 @@ class MergedFiles:
             self._environ = {**purpose.saved_variables(self._state_dir()), **self._environ}
         # The number of stand-ins that each setting has rejected, which is also the index of the next one to try.
         self._rejected_stand_ins: Counter[KeyPath] = Counter()
+        # ``_variables`` lists each use of a variable in the files, as either ``filled`` or ``unset``.
         self.tree, self._variables = fill_variables(self.written, shape, self._environ)
+        # Register the secrets for masking before any message can quote them. Finding them takes the whole text of each
+        # setting: in a URL, for example, it matters whether a variable fills the host or the password.
         texts = {path: leaf.text() for path, leaf in self.tree.leaves()} if self._variables.filled else {}
         self._secrets = tuple(secret for use in self._variables.filled for secret in secrets_of(use, texts[use.path]))
         register_secrets(self._secrets)
         self._zone = purpose.zone
+        # An unset variable is an error only if this process needs it. Its canaries do not need those of checks that
+        # run only at other locations (``elsewhere``), and a command may leave out parts of the file (``unused``).
         elsewhere = probed_elsewhere(self.tree, purpose.zone) if self._variables.unset else ()
         needed = (use for use in self._variables.unset if is_needed(use, purpose.needs, elsewhere))
         needed = (use for use in needed if not any(use.path[: len(path)] == path for path in purpose.unused))
@@ -106,6 +111,8 @@ class MergedFiles:
 def _keep_lines_of_lists(tree: Node, shape: SchemaShape) -> None:
     """Put the line breaks back into each list that is written as lines without dashes."""
     for path, leaf in tree.leaves():
+        # YAML joins the lines of an unquoted value with blanks; ``unfolded`` is that value with its line breaks.
+        # ``LIST_MARKS`` are the schema's marks for settings that take a list.
         if leaf.unfolded and shape.at(path).marks & LIST_MARKS:
             leaf.value = leaf.unfolded
 

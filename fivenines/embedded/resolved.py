@@ -41,6 +41,7 @@ def save(state_dir: Path, given: Config, resolved: Config) -> None:
         state_dir / RESOLVED, msgspec.json.format(json.dumps(escape_variables(values), ensure_ascii=False), indent=1)
     )
     _write_private(state_dir / GIVEN, _serialize(given))
+    # This note lets other commands find the running ``up`` without loading the configuration, which can take seconds.
     _write_private(state_dir / RUNNING, _running(given, resolved).to_json())
 
 
@@ -83,13 +84,20 @@ def saved_variables(state_dir: Path) -> dict[str, str]:
 
 
 FOR_COMMANDS = Purpose((COMMANDS,), saved_variables)
-"""For ``status`` and the other commands that only talk to running components or read their data."""
+"""How ``status`` and other commands that only talk to components or read their data load the configuration.
+
+Variables that only the components need may be unset. Any that the shell lacks are taken from those that ``up`` saved.
+"""
 
 
 def saved_settings(state_dir: Path) -> dict[str, Any]:
-    """Return the settings that last ran with this state directory, in any version; none if they cannot be read."""
+    """Return the settings that last ran with this state directory, or an empty dict if they cannot be read.
+
+    They are returned as plain JSON, because another release of fivenines may have saved them with a different schema.
+    """
     try:
         saved: dict[str, Any] = json.loads((state_dir / RESOLVED).read_bytes())
+        # Callers rely on the names of the checks, so a file that lacks them counts as unreadable.
         return saved if all(isinstance(check["name"], str) for check in saved["canary"]["checks"]) else {}
     except (OSError, ValueError, KeyError, TypeError):
         return {}

@@ -46,8 +46,9 @@ FRESH_SECONDS = 60
 HOT_LOG_E = -16.0
 """Rows whose log e-value exceeds this are "hot" and are updated at every tick.
 
-One row alone needs an e-value of 1 to be significant, but n rows that fail together need only 1/n each. The limit must
-therefore be low enough for two million rows failing together, and ln(1 / 2 million) is −14.5.
+Every row that could be significant must be hot. One row alone needs an e-value of 1. Evidence adds up across rows, so
+n rows that fail together need only 1/n each. If the reads and writes of a million tables all fail, that is a log
+e-value of ln(1 / 2 million) = −14.5, and this limit lies a little below it.
 """
 
 
@@ -69,11 +70,19 @@ GROUP_TABLE_FRACTION = 0.9
 """The fraction of the failing tables that must belong to one group for the incident to name that group."""
 
 RETURN_SECONDS = 300.0
-"""A scope that fails again within this time after closing counts as a return."""
+"""A failure is a *return* if the previous alert for the same scope, such as a table, closed at most this long ago.
+
+After a return, the scope must stay healthy for longer before its alert closes.
+"""
 RECENT_SECONDS = 60
-"""The period whose counts show that a long, mild failure has become worse than its cause explains."""
+"""The period over which an alert's recent failure ratio is measured.
+
+That ratio helps to decide whether another incident explains the alert. In the ratio since the alert's start, hours of
+mild failures would hide a new and worse fault.
+"""
 REFRESH_SECONDS = 60.0
 """The interval at which an open incident's statistics are recorded again."""
 MAX_TABLES_NAMED = 50
 """The most tables that an incident lists by name; it always gives their total number."""
 MAX_CLOSED_KEPT = 20
+"""The most closed alerts that are remembered, to recognise returns and to list recently closed incidents."""

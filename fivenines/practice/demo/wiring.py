@@ -54,13 +54,16 @@ def resolve(config: Config, topology: Topology, state_dir: Path, *, shop: bool =
     canary = _canary_config(config, topology, state_dir)
     collector = fill_defaults(config.collector, {"scrape": _scrape_targets(topology)})
     collector = collector.model_copy(update={"customers": _customers_config(config, topology)})
-    # Wait for first results only from the bundled store. A user's endpoint may be down, and the alarm engine must start
-    # anyway to report that. A cell is one kind of probe that the canaries send repeatedly.
+    # The alarm engine is ready once ``matrix_cells`` cells have answered. A cell is one combination of zone, endpoint,
+    # operation and connection type; ``quick_cells`` counts those of one zone that are probed often. If the user has
+    # configured endpoints, require none: they may be down, and the engine must start anyway to report that.
     required_cells = 0 if config.canary.endpoints else len(canary.zones) * quick_cells(canary)
     cfa_values = {
         "region": cluster.region,
         "zones": cluster.zones,
         "endpoints": cluster.endpoints,
+        # The store's global tables are probed through a regional endpoint, under endpoint names of their own. This
+        # mapping makes a failure of that endpoint open one incident, instead of one for each name.
         "endpoint_via": {} if config.canary.endpoints else global_canaries.underlying_endpoints(cluster),
         "matrix_cells": required_cells,
         "sla": "dynamodb",
@@ -92,6 +95,7 @@ def _traffic_config(config: Config, topology: Topology) -> TrafficConfig:
             "routers": tuple(f"http://{router.http[config.cluster.endpoints[0]]}" for router in topology.routers),
             "secret_access_key_file": secrets / "store_key",
             "admin_token_file": secrets / "admin_token",
+            # CSM is the AWS SDKs' client-side monitoring: events about each request, sent to the collector over UDP.
             "csm_host": collector.customers.csm_host,
             "csm_port": collector.customers.csm_port,
             "collector": listener_url(collector.host, collector.port, tls=bool(collector.tls_certificate_file)),
@@ -159,9 +163,10 @@ def stack_components(config: Config, topology: Topology) -> tuple[ComponentSpec,
     zones = tuple(_zone_component(topology, index) for index in range(len(topology.zones)))
     if is_witness(config):
         return zones
+    # The arguments are the name, kind, zone, readiness URL, wave and listening addresses. Components start in two
+    # waves, 0 and 1. The store's name server is in wave 0, before the canaries in wave 1, which query it.
     dns = ComponentSpec("dns", "dns", None, f"http://{topology.dns_admin}/ready", 0, (topology.dns, topology.dns_admin))
     traffic = ListenAddress(config.traffic.admin_host, config.traffic.admin_port)
-    # Components start in two waves, 0 and 1. The canaries are in wave 1.
     traffic_wave = 0 if has_shop(config) else 1  # the shop must listen before the canaries probe it
     return (
         dns,
