@@ -44,7 +44,7 @@ FRESH_SECONDS = 60
 
 
 HOT_LOG_E = -16.0
-"""Rows whose log e-value exceeds this are "hot" and are updated at every tick.
+"""Rows whose log e-value exceeds this are "hot". They are updated at every tick, or in turns if there are too many.
 
 Every row that could be significant must be hot. One row alone needs an e-value of 1. Evidence adds up across rows, so
 n rows that fail together need only 1/n each. If the reads and writes of a million tables all fail, that is a log
