@@ -196,6 +196,12 @@ class RemoteWriteSender:
         while position.sending and entries and entries[-1].cursor < frames[-1].cursor:
             following, more = await self._read(entries[-1].cursor)
             entries += following
+        # One step may have more entries than one read returns, as when canaries send their backlog. A frame needs all.
+        next_frame_at = position.told.at_ms / 1000 + self._config.step_seconds
+        while more and not frames and self._clock() >= next_frame_at:
+            following, more = await self._read(entries[-1].cursor)
+            entries += following
+            frames = self._plan(position.told, entries, more=more)
         if not frames:
             return False
         batches, changed = await asyncio.to_thread(self._prepare, position.told, frames, entries)

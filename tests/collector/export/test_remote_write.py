@@ -12,7 +12,7 @@ from hypothesis import strategies as st
 from pydantic import ValidationError
 
 from collector.config.remote_write import RemoteWriteConfig
-from collector.export import position
+from collector.export import position, sender
 from collector.export.batches import EntryArrival, Frame, plan_frames
 from collector.export.retry import SendResult, classify_status, wait_seconds
 from tests.collector.outage import (
@@ -77,6 +77,15 @@ async def test_temporary_failures_are_retried_and_nothing_is_lost(tmp_path: Path
             text = await page(client)
     assert figure(text, 'collector_remote_write_requests_total{receiver="peer",result="again"}') == 5
     assert figure(text, "collector_remote_write_samples_total") == sum(map(len, receiver.held().values()))
+
+
+@pytest.mark.slow
+async def test_a_step_with_more_entries_than_one_read_returns_is_sent(tmp_path, monkeypatch):
+    monkeypatch.setattr(sender, "ENTRIES_MAX", 2)
+    async with fake() as receiver, running(collector_config(tmp_path, receiver_config(receiver.url))) as client:
+        await send_batches(client, seconds=1.5)
+        await until_sent(client)
+        check_held(attempts(receiver.held()), await feed(client))
 
 
 @pytest.mark.slow
