@@ -64,7 +64,7 @@ class SeenFile(NamedTuple):
 
 
 class Position(msgspec.Struct, frozen=True, array_like=True):
-    """How far a file has been read: up to ``offset``. The bytes before ``past_end`` were there before counting began.
+    """The ``offset`` up to which a file has been read. The bytes before ``past_end`` predate the start of counting.
 
     ``origin``, ``inode`` and ``size`` are those of the file in which it was last found. ``missing_since`` is set while
     it is found in none.
