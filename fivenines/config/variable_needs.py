@@ -13,6 +13,7 @@ from fivenines.config.check_locations import check_locations, endpoint_locations
 from fivenines.config.services import OWN_LOCATION
 from fivenines_core.io.variables import Use
 from fivenines_core.io.yaml_node import KeyPath, Node
+from fivenines_core.model.name_lists import split_names
 from fivenines_core.model.settings import NeededBy
 
 _STAND_IN_MARK = "unset-variable-"
@@ -59,7 +60,7 @@ def _own_zones(tree: Node) -> set[str]:
 
 
 def _names(node: Node) -> set[str]:
-    return {name.strip() for _, leaf in node.leaves() for name in leaf.text().split(",")}
+    return {name for _, leaf in node.leaves() for name in split_names(leaf.text())}
 
 
 def is_stand_in(text: str) -> bool:

@@ -104,6 +104,13 @@ def test_a_machine_needs_no_variable_or_file_of_another_location(service):
             parse(shared, "f.yaml", purpose)
 
 
+@pytest.mark.parametrize("locations", ["local, far", "local; far", '"local\\nfar"'])
+def test_a_check_that_also_runs_here_needs_its_variables(locations):
+    text = "services:\n  a:\n    url: ${NOT_SET_HERE}\n    from: " + locations
+    with pytest.raises(ConfigError, match="NOT_SET_HERE is not set"):
+        parse(text, "f.yaml")
+
+
 def test_the_centre_signs_for_the_region_of_the_host_as_a_joined_canary_does(tmp_path):
     config = parse("services: {a: {dynamodb: 'https://dynamodb.eu-west-1.amazonaws.com'}}", "f.yaml")
     assert tables(resolve_monitoring(config, tmp_path).canary)[0].key.region == "eu-west-1"
