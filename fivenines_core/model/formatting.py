@@ -9,6 +9,24 @@ WHAT_IT_SEES = {"checks": "probes from outside", "servers": "requests that arriv
 """A few words on each source of evidence, to stand beside its figure."""
 
 
+def uptime_percent(ratio: float) -> str:
+    """Format an uptime or availability, rounded down: ``63.56 %``, and from 99 % on ``99.9950 %``.
+
+    Exactly 0 and 1 have no decimals, and nothing but 1 is shown as 100 %.
+    """
+    if ratio in (0, 1):
+        return f"{int(ratio) * 100} %"
+    # The float's own error goes first, or 1 - 0.07 would be shown as 92.99 %.
+    exact = min(Decimal(f"{ratio:.15f}") * 100, Decimal("99.9999"))
+    step = Decimal("0.0001") if exact >= 99 else Decimal("0.01")
+    return f"{exact.quantize(step, ROUND_FLOOR)} %"
+
+
+def objective_percent(ratio: float) -> str:
+    """Format an objective or a contract's target as it was written: ``99.99 %``."""
+    return f"{ratio * 100:.10g} %"
+
+
 def percent(ratio: float) -> str:
     """Format a ratio with three digits, or more near 100 %: ``34.8 %``, ``99.995 %``. It never rounds up to 100 %."""
     if ratio < 0.99:
@@ -30,6 +48,20 @@ def budget_percent(ratio: float) -> str:
     if ratio < 0.0995:
         return f"{round(ratio * 100, 1):g} %"
     return f"{min(99, round(ratio * 100)) if ratio < 1 else round(ratio * 100):,} %"
+
+
+def budget_left(ratio: float) -> str:
+    """Format what remains of a budget in requests: ``61 % left``, ``12 % over``."""
+    return f"{budget_percent(ratio)} left" if ratio >= 0 else f"{budget_percent(-ratio)} over"
+
+
+def downtime_left(downtime_seconds: float, allowed_seconds: float) -> str:
+    """Format what remains of a budget in time: ``3 min 25 s left``, ``41 s over``."""
+    # Both are rounded as they are shown, so that a reader's own subtraction gives the same.
+    rest = round(allowed_seconds) - round(downtime_seconds)
+    if downtime_seconds > allowed_seconds:
+        return f"{duration(max(1, -rest))} over"
+    return f"{duration(rest)} left"
 
 
 def local_time(at: float, time_zone: str, now: float | None = None) -> str:
