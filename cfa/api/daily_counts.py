@@ -35,16 +35,18 @@ class DailyCounts:
     def __init__(self, config: CfaConfig, store_name: str, tls: ssl.SSLContext | None) -> None:
         self._config, self._store_name, self._tls = config, store_name, tls
         self._counts: dict[str, CountsByDay] = {}
+        self.counted_at: dict[str, float] = {}
+        """By service, the time of day until which its counts reach."""
         self._requested_at: dict[str, float] = {}
         self._refresh = BackgroundRefresh(WAIT_SECONDS)
 
-    async def get(self, names: Collection[str], calendar: Calendar) -> Mapping[str, CountsByDay]:
-        """Return the latest counts by service, waiting briefly for a refresh that is due."""
+    async def get(self, names: Collection[str], calendar: Calendar, at: float) -> Mapping[str, CountsByDay]:
+        """Return the latest counts by service, waiting briefly for a refresh that is due. ``at`` is the time of day."""
         now = time.monotonic()
         due = [name for name in names if now - self._requested_at.get(name, -REFRESH_SECONDS) >= REFRESH_SECONDS]
         if due and self._refresh.is_due:
             self._requested_at |= dict.fromkeys(due, now)
-            self._refresh.start(self._load(due, calendar))
+            self._refresh.start(self._load(due, calendar, at))
             await self._refresh.wait_briefly()
         return self._counts
 
@@ -52,7 +54,7 @@ class DailyCounts:
         """Cancel a refresh that is in progress."""
         await self._refresh.close()
 
-    async def _load(self, names: Sequence[str], calendar: Calendar) -> None:
+    async def _load(self, names: Sequence[str], calendar: Calendar, at: float) -> None:
         """Replace the counts of these services with the sum of all readable ledgers; keep them if there is none."""
         # The ledgers know the store's service as ``STORE``, whatever name it is shown under.
         by_ledger_name = {STORE if name == self._store_name else name: name for name in names}
@@ -63,6 +65,7 @@ class DailyCounts:
         for point in (point for result in results for point in result or ()):
             points[by_ledger_name[point.service]].append(point)
         self._counts |= {name: _sum_by_day(own, calendar) for name, own in points.items()}
+        self.counted_at |= dict.fromkeys(names, at)
 
     async def _read(self, url: str, names: Collection[str], calendar: Calendar) -> list[Point] | None:
         client = CollectorClient(url, self._config.collector_token_file, self._tls)

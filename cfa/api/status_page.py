@@ -1,12 +1,15 @@
 """Serve ``GET /v1/status-page``: everything that one status page shows, and nothing else (shell)."""
 
 import asyncio
+from datetime import datetime
 from typing import NamedTuple
 
 from aiohttp import web
+from msgspec.structs import replace
 
 from cfa.api.daily_counts import DailyCounts
 from cfa.api.public.days import calendar_until
+from cfa.api.public.entries import moment
 from cfa.api.public.situation import Situation, may_be_listed
 from cfa.api.public.summary import PageContent, names_on, page_content
 from cfa.api.service_routes import ServicesApi
@@ -72,8 +75,19 @@ class StatusPageApi:
         """Return what a page shows now."""
         situation = await self.situation()
         services = [name for name in names_on(page, situation) if name in situation.numbers]
-        counts = await self._counts.get(services, situation.calendar)
-        return page_content(page, situation, counts)
+        counts = await self._counts.get(services, situation.calendar, situation.at)
+        content = page_content(page, situation, counts)
+        summary = replace(content.summary, counted_at=self._counted_at(page, situation, services))
+        return PageContent(summary, content.open_alerts)
+
+    def _counted_at(self, page: StatusPage, situation: Situation, services: list[str]) -> datetime | None:
+        """Return the time of the oldest counts behind a page's figures, or None if none have been read."""
+        times = [self._counts.counted_at.get(name) for name in services]
+        times.append(situation.counted_at)
+        if parts_on([page]):
+            times.append(situation.parts_counted_at)
+        known = [at for at in times if at is not None]
+        return moment(min(known)) if known else None
 
     async def situation(self) -> Situation:
         """Return what the pages have in common now."""
@@ -91,6 +105,7 @@ class StatusPageApi:
                 return cached.situation
             uptime = self._services.uptime
             part_counts = await self.part_counts.get()
+            parts_counted_at = None if part_counts is None else self.part_counts.counted_at
             await uptime.refresh()
             await self._catch_up()
             situation = Situation(
@@ -100,6 +115,8 @@ class StatusPageApi:
                 uptime.book(),
                 maintenance=uptime.maintenance,
                 part_counts=part_counts,
+                counted_at=uptime.counted_at,
+                parts_counted_at=parts_counted_at,
             )
             self._cached = _Cached(situation, self._engine.now(), last_action)
             return situation

@@ -48,6 +48,8 @@ class PublishedCounts:
         self._counts: PartCounts | None = None
         self._refresh = BackgroundRefresh(WAIT_SECONDS)
         self._read_at = -inf
+        self.counted_at: float | None = None
+        """The time of day until which the latest counts reach."""
 
     async def get(self) -> PartCounts | None:
         """Start a read if one is due, and return the latest counts, or None if there are no recent ones."""
@@ -95,5 +97,6 @@ class PublishedCounts:
         counts = self._settled.counts.copy()
         await add_part_counts(counts, ledger, book, until, book.at)
         self._counts = counts
+        self.counted_at = book.at
         self._read_at = time.monotonic()
         return self._read_at - started_at

@@ -23,7 +23,6 @@ CURRENT_SECONDS = 10.0
 """The states in a summary of this age are no longer shown, so a visitor waits for the refresh."""
 WAIT_SECONDS = 8.0
 """The longest wait for a refresh, which may be queued behind those of other pages."""
-TIMEOUT_SECONDS = 4.0
 
 
 class EngineResponse(Protocol):
@@ -125,7 +124,7 @@ class SummarySource:
     async def _ask_engine(self, **query: str | Sequence[str]) -> EngineResponse:
         async with self._budget.turn():
             with self._budget.spending():
-                return await self._fetch(f"/v1/status-page?{urlencode(query, doseq=True)}", TIMEOUT_SECONDS)
+                return await self._fetch(f"/v1/status-page?{urlencode(query, doseq=True)}", WAIT_SECONDS)
 
 
 def _decode(response: EngineResponse) -> Summary | None:

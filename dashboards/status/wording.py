@@ -18,6 +18,7 @@ STATES: Mapping[str, str] = {
     "no_data": "No data",
     "notice": "See notice",
     "ongoing": "Ongoing",
+    "unknown": "May have ended",
     "resolved": "Resolved",
     "closed": "Closed",
     "some_customers": "Some customers are affected",
@@ -37,6 +38,7 @@ HEADLINES: Mapping[str, str] = {
 }
 REPEATS: Mapping[str, str] = {"daily": "Repeats daily", "weekdays": "Repeats on weekdays", "weekly": "Repeats weekly"}
 MAX_NAMES = 4
+OLD_COUNTS_SECONDS = 60.0
 TOTAL_OUTAGE_SHARE = 0.9
 """An outage is called partial if less than this share of its duration counts as downtime."""
 MAX_OUTAGE_LINES = 10
@@ -74,6 +76,13 @@ def headline(summary: Summary, state: str) -> str:
     if state == "degraded" and len(limits) == 1 and (limited_to := limits.pop()):
         return STATES[limited_to]
     return HEADLINES[state]
+
+
+def has_old_counts(summary: Summary) -> bool:
+    """Return True if some figures are so much older than the states that the page must give their time."""
+    if summary.counted_at is None:
+        return False
+    return (summary.at - summary.counted_at).total_seconds() > OLD_COUNTS_SECONDS
 
 
 def headline_ratio(service: Service) -> float | None:

@@ -125,10 +125,12 @@ class Summary(msgspec.Struct, frozen=True, kw_only=True):
 
     ``state`` is that of the worst service. The totals are larger than their lists if those were cut off.
     ``target`` is that of the customer's contract. If it is set, it takes the place of every service's objective.
+    ``counted_at`` is the time of the oldest counts behind the figures, or null if none have been read.
     """
 
     title: str = ""
     at: datetime
+    counted_at: datetime | None = None
     time_zone: str = "UTC"
     target: float | None = None
     state: State = "no_data"

@@ -25,7 +25,8 @@ def may_be_listed(incident: Incident) -> bool:
 class Situation:
     """The services, incidents and maintenance at the time of the ``book``. All of it is private.
 
-    ``part_counts`` is None if the ledger has not been read, and parts then have no figures.
+    ``part_counts`` is None if the ledger has not been read, and parts then have no figures. ``counted_at`` and
+    ``parts_counted_at`` are the times of the book's counts and of the parts', if there are any.
     """
 
     def __init__(
@@ -37,6 +38,8 @@ class Situation:
         *,
         maintenance: MaintenanceLog,
         part_counts: PartCounts | None,
+        counted_at: float | None = None,
+        parts_counted_at: float | None = None,
     ) -> None:
         self.at = book.at
         self.evaluator = evaluator
@@ -44,6 +47,8 @@ class Situation:
         self.store_name = catalogue.store
         self.book = book
         self.part_counts = part_counts
+        self.counted_at = counted_at
+        self.parts_counted_at = parts_counted_at
         self.calendar = calendar_until(self.at, self.config.inventory.time_zone)
         self.notices = list(maintenance.notices.values())
         self.windows = maintenance.windows(self.calendar.midnights[0], self.at)

@@ -82,7 +82,7 @@ async def test_the_ledger_can_be_read_for_days_on_which_the_clocks_change(tmp_pa
     async with collector(tmp_path / "a") as ledger:
         await post(ledger, 1, now, 10, 1)
         counts = DailyCounts(config_for(tmp_path, ledger.base), "store", None)
-        assert await eventually(lambda: counts.get(["shop"], calendar), 120) == {"shop": {start: (10, 1)}}
+        assert await eventually(lambda: counts.get(["shop"], calendar, now), 120) == {"shop": {start: (10, 1)}}
 
 
 def test_the_journal_keeps_a_repeating_window_or_a_notice_for_as_long_as_it_matters(tmp_path):

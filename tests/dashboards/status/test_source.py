@@ -20,15 +20,18 @@ class Engine:
     def __init__(self):
         self.state = "operational"
         self.requests = 0
+        self.seconds = FETCH_SECONDS
         self.budget = TimeBudget()
 
     def source(self):
         """Return the source of one more page."""
         return SummarySource(StatusPage(), self._fetch, self.budget)
 
-    async def _fetch(self, path, _timeout):
+    async def _fetch(self, path, limit_seconds):
         self.requests += 1
-        await asyncio.sleep(FETCH_SECONDS)
+        await asyncio.sleep(min(self.seconds, limit_seconds))
+        if self.seconds > limit_seconds:
+            return EngineResponse(0, b"")
         if path.endswith("service=acme&configured=true"):
             return EngineResponse(404, b"")
         services = (Service(name="shop", title="Shop", state=self.state),)
@@ -63,6 +66,12 @@ async def test_the_first_visitor_after_a_while_sees_the_present(engine):
     await asyncio.sleep(CURRENT_SECONDS + 1)
     engine.state = "disrupted"
     assert (await source.snapshot()).summary.state == "disrupted"
+
+
+@in_virtual_time
+async def test_a_busy_engine_has_all_the_time_that_a_visitor_waits(engine):
+    engine.seconds = 7.0
+    assert (await engine.source().snapshot()).is_current
 
 
 @in_virtual_time

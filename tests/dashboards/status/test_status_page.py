@@ -172,10 +172,30 @@ async def test_without_the_alarm_engine_nothing_is_operational(story):
         page, _, data, old_feed, badge = [(await site.get(path)).text for path in PATHS]
     assert [response.status for response in never] == [200, 200, 503, 503, 200]
     assert ("not fully known" in never[0].text, "No incidents" in never[0].text) == (True, False)
-    assert ("No data since" in page, 'class="tag operational"' in page, "engine" in page) == (True, False, False)
+    assert ("could not be loaded" in page, 'class="tag operational"' in page, "engine" in page) == (True, False, False)
     summary = json.loads(data)
     assert {each["state"] for each in (summary, *summary["services"])} == {"no_data"}
     assert ("no data" in badge, old_feed) == (True, feed)
+
+
+async def test_an_old_copy_calls_no_incident_ongoing(story):
+    claims = ("Ongoing", "Current incidents", "Scheduled")
+    async with status_page(story) as site:
+        current = (await site.get("/status")).text
+        site.is_up = False
+        old = (await site.get("/status")).text
+    assert all(claim in current for claim in claims)
+    assert not any(claim in old for claim in (*claims, "No data since"))
+    assert "May have ended" in old
+
+
+async def test_an_old_copy_does_not_say_that_there_was_no_incident():
+    story = StatusStory({"shop": {}})
+    story.run(10)
+    async with status_page(story) as site:
+        assert "No incidents" in (await site.get("/status")).text
+        site.is_up = False
+        assert "No incidents" not in (await site.get("/status")).text
 
 
 @pytest.mark.slow
