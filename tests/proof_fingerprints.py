@@ -57,7 +57,7 @@ def read_working_tree() -> dict[Path, bytes]:
 
 def is_page(path: Path) -> bool:
     """Return whether a file is documentation. Other Markdown in a subfolder may be a template or a test's input."""
-    if path.parts[0] == "docs" or path.name == "README.md":
+    if path.parts[0] in ("docs", "release-notes") or path.name == "README.md":
         return True
     return path.suffix == ".md" and path.parent == Path()
 

@@ -1,4 +1,4 @@
-"""Compares two answers, and reads the explanations in docs/dynamodb/store-differences.md."""
+"""Compares two answers, and reads the explanations in this folder's README."""
 
 import json
 import re
@@ -9,7 +9,7 @@ from typing import Any
 
 from tests.dynamodb_compatibility.corpus import Call
 
-PAGE = Path(__file__).resolve().parents[2] / "docs" / "dynamodb" / "store-differences.md"
+PAGE = Path(__file__).with_name("README.md")
 UNORDERED = {"SS", "NS", "BS", "Tags", "AttributeDefinitions", "ConsumedCapacity"}
 ABSENT = "absent"
 

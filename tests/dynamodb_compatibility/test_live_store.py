@@ -34,7 +34,7 @@ def run(environment, cluster_folder):
 
 
 def test_the_example_of_the_manual_prints_its_documented_output(run):
-    page = PAGE.with_name("store.md").read_text(encoding="utf-8")
+    page = (Path(__file__).parents[2] / "docs/dynamodb/store.md").read_text(encoding="utf-8")
     example = re.findall(r"```sh\n(.*?)```", page, re.DOTALL)[0]
     assert run("bash", "-ec", example)[-1] == example.splitlines()[-1].removeprefix("# ")
 

@@ -13,6 +13,14 @@ from fivenines.config.origin import Purpose
 
 ROOT = Path(__file__).resolve().parents[2]
 PAGES = [ROOT / "README.md", ROOT / "CHANGELOG.md", *sorted((ROOT / "docs").rglob("*.md"))]
+PAGES_OUTSIDE_THE_MANUAL = [
+    ROOT / "CONTRIBUTING.md",
+    ROOT / "benchmarks/README.md",
+    ROOT / "fivenines/simulation/README.md",
+    ROOT / "tests/README.md",
+    *sorted(ROOT.glob("tests/*/README.md")),
+    *sorted(ROOT.glob("release-notes/*.md")),
+]
 PACKAGES = ["canary", "cfa", "cluster", "collector", "dashboards", "fivenines", "fivenines_core"]
 CODE = [*PACKAGES, "deploy", "tests", "benchmarks"]
 FENCE = re.compile(r"^```.*?^```", re.DOTALL | re.MULTILINE)
@@ -42,7 +50,7 @@ def anchors(page: Path) -> set[str]:
     return found
 
 
-@pytest.mark.parametrize("page", PAGES, ids=name_of)
+@pytest.mark.parametrize("page", PAGES + PAGES_OUTSIDE_THE_MANUAL, ids=name_of)
 def test_every_link_leads_to_a_file_and_a_heading(page: Path) -> None:
     """Relative links only; nothing is asked over the network."""
     broken = []
@@ -142,7 +150,7 @@ def test_code_names_only_pages_that_exist() -> None:
     assert missing == set()
 
 
-@pytest.mark.parametrize("page", PAGES, ids=name_of)
+@pytest.mark.parametrize("page", PAGES + PAGES_OUTSIDE_THE_MANUAL, ids=name_of)
 def test_every_file_that_a_page_names_exists(page: Path) -> None:
     """Files and folders of the source, as a reader would open them."""
     folders = "|".join(CODE)

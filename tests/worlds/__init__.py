@@ -1,4 +1,4 @@
-"""Seeded worlds that test the promises of paging from outside, in virtual time (docs/internals/simulation.md).
+"""Seeded worlds that test the promises of paging from outside, in virtual time (see README.md).
 
 Real: the loader of ``fivenines.yaml``; each canary's zone with its schedules, retries, HTTP client, deadlines, state
 folder and batches; the collector's validation, intake and requests for confirmation; the alarm engine as
