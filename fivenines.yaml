@@ -315,7 +315,7 @@ collector:
   counters_series_max: 4000000
   # Size of the bulk counter log that is kept for readers of its feed.
   counters_feed_bytes: 1073741824
-  # Results reported by customers' programs, and their limits (docs/dynamodb/customers.md).
+  # Results reported by customers' programs, and their limits (docs/dynamodb/sdk-metrics.md).
   customers:
     # Known customers (name, ids, table, zone). Others are named after the identity that they report.
     known: []
@@ -406,11 +406,11 @@ cfa:
     tables: {}
     # Latency objectives: table or service → limit and ratio of successful responses, e.g. {shop: {limit_ms: 500, objective: 0.99}}.
     slow: {}
-    # OpenSLO v1 files with objectives (docs/internals/alarms.md); values in this file take precedence.
+    # OpenSLO v1 files with objectives (docs/reference/slo.md); values in this file take precedence.
     openslo: []
-  # dynamodb: reports also show uptime and service credits as DynamoDB's SLA defines them (docs/reference/sla.md); null: measured availability only.
+  # dynamodb: reports also show uptime and service credits as DynamoDB's SLA defines them (docs/dynamodb/sla.md); null: measured availability only.
   sla: null
-  # Acceptable false pages per year from all statistical tests together; it determines their thresholds (docs/internals/alarms.md).
+  # Acceptable false pages per year from all statistical tests together; it determines their thresholds (docs/reference/slo.md).
   false_pages_per_year: 1.0
   # Set to true if a service that meets its objective still has bursts of failures that all canary hosts see.
   shared_bursts: false

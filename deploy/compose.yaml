@@ -1,5 +1,5 @@
 # Every part in a container of its own, on one machine: to try a deployment. In production a zone's canary runs in that zone.
-# docker compose --file deploy/compose.yaml up --build        (first make deploy/secrets: docs/reference/shared-file.md)
+# docker compose --file deploy/compose.yaml up --build        (first make deploy/secrets: docs/reference/components.md)
 name: fivenines
 
 x-part: &part

@@ -1,6 +1,6 @@
 # One file for every part, as the examples of this folder use it: /etc/fivenines/fivenines.yaml.
 # Change every line that is marked `change`. `fivenines config check --config deploy/fivenines.yaml --files-of none` names mistakes.
-# docs/reference/shared-file.md says how to make the files in /etc/fivenines/secrets.
+# docs/reference/components.md says how to make the files in /etc/fivenines/secrets.
 state_dir: /var/lib/fivenines
 
 canary:

@@ -1,4 +1,4 @@
-# Two machines, each with every part: either can fail, and the other pages. docs/reference/shared-file.md has the commands.
+# Two machines, each with every part: either can fail, and the other pages. docs/reference/components.md has the commands.
 # Change the lines marked `change`. The commands fill in the words between @ signs, for each machine.
 state_dir: /var/lib/fivenines
 

@@ -32,7 +32,7 @@ _INTRODUCTION = """\
 below. Copy them yourself if the page needs a [login](servers.md#logins-tenants-and-certificates).
 
 *Run* says whether `make prove` starts the real program and compares the counts with a caller's log. The other rows \
-follow the program's source and documentation. A server that [pushes OpenTelemetry](servers.md#from-opentelemetry) is \
+follow the program's source and documentation. A server that [pushes OpenTelemetry](opentelemetry.md#what-is-counted) is \
 run too. Plain nginx and AWS' load balancers have no counter by status.
 
 | Program | The tenant is | It cannot see | Run |

@@ -187,7 +187,7 @@ CLEAR_FLOOR = 1 / 30
 
 p_clear is normally a tenth of the incident's failure ratio. If that ratio is itself below this bound, p_clear equals
 the ratio. With a tenth of the attempts failing, closing takes 138 successes: 46 s at three attempts a second. [alarms]
-suggests a bound of 0.01, which takes 153 s (docs/reference/incidents.md).
+suggests a bound of 0.01, which takes 153 s (docs/dynamodb/incidents.md).
 """
 
 QUIET_SECONDS: tuple[float, ...] = (8.0, 15.0, 25.0, 60.0, 120.0)

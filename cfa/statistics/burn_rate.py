@@ -2,7 +2,7 @@
 
 The burn rate is the failure ratio divided by the ratio that the objective allows. A rule is met while the burn rate
 reaches the rule's limit over both its long and its short window. A window without observations meets no rule.
-``docs/internals/alarms.md`` describes the cost of these rules in false pages.
+``docs/reference/slo.md`` describes the cost of these rules in false pages.
 """
 
 from collections.abc import Sequence

@@ -1,4 +1,4 @@
-"""A router's Prometheus metrics (shell). Their names are those of docs/reference/metrics.md."""
+"""A router's Prometheus metrics (shell). Their names are those of docs/dynamodb/metrics.md."""
 
 from collections.abc import Iterable
 

@@ -1,7 +1,7 @@
 """Map the OTLP metrics of a program to customer, table, operation and outcome (pure).
 
 The accepted metrics are the durations of OpenTelemetry's semantic conventions and two fivenines counters; see
-``docs/dynamodb/customers.md``. Both decoders (:mod:`collector.clients.otlp_protobuf` and
+``docs/dynamodb/sdk-metrics.md``. Both decoders (:mod:`collector.clients.otlp_protobuf` and
 :mod:`collector.clients.otlp_json`) produce this module's :class:`OtlpMetric`.
 """
 

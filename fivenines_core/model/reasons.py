@@ -1,6 +1,6 @@
 """The catalogue of reasons why a probe can fail: each one's outcome, phrase and first step (pure).
 
-A test keeps the tables of ``docs/reference/reasons.md`` equal to it.
+A test keeps the tables of ``docs/reference/reasons.md`` and ``docs/dynamodb/probes.md`` equal to it.
 """
 
 from collections.abc import Container

@@ -1,4 +1,4 @@
-"""docs/reference/canary.md: its examples work."""
+"""docs/reference/canary.md and docs/dynamodb/probes.md: their examples work."""
 
 import re
 from pathlib import Path
@@ -15,7 +15,9 @@ from collector.ingest.uplink import NO_UPLINK
 from fivenines.config import parse
 from fivenines_core.wire.own_faults import HOST_LAG
 
-TEXT = (Path(__file__).resolve().parents[2] / "docs" / "reference" / "canary.md").read_text(encoding="utf-8")
+DOCS = Path(__file__).resolve().parents[2] / "docs"
+PROBES = (DOCS / "dynamodb/probes.md").read_text(encoding="utf-8").partition("## Why a probe failed")[0]
+TEXT = (DOCS / "reference/canary.md").read_text(encoding="utf-8") + PROBES
 EXAMPLES = re.findall(r"```yaml\n(.*?)```", TEXT, re.DOTALL)
 
 

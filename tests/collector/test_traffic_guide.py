@@ -19,7 +19,9 @@ from tests.collector.scrape.fake_server import counted, eventually
 from tests.collector.scrape.replica_servers import serving
 from tests.ports import free_port
 
-GUIDE = (Path(__file__).parents[2] / "docs/guide/traffic.md").read_text(encoding="utf-8")
+DOCS = Path(__file__).parents[2] / "docs"
+PAGES = ("guide/traffic.md", "reference/opentelemetry.md")
+GUIDE = "".join((DOCS / page).read_text(encoding="utf-8") for page in PAGES)
 SERVED = """
 count_request("/health", "", 200)
 count_request("/cart", "acme", 200)

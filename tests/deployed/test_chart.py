@@ -179,7 +179,7 @@ def test_with_ipv6_the_probes_reach_the_canaries() -> None:
 
 
 def test_the_centre_may_read_the_volume_of_logs() -> None:
-    guide = (ROOT / "docs/guide/logs.md").read_text(encoding="utf-8")
+    guide = (ROOT / "docs/reference/log-shipping.md").read_text(encoding="utf-8")
     (chosen,) = map(yaml.safe_load, re.findall(r"# values.yaml\n([^`]+)", guide))
     pod = pod_of(render(values() | chosen)["StatefulSet/mon-centre"])
     assert {"name": "logs", **chosen["centre"]["logVolume"]} in pod["volumes"]

@@ -135,8 +135,8 @@ def test_separate_components_start_back_up_and_restore(checkout: Path) -> None:
     config = folder / "fivenines.yaml"
     config.write_text(re.sub(r"host: dynamodb[\w.-]+", "host: shop.example", config.read_text()))
     write_override(folder, canary_image())
-    make_tokens, paste_key = blocks("reference/shared-file.md", "Secrets")
-    start, *operations = map(offline, blocks("reference/shared-file.md", "Containers"))
+    make_tokens, paste_key = blocks("reference/components.md", "Secrets")
+    start, *operations = map(offline, blocks("reference/components.md", "Containers"))
     with compose_engine(folder, {"fivenines": full_image()}) as engine:
         engine.run(f"cd {checkout}\n{make_tokens}echo example-key | {paste_key}{start}")
         for operation in operations:

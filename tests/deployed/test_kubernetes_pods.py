@@ -169,7 +169,7 @@ def test_separate_components_are_backed_up_and_restored(pods: PodRunner, tmp_pat
     edit(deploy / "fivenines.yaml", "prometheus:9090", "world:8000")
     for name in ("kubernetes/backup.yaml", "kubernetes-restore/cfa.yaml", "kubernetes-restore/collector.yaml"):
         edit(deploy / name, "s3://BUCKET", "/var/lib/fivenines/backups")
-    pods.run(blocks("reference/shared-file.md", "Secrets")[0] + "echo example > deploy/secrets/store_key")
+    pods.run(blocks("reference/components.md", "Secrets")[0] + "echo example > deploy/secrets/store_key")
     install, back_up, restore, _ = commands("Separate components")
     wait_until_ready = "kubectl -n fivenines rollout status statefulset,deployment\n"
 

@@ -33,7 +33,8 @@ from tests.site import site
 
 pytestmark = [pytest.mark.end_to_end, pytest.mark.peer("nginx")]
 
-GUIDE = Path(__file__).resolve().parents[2] / "docs/guide/logs.md"
+DOCS = Path(__file__).resolve().parents[2] / "docs"
+GUIDE = "".join((DOCS / page).read_text(encoding="utf-8") for page in ("guide/logs.md", "reference/log-shipping.md"))
 CLIENT_ADDRESS = "127.77.66.55"
 QUERY_MARKER = "private-marker"
 OUTCOMES = {"200": "success", "404": "customer_fault", "503": "server_fault"}
@@ -50,7 +51,7 @@ Counts = Counter[tuple[str, str]]
 
 def recipe(word: str) -> str:
     """Return the guide's first block of code that has this word."""
-    blocks = re.findall(r"^```\w+\n(.*?)^```", GUIDE.read_text(encoding="utf-8"), re.DOTALL | re.MULTILINE)
+    blocks = re.findall(r"^```\w+\n(.*?)^```", GUIDE, re.DOTALL | re.MULTILINE)
     return next(block for block in blocks if word in block)
 
 

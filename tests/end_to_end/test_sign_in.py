@@ -1,4 +1,4 @@
-"""The guide for teams, followed with a real nginx and oauth2-proxy, a mail server and a phone's browser.
+"""The recipe for single sign-on, followed with a real nginx and oauth2-proxy, a mail server and a phone's browser.
 
 Set FIVENINES_SCREENSHOTS to a folder to keep pictures of the links' pages.
 """
@@ -33,7 +33,7 @@ from tests.site import site
 
 pytestmark = [pytest.mark.end_to_end, pytest.mark.slow]
 
-GUIDE = (Path(__file__).resolve().parents[2] / "docs/guide/teams.md").read_text(encoding="utf-8")
+GUIDE = (Path(__file__).resolve().parents[2] / "docs/reference/sso.md").read_text(encoding="utf-8")
 MANY_GROUPS = [str(uuid.uuid5(uuid.NAMESPACE_OID, str(number))) for number in range(250)]
 GROUPS = {"ann": [*MANY_GROUPS, "on-call"], "bob": ["former|on-call"]}
 PING_TOKEN = "0123456789abcdef" * 2

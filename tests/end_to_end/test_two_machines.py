@@ -12,7 +12,7 @@ from tests.end_to_end.machines import Machine, blocks, copy_deploy, network, tri
 from tests.end_to_end.reload_support import until
 
 pytestmark = pytest.mark.end_to_end
-PAGE = "reference/shared-file.md"
+PAGE = "reference/components.md"
 SET_UP, START, STATUS, RELOAD = blocks(PAGE, "Two machines with systemd")
 SET_UPS = {"one": SET_UP, "two": SET_UP.replace("# on the second machine:", ";")}
 INSTALL = """

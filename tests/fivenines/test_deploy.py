@@ -19,7 +19,7 @@ from tests.dashboards.peers import program
 
 ROOT = Path(__file__).resolve().parents[2]
 DEPLOY = ROOT / "deploy"
-DOCS = ROOT / "docs" / "reference" / "shared-file.md"
+DOCS = ROOT / "docs" / "reference" / "components.md"
 OPERATING = ROOT / "docs/guide/operating.md"
 PAGES = [
     DOCS,

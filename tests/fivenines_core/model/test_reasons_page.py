@@ -1,12 +1,15 @@
-"""docs/reference/reasons.md holds the catalogue of reasons. ``REWRITE_SCRIPTS=1 pytest`` writes its tables again."""
+"""The manual holds the catalogue of reasons. ``REWRITE_SCRIPTS=1 pytest`` writes its tables again."""
 
 import os
 import re
 from pathlib import Path
 
+import pytest
+
 from fivenines_core.model.reasons import CHECK_REASONS, NETWORK_REASONS, STORE_REASONS
 
-PAGE = Path(__file__).resolve().parents[3] / "docs" / "reference" / "reasons.md"
+DOCS = Path(__file__).resolve().parents[3] / "docs"
+REASONS = {"reference/reasons.md": [NETWORK_REASONS, CHECK_REASONS], "dynamodb/probes.md": [STORE_REASONS]}
 HEAD = "| Reason | Outcome | A page says | First step |\n| --- | --- | --- | --- |\n"
 
 
@@ -15,10 +18,12 @@ def table(reasons) -> str:
     return HEAD + "".join(rows)
 
 
-def test_the_page_has_every_reason_with_its_outcome_phrase_and_step() -> None:
-    tables = [table(reasons) for reasons in (NETWORK_REASONS, CHECK_REASONS, STORE_REASONS)]
+@pytest.mark.parametrize("name", REASONS)
+def test_the_page_has_every_reason_with_its_outcome_phrase_and_step(name: str) -> None:
+    page = DOCS / name
+    tables = [table(reasons) for reasons in REASONS[name]]
     pattern = re.compile(rf"{re.escape(HEAD)}(?:\|.*\n)*")
     if os.environ.get("REWRITE_SCRIPTS"):
         remaining = iter(tables)
-        PAGE.write_text(pattern.sub(lambda _: next(remaining), PAGE.read_text(encoding="utf-8")), encoding="utf-8")
-    assert pattern.findall(PAGE.read_text(encoding="utf-8")) == tables
+        page.write_text(pattern.sub(lambda _: next(remaining), page.read_text(encoding="utf-8")), encoding="utf-8")
+    assert pattern.findall(page.read_text(encoding="utf-8")) == tables

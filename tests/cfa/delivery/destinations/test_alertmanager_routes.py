@@ -19,7 +19,7 @@ from tests.cfa.world import START
 
 pytestmark = pytest.mark.peer("alertmanager")
 
-GUIDE = Path(__file__).parents[4] / "docs/guide/delivery.md"
+GUIDE = Path(__file__).parents[4] / "docs/reference/integrations.md"
 NOTIFY = [{"alertmanager": "http://alertmanager.test/"}]
 
 

@@ -27,7 +27,7 @@ from tests.ports import free_port
 
 pytestmark = [pytest.mark.slow, pytest.mark.filterwarnings("ignore::DeprecationWarning")]
 
-GUIDE = Path(__file__).parents[4] / "docs/guide/delivery.md"
+GUIDE = Path(__file__).parents[4] / "docs/reference/integrations.md"
 RECIPES = {name: url for url, name in re.findall(r"echo '(.+)' > secrets/(\w+)", GUIDE.read_text())}
 CHATS = ("discord", "telegram", "ntfy", "teams")
 SECRETS = ("WEBHOOK_TOKEN", "BOT_TOKEN", "SECRET_TOPIC", "SIGNATURE", "API_KEY")
