@@ -1,6 +1,7 @@
 """Serve ``GET /v1/by-location`` from the collectors' ledgers, in bounded time however many services exist (shell).
 
 The ledgers are read in the background. A request waits for that only briefly, and otherwise gets the previous figures.
+Their ``at`` is the time of their read, so that every view can show their age.
 """
 
 import asyncio
@@ -17,6 +18,7 @@ from cfa.api.parameters import parse_choice
 from cfa.api.service_routes import ServicesApi
 from cfa.engine.engine import Engine
 from cfa.services.history import step_starts
+from cfa.services.refresh import BackgroundRefresh
 from cfa.statistics.by_location import figures_by_location
 from cfa.statistics.windows import Counts
 from fivenines_core.io.responses import json_response
@@ -42,11 +44,10 @@ READS_MAX = 4
 
 @dataclass(slots=True)
 class _Entry:
-    """The latest figures of one query, the read that is under way, and the monotonic time of the next."""
+    """The latest figures of one query, and their refresh."""
 
+    refresh: BackgroundRefresh
     figures: ByLocation | None = None
-    read: asyncio.Task[None] | None = None
-    due_at: float = 0.0
 
 
 class ByLocationApi:
@@ -66,16 +67,13 @@ class ByLocationApi:
 
     async def figures(self, service: str | None = None, range_name: str = DEFAULT_RANGE) -> ByLocation:
         """Return the newest figures that are available within :data:`WAIT_SECONDS`."""
-        now = time.monotonic()
         self._entries = {
-            key: entry for key, entry in self._entries.items() if entry.read or now < entry.due_at + EXPIRY_SECONDS
+            key: entry for key, entry in self._entries.items() if not entry.refresh.has_been_due_for(EXPIRY_SECONDS)
         }
-        entry = self._entries.setdefault((service, range_name), _Entry())
-        if entry.read is None and now >= entry.due_at:
-            entry.read = asyncio.create_task(self._refresh(entry, service, range_name))
-            await asyncio.wait([entry.read], timeout=WAIT_SECONDS)
-        elif entry.read and entry.figures is None:
-            await asyncio.wait([entry.read], timeout=WAIT_SECONDS)
+        entry = self._entries.setdefault((service, range_name), _Entry(BackgroundRefresh(WAIT_SECONDS)))
+        if entry.refresh.is_due:
+            entry.refresh.start(self._refresh(entry, service, range_name))
+        await entry.refresh.wait_briefly()
         at = self._engine.now()
         return entry.figures or ByLocation(
             at=at, start=step_starts(range_name, at).start, range=range_name, service=service, loading=True
@@ -83,10 +81,7 @@ class ByLocationApi:
 
     async def close(self) -> None:
         """Cancel the reads that are under way."""
-        reads = [entry.read for entry in self._entries.values() if entry.read]
-        for read in reads:
-            read.cancel()
-        await asyncio.gather(*reads, return_exceptions=True)
+        await asyncio.gather(*(entry.refresh.close() for entry in self._entries.values()))
 
     async def _refresh(self, entry: _Entry, service: str | None, range_name: str) -> None:
         began = time.monotonic()
@@ -95,7 +90,7 @@ class ByLocationApi:
                 entry.figures = await self._read(service, range_name)
         finally:
             idle = min(FRESH_SECONDS_MAX, max(FRESH_SECONDS, IDLE_FACTOR * (time.monotonic() - began)))
-            entry.read, entry.due_at = None, time.monotonic() + idle
+            entry.refresh.rest(idle)
 
     async def _read(self, service: str | None, range_name: str) -> ByLocation:
         config, at = self._engine.config, self._engine.now()

@@ -69,7 +69,7 @@ class LiveUptime:
         self._read: list[Span] = []
         """The times whose counts have been read, and will not change."""
         self._basis: _Basis | None = None
-        self._counted_at = -inf
+        self._read_ended_at = -inf
         self._book_read_at = -inf
         self._looked_back_at = -inf
         self._refresh = BackgroundRefresh(WAIT_SECONDS)
@@ -111,6 +111,13 @@ class LiveUptime:
     def known_exclusions(self) -> Exclusions:
         """The exclusions as :meth:`refresh` last read them. Figures that were computed with others are out of date."""
         return (*self._exclusions, *self.maintenance.exclusions)
+
+    @property
+    def counted_at(self) -> float | None:
+        """The time of the book's counts of requests. None before the first read, and if no service has real traffic."""
+        if self._basis is None or not self._basis.has_counted_services:
+            return None
+        return self._book_read_at
 
     async def refresh(self) -> None:
         """Read new maintenance, start a read of the ledgers if one is due, and wait briefly for that read."""
@@ -173,7 +180,7 @@ class LiveUptime:
         # These are the past times whose requests were read afterwards from a log or Prometheus. New ones force a read.
         read_back = deepcopy(evaluator.recorder.watched.read_back)
         is_unchanged = basis == self._basis and self._shares is not None and read_back == self._shares.read_back
-        if is_unchanged and time.monotonic() - self._counted_at < COUNTS_REFRESH_SECONDS:
+        if is_unchanged and time.monotonic() - self._read_ended_at < COUNTS_REFRESH_SECONDS:
             return
         already_read = self._read if basis == self._basis else []
 
@@ -211,6 +218,6 @@ class LiveUptime:
         self._read = clip(union([*already_read, *needed]), start, end - UNSEALED_SECONDS)
         self._basis = basis
         self._book_read_at = book.at
-        self._counted_at = time.monotonic()
+        self._read_ended_at = time.monotonic()
         if looks_back:
-            self._looked_back_at = self._counted_at
+            self._looked_back_at = self._read_ended_at

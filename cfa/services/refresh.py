@@ -19,8 +19,12 @@ class BackgroundRefresh:
     @property
     def is_due(self) -> bool:
         """True if no refresh is running, and the rest is over."""
+        return self.has_been_due_for(0.0)
+
+    def has_been_due_for(self, seconds: float) -> bool:
+        """Return True if no refresh is running, and the rest ended at least so many seconds ago."""
         is_running = self._task is not None and not self._task.done()
-        return not is_running and time.monotonic() >= self._due_at
+        return not is_running and time.monotonic() >= self._due_at + seconds
 
     def start(self, refresh: Coroutine[Any, Any, None]) -> None:
         """Start a refresh, which must be due."""
