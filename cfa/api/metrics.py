@@ -89,7 +89,7 @@ def _window_metrics(rows: list[Availability]) -> Iterator[Metric]:
         "bad": GaugeMetricFamily("cfa_window_bad", "Bad attempts within the rolling window", labels=_WINDOW_LABELS),
         "availability": GaugeMetricFamily("cfa_availability_ratio", "good / (good + bad); absent without attempts", labels=_WINDOW_LABELS),
         "burn_rate": GaugeMetricFamily("cfa_burn_rate", "Failure ratio divided by the allowed ratio", labels=_WINDOW_LABELS),
-        "budget_remaining": GaugeMetricFamily("cfa_error_budget_remaining_ratio", "Fraction of the error budget left", labels=_WINDOW_LABELS),
+        "budget_remaining": GaugeMetricFamily("cfa_error_budget_remaining_ratio", "1 minus the burn rate of the window", labels=_WINDOW_LABELS),
     }  # fmt: skip
     seen: dict[str, set[str]] = {}
     for row in rows:

@@ -27,7 +27,7 @@ from cfa.messages.traffic import (
     traffic_facts,
     who_sees_it,
 )
-from fivenines_core.model.formatting import duration, join_names, percent
+from fivenines_core.model.formatting import duration, failed_percent, join_names
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.reasons import phrase_of, step_of
 from fivenines_core.model.requests import short_request
@@ -136,7 +136,7 @@ def _lead(situation: Situation, failing: Sequence[AffectedService]) -> str:
         return f"Failing{again} {since}: {how_much_fails(traffic)}. Seen by {who_sees_it(traffic)}."
     partial = [each for each in failing if _is_partial(incident, each)]
     if len(partial) == len(failing):
-        return f"{percent(incident.evidence.share)} of probes have failed {since}{origin}."
+        return f"{failed_percent(incident.evidence.share)} of probes have failed {since}{origin}."
     is_partly_up = partial or any(
         each.only_traffic or each.healthy_checks or each.healthy_addresses for each in failing
     )

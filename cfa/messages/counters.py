@@ -7,7 +7,7 @@ A *part* is a tenant or route of a service. Incidents list it among their tables
 from cfa.messages.description import MAX_NAME_CHARS, MAX_NAMES, Description, Situation, some_of
 from cfa.messages.message import Fact
 from cfa.messages.store import dependent_facts, operations_text, services_in
-from fivenines_core.model.formatting import percent
+from fivenines_core.model.formatting import failed_percent
 from fivenines_core.model.plain_text import shorten
 from fivenines_core.model.requests import short_request
 from fivenines_core.model.subject import STORE, owner_of, part_of
@@ -98,7 +98,7 @@ def _labelled_part(situation: Situation, table: str) -> str:
 
 def _counts(situation: Situation) -> str:
     evidence = situation.incident.evidence
-    return f"{evidence.failures:,} of {evidence.attempts:,} requests ({percent(evidence.share)})"
+    return f"{evidence.failures:,} of {evidence.attempts:,} requests ({failed_percent(evidence.share)})"
 
 
 def _where(situation: Situation) -> str:

@@ -7,7 +7,7 @@ from cfa.incidents.incident import Incident
 from cfa.incidents.needed_tables import owner_of_table
 from cfa.messages.description import Description, Situation, example_of, failure_phrase, response_facts
 from cfa.messages.message import Fact
-from fivenines_core.model.formatting import percent
+from fivenines_core.model.formatting import failed_percent
 from fivenines_core.model.reasons import step_of
 from fivenines_core.model.subject import STORE, service_of
 
@@ -127,9 +127,10 @@ def _lead(situation: Situation, place: Place) -> str:
         incident.connection or "", ""
     )
     is_partial = place.where and 0 < extent < 1 and place.keys not in _OBSERVERS and services_in(incident) == (STORE,)
-    # The total is rounded to a whole percent, unless that would make it 0.
-    overall = f" ({percent(round(failed * extent, 2) or failed * extent)} of the store's total)" if is_partial else ""
-    return f"{start}: {percent(failed)} of probes{connections}{f' {place.where}' if is_partial else ''}{overall}."
+    overall = f" ({failed_percent(failed * extent)} of the store's total)" if is_partial else ""
+    return (
+        f"{start}: {failed_percent(failed)} of probes{connections}{f' {place.where}' if is_partial else ''}{overall}."
+    )
 
 
 def dependent_facts(situation: Situation) -> Iterator[Fact]:

@@ -4,7 +4,7 @@ from collections import Counter
 from collections.abc import Iterable, Sequence
 
 from cfa.uptime.part_book import PartUptime
-from fivenines_core.model.formatting import join_names, percent
+from fivenines_core.model.formatting import join_names, uptime_percent
 from fivenines_core.model.part_wording import common_label, plural_label
 from fivenines_core.wire.traffic import OTHER, TrafficSource
 
@@ -18,7 +18,7 @@ def count_verdicts(lines: Iterable[PartUptime]) -> Counter[str]:
 
 
 def summary_of(lines: Sequence[PartUptime]) -> str:
-    """Return a line such as ``2 of 140 tenants missed: elm 97.1 %, birch 99.9 %``. The worst parts must be first."""
+    """Return a line such as ``2 of 140 tenants missed: elm 97.10 %, birch 98.95 %``. The worst must be first."""
     counts = count_verdicts(lines)
     if not counts:
         return ""
@@ -38,7 +38,7 @@ def summary_of(lines: Sequence[PartUptime]) -> str:
 
 
 def _worst_of(lines: Sequence[PartUptime]) -> str:
-    figures = [f"{line.part} {percent(line.uptime or 0.0)}" for line in lines if line.part != OTHER]
+    figures = [f"{line.part} {uptime_percent(line.uptime or 0.0)}" for line in lines if line.part != OTHER]
     named = ", ".join(figures[:MAX_NAMED])
     more = len(figures) - MAX_NAMED
     return f"{named} and {more:,} more" if more > 0 else named

@@ -24,6 +24,7 @@ def source_figures(evaluator: Evaluator, book: UptimeBook, service: str) -> list
     """Return each source's figures of the last 30 days."""
     unreadable = unreadable_sources(evaluator, service, book.at)
     pending = _pending_sources(evaluator, service)
+    failing = _failing_sources(book, service) | pending.keys()
     end = ceil(book.at)
     figures = []
     for source in sources_of(book, service):
@@ -45,6 +46,7 @@ def source_figures(evaluator: Evaluator, book: UptimeBook, service: str) -> list
                 statuses=StatusCounts.summed(statuses) if statuses else None,
                 warnings=tuple(dict.fromkeys(warning for target in targets for warning in target.warnings)),
                 pending_since=pending.get(source.name),
+                is_failing=source.name in failing and source.name not in unreadable,
                 part_label="" if source.name == "checks" else part_labels.get(source.name, ""),
             )
         )
@@ -74,6 +76,11 @@ def _are_servers_read(target: ScrapeState) -> list[bool]:
         unreadable = len(target.instances.unreadable)
         return [False] * unreadable + [True] * (target.instances.total - unreadable)
     return list(target.is_read_by_host.values())
+
+
+def _failing_sources(book: UptimeBook, service: str) -> set[str]:
+    """Return the sources with an outage on record that goes on."""
+    return {outage.source for outage in book.record.outages.get(service, {}).values() if outage.is_ongoing}
 
 
 def _pending_sources(evaluator: Evaluator, service: str) -> dict[str, float]:

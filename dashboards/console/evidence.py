@@ -88,7 +88,7 @@ def _extent(incident: Incident) -> tuple[tuple[str, str], ...]:
         ("Partitions", wording.whole(radius.partitions) if radius.partitions else ""),
         (
             "Traffic",
-            f"{wording.small_percent(radius.share_of_region)} of the region's" if radius.share_of_region else "",
+            f"{wording.failed_percent(radius.share_of_region)} of the region's" if radius.share_of_region else "",
         ),
     )
 
@@ -98,7 +98,7 @@ def _interval(incident: Incident) -> str:
     evidence = incident.evidence
     if not evidence.attempts or not evidence.share_high:
         return ""
-    low, high = wording.small_percent(evidence.share_low), wording.small_percent(evidence.share_high)
+    low, high = wording.failed_percent(evidence.share_low), wording.failed_percent(evidence.share_high)
     return f"{wording.whole(evidence.failures)} of {wording.plural(evidence.attempts, 'request')}: {low} to {high} (95 % interval)"
 
 
@@ -119,7 +119,7 @@ def _recovery(incident: Incident) -> str:
         return ""
     successes = wording.plural(recovery.successes, "success", "successes")
     text = f"{successes} from {wording.plural(len(recovery.hosts), 'observer')} in the {wording.duration(recovery.quiet_seconds)} after the last failure"
-    return f"{text}; at most {wording.small_percent(recovery.share_at_most)} can still fail (95 % bound)"
+    return f"{text}; at most {wording.failed_percent(recovery.share_at_most)} can still fail (95 % bound)"
 
 
 def _reason_bars(incident: Incident) -> tuple[ReasonBar, ...]:

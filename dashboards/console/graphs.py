@@ -94,7 +94,7 @@ def availability(series: Series, objective: float | None, *, by_source: bool = F
     lowest = min((ratio for ratio in ratios if ratio is not None), default=None)
     lines = series.sources if by_source else {"availability": ratios}
     floor = axis_floor([objective, *chain.from_iterable(lines.values())])
-    summary = "no data" if lowest is None else f"lowest {wording.percent_short(lowest)}"
+    summary = "no data" if lowest is None else f"lowest {wording.percent(lowest)}"
     if series.has_uptime:
         summary = wording.downtime(
             sum(filter(None, series.downtime_seconds or ())), is_estimate=series.uptime_estimated

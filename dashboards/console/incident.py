@@ -104,7 +104,7 @@ def duration_of(incident: Incident, now: float) -> str:
 def failure_ratio(incident: Incident) -> str:
     """Format the part of the attempts that failed. The incident must have attempts."""
     evidence = incident.evidence
-    return wording.small_percent(evidence.share or evidence.failures / evidence.attempts)
+    return wording.failed_percent(evidence.share or evidence.failures / evidence.attempts)
 
 
 def narrowed(incident: Incident, services: str) -> Incident | None:

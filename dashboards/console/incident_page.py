@@ -181,7 +181,7 @@ def _standing_facts(incident: Incident, own: Sequence[Service]) -> list[Fact]:
     if traffic is None:
         return []
     counts = f"{wording.whole(traffic.failures)} of {wording.plural(traffic.requests, 'request')}"
-    facts = [Fact("Failed", wording.small_percent(traffic.share), f"{counts} within a day, outside outages")]
+    facts = [Fact("Failed", wording.failed_percent(traffic.share), f"{counts} within a day, outside outages")]
     if allowed := own[0].downtime_allowed_seconds:
         spent = budget_percent(traffic.share * DAY_SECONDS / allowed)
         facts.append(Fact("Error budget used a day", spent, f"of {wording.duration(allowed)} in 30 days, at this rate"))

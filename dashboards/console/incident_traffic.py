@@ -40,7 +40,7 @@ def worst_parts(incident: Incident) -> list[WorstPart]:
 
 
 def _detail(part: FailedShare) -> str:
-    text = f"{wording.small_percent(part.share)} of its requests failed"
+    text = f"{wording.failed_percent(part.share)} of its requests failed"
     return f"{text}, {wording.whole(part.failures)} in all" if part.failures else text
 
 
@@ -85,4 +85,4 @@ def _traffic_by_service(incident: Incident) -> list[tuple[str, FailingTraffic]]:
 
 
 def _shares(shares: Iterable[FailedShare]) -> str:
-    return ", ".join(f"{each.name} {wording.small_percent(each.share)}" for each in shares)
+    return ", ".join(f"{each.name} {wording.failed_percent(each.share)}" for each in shares)

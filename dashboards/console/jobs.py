@@ -36,7 +36,7 @@ def facts(job: JobStatus, now: float, zone: str) -> dict[str, str]:
     took = "" if job.last_run_seconds is None or job.state == "failing" else wording.duration(job.last_run_seconds)
     rows = {
         "Job": f"{job.schedule}, with {wording.duration(job.grace_seconds)} of grace",
-        "Runs": runs(job) and f"{runs(job)} in 30 days",
+        "Runs": runs(job) and f"{runs(job)}, up to 30 days back",
         "Last ping": "never" if job.last_ping_at is None else wording.moment(job.last_ping_at, zone, now),
         "Last success": job.last_success_at != job.last_ping_at and _time(job.last_success_at, now, zone),
         "Last run took": took,

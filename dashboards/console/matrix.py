@@ -110,7 +110,7 @@ def build_tile(cell: Cell | None) -> Tile:
     )
     latency = f"p50 {wording.milliseconds(cell.latency_ms_p50)}, p99 {wording.milliseconds(cell.latency_ms_p99)}"
     title = f"{cell_name}: {VERDICT_LABELS[verdict]}; {counts}{extra} in the last 60 s; {latency}"
-    value = wording.percent_short(cell.good / total)
+    value = wording.percent(cell.good / total)
     return Tile(verdict, MARKS[verdict], value, wording.milliseconds(cell.latency_ms_p99), title)
 
 
@@ -164,7 +164,7 @@ def _total_tile(cells: Sequence[Cell | ZoneCell]) -> Tile:
         verdict = "not_enough_evidence"
     counts = f"{wording.whole(bad)} of {wording.whole(good + bad)}"
     title = f"{VERDICT_LABELS[verdict]}: {counts} probes failed in the last minute"
-    return Tile(verdict, MARKS[verdict], wording.percent_short(good / (good + bad)), counts if bad else "", title)
+    return Tile(verdict, MARKS[verdict], wording.percent(good / (good + bad)), counts if bad else "", title)
 
 
 def _zone_row(zone: str, cards: tuple[EndpointCard, ...]) -> ZoneRow:

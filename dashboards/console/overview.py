@@ -4,6 +4,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 
 from dashboards.console import incident, jobs, wording
+from fivenines_core.model.formatting import budget_left, downtime_left
 from fivenines_core.wire.api_incidents import Incident
 from fivenines_core.wire.api_monitoring import Monitoring
 from fivenines_core.wire.api_services import Service, Services
@@ -167,8 +168,12 @@ def page_rule(service: Service) -> str:
 
 
 def period(service: Service, zone: str = "UTC") -> str:
-    """Name the time that the service's availability covers: "in 30 days", or "since 26 Dec" until then."""
-    return "in 30 days" if service.watched_since is None else f"since {wording.day(service.watched_since, zone)}"
+    """Name the time that the service's figures cover. Of a database, only the first day is known: "since 26 Dec"."""
+    if service.watched_seconds:
+        return wording.measured(service.watched_seconds)
+    if service.watched_since is not None:
+        return f"since {wording.day(service.watched_since, zone)}"
+    return "in 30 days" if service.source == "canaries" else "so far"
 
 
 def cause(service: Service) -> str:
@@ -185,17 +190,19 @@ def budget(service: Service, now: float) -> str:
         return "Budget unknown"
     if service.has_uptime:
         allowed = service.downtime_allowed_seconds or 0.0
-        rest = round(allowed) - round(service.downtime_seconds or 0.0)
-        if left < 0:
-            return f"{wording.duration(max(1, -rest))} over the budget of {wording.duration(allowed)}"
-        return f"Budget: {wording.duration(rest)} left of {wording.duration(allowed)}"
-    if left <= 0:
-        return f"Overspent: {wording.times(1 - left)} the failures allowed" if left < 0 else "Budget used up"
-    # Round down, but first remove the float's error, or 0.29 would be shown as 28 %.
-    text = f"{int(round(left * 100, 6)) or '<1'}{wording.THIN}% of budget left"
+        rest = downtime_left(service.downtime_seconds or 0.0, allowed)
+        return f"Budget: {rest} (30 days allow {wording.duration(allowed)})"
+    text = f"Budget: {budget_left(left)}"
     if service.budget_ends_at is None:
         return text
     return f"{text}, gone in {wording.roughly(service.budget_ends_at - now)} at the last hour's rate"
+
+
+def budget_mood(left: float, *, is_at_risk: bool) -> str:
+    """Return the style of a budget's bar. One that is being spent too fast is never green, however much is ``left``."""
+    if left < 0.1:
+        return "failing"
+    return "warn" if left < 0.25 or is_at_risk else "healthy"
 
 
 def problems(monitoring: Monitoring) -> list[str]:

@@ -10,7 +10,7 @@ from urllib.parse import urlencode
 
 from aiohttp import web
 
-from dashboards.console import budget, evidence, incident_page, overview
+from dashboards.console import evidence, incident_page, overview, scopes
 from dashboards.console.engine_client import LONG_TIMEOUT_SECONDS, AlarmEngineClient, NotFound, Standby, Unavailable
 from dashboards.console.histories import HistoryCache, HistoryQuery
 from dashboards.console.incident import narrowed
@@ -231,8 +231,8 @@ class OperatorPages:
     async def _scopes(self, _request: web.Request) -> View:
         status = await self._read("/v1/status", Status, LONG_TIMEOUT_SECONDS)
         # ``seen_late`` has the tables that no canary probes, where an outage would be detected late.
-        groups = budget.build_groups([*status.availability, *status.seen_late])
-        return View("scopes.html", {"groups": groups, "windows": budget.WINDOWS, "now": status.at})
+        groups = scopes.build_groups([*status.availability, *status.seen_late])
+        return View("scopes.html", {"groups": groups, "windows": scopes.WINDOWS, "now": status.at})
 
 
 def _encode_query(**values: str | float) -> str:

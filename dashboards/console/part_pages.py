@@ -43,7 +43,7 @@ class PartPages:
         try:
             part = await self._engine.read(path, PartWithOutages)
         except NotFound as error:
-            text = f"{parts.service} has had no requests of the {parts.label} {name} in 30 days. {parts.warning or ''}"
+            text = f"{parts.service} has had no requests of the {parts.label} {name} in the time measured. {parts.warning or ''}"
             raise NotFound(text.rstrip(". ")) from error
         full_name = f"{part.service}/{part.part}"
         span = range_param(request)

@@ -1,5 +1,6 @@
 """Word the figures of a service's parts, such as its tenants, for the console and the terminal (pure)."""
 
+from dashboards.console import wording
 from fivenines_core.model.formatting import duration, join_names
 from fivenines_core.model.part_wording import plural_label
 from fivenines_core.wire.api_parts import Part, PartOutage, Parts, PartWithOutages
@@ -11,6 +12,12 @@ CURRENT_SECONDS = 60.0
 def heading(parts: Parts) -> str:
     """Return the heading of the list of parts, such as ``Tenants``."""
     return plural_label(parts.label).capitalize()
+
+
+def period(parts: Parts) -> str:
+    """Name the longest time that the listed parts' figures cover; empty if they have none."""
+    seconds = max((part.watched_seconds for part in parts.parts), default=0.0)
+    return wording.measured(seconds) if seconds else ""
 
 
 def summary(parts: Parts) -> str:
@@ -37,10 +44,12 @@ def verdict(part: Part) -> str:
 
 
 def allowance(part: Part) -> str:
-    """Compare the downtime with what the objective allows: ``down 7 min 3 s, 1 min allowed``."""
+    """Compare the downtime with what the objective allows: ``down 7 s in the 2 h measured; 30 days allow 1 min``."""
     if part.downtime_seconds is None:
         return "not watched"
-    return f"down {duration(part.downtime_seconds)}, {duration(part.downtime_allowed_seconds or 0.0)} allowed"
+    down = wording.downtime(part.downtime_seconds, is_estimate=part.uptime_estimated)
+    allowed = duration(part.downtime_allowed_seconds or 0.0)
+    return f"{down} {wording.measured(part.watched_seconds)}; 30 days allow {allowed}"
 
 
 def requests(part: PartWithOutages) -> str:

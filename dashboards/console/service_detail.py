@@ -165,6 +165,17 @@ def counts_heading(service: ServiceDetail) -> str:
     return "Probes and requests that succeeded" if service.counters else "Probes that succeeded"
 
 
+def window_headings(service: ServiceDetail) -> dict[str, str]:
+    """Return the heading of each rolling window to show. Those that a new service has not filled become "So far"."""
+    headings = {"5m": "5 minutes", "1h": "1 hour", "1d": "24 hours", "30d": "30 days"}
+    if service.watched_since is not None:
+        headings["30d"] = "So far"
+        for key, seconds in (("1h", 3_600), ("1d", 86_400)):
+            if service.at - service.watched_since < seconds:
+                del headings[key]
+    return {key: heading for key, heading in headings.items() if key in service.windows}
+
+
 def traffic_label(service: ServiceDetail, part: ServiceComponent) -> str:
     """Name a part of a service's real requests, such as "acme (clients)". Return "" for any other part."""
     if not service.has_uptime or part.vantage == "canary" or "table" not in part.scope:

@@ -15,13 +15,14 @@ SILENT_SECONDS = 600.0
 class SourceCard:
     """The texts about one source: the checks, the servers or the clients.
 
-    ``sees`` says what it can observe. ``warning`` says that it is unreadable or silent, or has just begun to fail.
+    ``sees`` says what it can observe. ``warning`` says that it is unreadable or silent. ``is_failing`` is about
+    this moment, while ``uptime`` and ``facts`` include earlier outages.
     """
 
     name: str
     sees: str
     uptime: str
-    is_below_objective: bool
+    is_failing: bool
     facts: list[str]
     warning: str
 
@@ -33,7 +34,7 @@ def cards(service: ServiceDetail) -> list[SourceCard]:
             name=source.name,
             sees=WHAT_IT_SEES.get(source.name, ""),
             uptime="No data" if source.uptime is None else wording.percent(source.uptime),
-            is_below_objective=source.uptime is not None and source.uptime < service.objective,
+            is_failing=source.is_failing or source.pending_since is not None,
             facts=_facts(service, source),
             warning=_warning(service, source),
         )
@@ -83,8 +84,6 @@ def _failed(counts: WindowCounts | ServiceDetail, noun: str) -> str:
 def _warning(service: ServiceDetail, source: SourceFigures) -> str:
     if source.unreadable_since is not None:
         return f"Unreadable {_since(service, source.unreadable_since)}"
-    if source.pending_since is not None:
-        return f"Failing {_since(service, source.pending_since)}"
     if source.watched_until is not None and service.at - source.watched_until > SILENT_SECONDS:
         return f"No results {_since(service, source.watched_until)}"
     return ""

@@ -11,6 +11,26 @@ REASON_TEXTS = {
     "already_named": "another service has been down long enough to page",
     "joined": "another service fails",
     "changed": "what fails has changed",
+    "rescoped": "what fails has changed",
+    "scope_changed": "what fails has changed",
+    "scope_wider": "the failure has spread",
+    "side": "new evidence on whether the servers see the failures too",
+    "finding": "the likely cause has changed",
+    "operations": "the operations that fail have changed",
+    "took_over": "a narrower incident was merged into this one",
+    "folded": "merged into a broader incident",
+    "figures": "new figures",
+    "no_canary_data": "the canaries have stopped reporting",
+    "canary_data_again": "the canaries report again",
+    "broader_than_silence": "more fails than the silence covers",
+    "outlasted_cause": "it still fails, although the service that it needs has recovered",
+    "evidence_and_sustained_failure": "many requests keep failing",
+    "evidence_and_budget_burned": "the failures have used too much of the error budget",
+    "evidence_and_budget_at_risk": "the failures use the error budget too fast",
+    "evidence_and_tables_affected": "many tables fail",
+    "evidence_without_materiality": "too few failures to page",
+    "evidence_not_sustained": "too short to page",
+    "witnesses_in_trouble": "the canaries themselves may be at fault",
     "escalation": "escalated, because nobody had acknowledged",
     "fallback": "a destination did not accept the page",
     "blip": "recovered before it would have paged",
@@ -25,7 +45,7 @@ REASON_TEXTS = {
     "attempts_vanished": "no more requests",
     "judgement_state_lost": "closed by a restart of fivenines",
 }
-"""The reasons for updating or closing an incident whose codes do not explain themselves."""
+"""The reasons in an incident's timeline whose codes do not explain themselves."""
 
 
 def reason_text(reason: str | None) -> str:

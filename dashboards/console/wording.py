@@ -1,12 +1,11 @@
 """Format numbers, times and scopes for display in the console, whose templates call this module ``say`` (pure).
 
-A scope is the thing that is measured or failing, such as a zone or a table. Percentages are rounded down, so 99.99991 %
+A scope is the thing that is measured or failing, such as a zone or a table. Uptimes are rounded down, so 99.99991 %
 is never shown as 100 %. A ``zone`` argument is the IANA name of the time zone to show times in.
 """
 
 from collections.abc import Mapping, Sequence
 from datetime import UTC, datetime
-from decimal import ROUND_FLOOR, Decimal
 from zoneinfo import ZoneInfo
 
 from fivenines_core.model import formatting
@@ -17,6 +16,8 @@ from fivenines_core.wire.api_monitoring import Target
 THIN = "\u202f"
 """A narrow space at which no line breaks."""
 NOTHING = "–"
+FULL_PERIOD_SECONDS = 29.5 * 86400
+"""From this much measured time on, figures are said to cover 30 days."""
 OPERATIONS = {
     "write": "write",
     "read": "read",
@@ -47,43 +48,27 @@ SCOPE_LABELS = {
 
 
 def percent(ratio: float | None) -> str:
-    """Format a ratio as a percentage, rounded down: four decimals from 99 % up, two below, none for exactly 0 or 1."""
-    if ratio is None:
-        return NOTHING
-    exact = Decimal(repr(float(ratio)))
-    if exact in (Decimal(0), Decimal(1)):
-        return f"{int(exact * 100)}{THIN}%"
-    digits = Decimal("0.0001") if exact >= Decimal("0.99") else Decimal("0.01")
-    return f"{(exact * 100).quantize(digits, ROUND_FLOOR)}{THIN}%"
+    """Format an uptime or availability, or return a dash if it is unknown."""
+    return NOTHING if ratio is None else _unbroken(formatting.uptime_percent(ratio))
 
 
-def percent_short(ratio: float | None) -> str:
-    """Format a ratio like :func:`percent`, but with at most two decimals, for narrow columns."""
-    if ratio is None:
-        return NOTHING
-    exact = Decimal(repr(float(ratio))) * 100
-    step = Decimal("0.01") if exact >= 99 else Decimal("0.1") if exact >= 10 else Decimal("0.01")
-    shown = exact.quantize(step, ROUND_FLOOR)
-    text = f"{shown:f}" if exact != exact.to_integral_value() else f"{int(exact)}"
-    return f"{text}{THIN}%"
-
-
-def small_percent(ratio: float | None) -> str:
-    """Format a failed or spent fraction briefly, never rounding it to 0 % or to 100 %."""
-    return f"<0.01{THIN}%" if ratio is not None and 0 < ratio < 0.0001 else percent_short(ratio)
+def failed_percent(ratio: float | None) -> str:
+    """Format a share of failed requests as pages do, or return a dash if it is unknown."""
+    return NOTHING if ratio is None else _unbroken(formatting.failed_percent(ratio))
 
 
 def objective(ratio: float | None) -> str:
     """Format an objective without rounding: 0.9999 → 99.99 %."""
-    if ratio is None:
-        return NOTHING
-    text = f"{Decimal(repr(float(ratio))) * 100:f}"
-    return f"{text.rstrip('0').rstrip('.') if '.' in text else text}{THIN}%"
+    return NOTHING if ratio is None else _unbroken(formatting.objective_percent(ratio))
+
+
+def _unbroken(percentage: str) -> str:
+    return percentage.replace(" %", f"{THIN}%")
 
 
 def whole(number: int) -> str:
-    """Format an integer with thin spaces between thousands."""
-    return f"{number:,}".replace(",", THIN)
+    """Format an integer with commas between thousands."""
+    return f"{number:,}"
 
 
 def times(factor: float | None) -> str:
@@ -152,6 +137,11 @@ def roughly(seconds: float) -> str:
 def since(at: float, now: float, zone: str) -> str:
     """Format a start time as ``since 09:00:01 CET (4 min 10 s)``, with only the date if it is a day or more ago."""
     return f"since {moment(at, zone) if now - at < 86400 else day(at, zone)} ({duration(now - at)})"
+
+
+def measured(watched_seconds: float) -> str:
+    """Name the time behind an uptime: ``in 30 days``, or ``in the 4 min 10 s measured`` if it is less."""
+    return "in 30 days" if watched_seconds >= FULL_PERIOD_SECONDS else f"in the {duration(watched_seconds)} measured"
 
 
 def downtime(seconds: float, *, is_estimate: bool = False) -> str:

@@ -7,7 +7,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from datetime import date, datetime
 from zoneinfo import ZoneInfo
 
-from fivenines_core.model.formatting import duration, join_names, local_time, percent
+from fivenines_core.model.formatting import duration, join_names, local_time, uptime_percent
 from fivenines_core.wire.public_status import Day, Exclusion, Incident, Maintenance, Notice, Outage, Service, Summary
 
 STATES: Mapping[str, str] = {
@@ -114,9 +114,11 @@ def downtime_text(service: Service) -> str:
 def day_text(day: Day, service: Service) -> str:
     """Describe one day's bar."""
     if service.has_uptime:
-        figure = "" if day.uptime is None else f", {percent(day.uptime)} uptime, {_downtime(day.downtime_seconds)}"
+        figure = (
+            "" if day.uptime is None else f", {uptime_percent(day.uptime)} uptime, {_downtime(day.downtime_seconds)}"
+        )
     else:
-        figure = "" if day.availability is None else f", {percent(day.availability)}"
+        figure = "" if day.availability is None else f", {uptime_percent(day.availability)}"
     return f"{short_date(day.date)}: {STATES[day.state]}{figure}"
 
 

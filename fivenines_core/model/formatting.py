@@ -3,6 +3,7 @@
 import datetime as dt
 from collections.abc import Iterable
 from decimal import ROUND_FLOOR, Decimal
+from math import floor
 from zoneinfo import ZoneInfo
 
 WHAT_IT_SEES = {"checks": "probes from outside", "servers": "requests that arrive", "clients": "what callers get"}
@@ -28,7 +29,7 @@ def objective_percent(ratio: float) -> str:
 
 
 def percent(ratio: float) -> str:
-    """Format a ratio with three digits, or more near 100 %: ``34.8 %``, ``99.995 %``. It never rounds up to 100 %."""
+    """Format a statistic, such as a confidence bound: ``34.8 %``, ``99.995 %``. It never rounds up to 100 %."""
     if ratio < 0.99:
         return f"{ratio * 100:.3g} %"
     return f"{float((Decimal(repr(float(ratio))) * 100).quantize(Decimal('0.0001'), ROUND_FLOOR)):.7g} %"
@@ -38,6 +39,8 @@ def failed_percent(ratio: float) -> str:
     """Format a share of failed requests with two digits: ``35 %``, ``0.42 %``. It never rounds up to 100 %."""
     if ratio >= 1:
         return "100 %"
+    if ratio == 0:
+        return "0 %"
     return f"{min(ratio * 100, 99):.2g} %" if ratio >= 0.00001 else "under 0.001 %"
 
 
@@ -51,8 +54,13 @@ def budget_percent(ratio: float) -> str:
 
 
 def budget_left(ratio: float) -> str:
-    """Format what remains of a budget in requests: ``61 % left``, ``12 % over``."""
-    return f"{budget_percent(ratio)} left" if ratio >= 0 else f"{budget_percent(-ratio)} over"
+    """Format what remains of a budget in requests, rounded down: ``61 % left``, ``12 % over``, ``spent 3.4 times``."""
+    if ratio <= -1:
+        return f"spent {1 - ratio:,.1f} times"
+    if 0 < ratio < 0.01:
+        return "under 1 % left"
+    whole = floor(round(ratio * 100, 9))  # without the float's own error, which would make 28 % of 0.29
+    return f"{whole} % left" if whole >= 0 else f"{-whole} % over"
 
 
 def downtime_left(downtime_seconds: float, allowed_seconds: float) -> str:

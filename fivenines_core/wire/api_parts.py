@@ -26,6 +26,11 @@ class Part(msgspec.Struct, frozen=True, kw_only=True):
     requests: int = 0
     failed_requests: int = 0
 
+    @property
+    def is_below_objective(self) -> bool:
+        """True if its uptime is known and lower than the objective."""
+        return self.uptime is not None and self.uptime < self.objective
+
 
 class PartOutage(msgspec.Struct, frozen=True, kw_only=True):
     """An outage as one part had it. ``kind`` is ``outage``, ``blip``, or ``estimated`` from five-minute counts."""

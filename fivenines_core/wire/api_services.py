@@ -230,6 +230,7 @@ class SourceFigures(msgspec.Struct, frozen=True, kw_only=True):
     address of a host name is one, and so is each instance behind a Prometheus.
     ``statuses`` says what counts as what, and ``warnings`` why the settings may be wrong.
     ``pending_since`` is the start of a failure of its requests that has not yet lasted long enough for an alert.
+    ``is_failing`` is true while it sees an outage, whether or not that has raised an alert yet.
     ``part_label`` is its ``part`` setting, such as ``tenant``.
     """
 
@@ -244,6 +245,7 @@ class SourceFigures(msgspec.Struct, frozen=True, kw_only=True):
     statuses: StatusCounts | None = None
     warnings: tuple[str, ...] = ()
     pending_since: float | None = None
+    is_failing: bool = False
     part_label: str = ""
 
 

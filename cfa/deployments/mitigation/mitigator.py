@@ -164,7 +164,8 @@ class Mitigator:
             MitigationReason.OFF,
         )
         if choice.hook is not None and choice.reason not in reasons_without_note:
-            await self._add_note(incident.id, f"{choice.hook.name} is not called: {choice.reason.replace('_', ' ')}")
+            why = _REASON_TEXTS.get(choice.reason) or choice.reason.replace("_", " ")
+            await self._add_note(incident.id, f"The action “{choice.hook.name}” was not run: {why}.")
 
     async def _apply(self, incident: Incident, hook: Hook, at: float) -> None:
         """Record an action in the journal and then call its hook, unless this is a dry run."""
@@ -180,7 +181,8 @@ class Mitigator:
         )
         self._journal.put(action)
         if dry:
-            await self._add_note(incident.id, f"dry run: {hook.name} would be called now")
+            note = f"Nothing was changed. With mitigation set to act, the action “{hook.name}” would run now."
+            await self._add_note(incident.id, note)
             return
         body = {"key": action.key, "scope": action.scope, "incident": incident.to_json()}
         try:

@@ -6,6 +6,7 @@ from urllib.parse import urlencode
 from fivenines.commands.display.views import format_percent
 from fivenines.commands.shared.output import align_columns
 from fivenines_core.model import customer_wording
+from fivenines_core.model.formatting import objective_percent
 from fivenines_core.model.plain_text import one_line
 from fivenines_core.wire.api_customers import CustomerLine, CustomerList, CustomerRow
 
@@ -33,7 +34,7 @@ def customer_lines(listed: CustomerList) -> Iterator[str]:
 def _cells(row: CustomerRow, period: str) -> Iterator[tuple[str, ...]]:
     """Yield a customer's rows of the table. A contract's period is named if it differs from the list's ``period``."""
     name = one_line(row.name if row.period == period else f"{row.name} ({row.period})")
-    target = f"{row.target * 100:.10g} %"
+    target = objective_percent(row.target)
     state = customer_wording.state(row)
     if len(row.lines) == 1:
         yield name, target, *_figures(row, row.lines[0]), state

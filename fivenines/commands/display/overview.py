@@ -11,7 +11,7 @@ from rich.console import Group, RenderableType
 from rich.text import Text
 
 from dashboards.console import jobs, locations, sources, wording
-from dashboards.console.overview import page_countdown, page_rule
+from dashboards.console.overview import page_countdown, page_rule, period
 from fivenines.commands.display.location_table import location_lines
 from fivenines.commands.display.service_table import STATES, service_lines
 from fivenines.commands.display.views import (
@@ -21,7 +21,7 @@ from fivenines.commands.display.views import (
     incident_title,
     render_matrix,
 )
-from fivenines_core.model.formatting import duration, local_time
+from fivenines_core.model.formatting import duration, local_time, objective_percent
 from fivenines_core.wire.api_incidents import Incident
 from fivenines_core.wire.api_monitoring import Monitoring
 from fivenines_core.wire.api_services import Service, ServiceDetail, ServiceIncident, Services
@@ -124,7 +124,8 @@ def _detail_lines(service: ServiceDetail, time_zone: str) -> Iterator[Text]:
         yield from (_line(f"{label}: {text}") for label, text in jobs.facts(service.job, service.at, time_zone).items())
     if rule := page_rule(service):
         yield Text(_plain(rule))
-        yield _line(f"{wording.plural(service.blips_total, 'blip')} in 30 days (outages too short to page).")
+        blips = wording.plural(service.blips_total, "blip")
+        yield _line(f"{blips} {period(service, time_zone)} (outages too short to page).")
     for blip in service.blips[:MAX_BLIPS]:
         began = blip.first_failure_at
         lasted = duration((blip.closed_at or began) - began)
@@ -147,7 +148,7 @@ def _uptime_lines(row: Service) -> Iterator[Text]:
         return
     verdict = row.uptime_verdict.replace("not_enough_watched", f"watched for only {duration(row.watched_seconds)}")
     allowed = duration(row.downtime_allowed_seconds or 0.0)
-    yield _line(f"Objective: {row.objective * 100:.10g} % allows {allowed} down; {verdict}.")
+    yield _line(f"Objective: {objective_percent(row.objective)} allows {allowed} down in 30 days; {verdict}.")
     if row.planned_downtime_seconds:
         yield _line(f"Not counted: {duration(row.planned_downtime_seconds)} down during planned work.")
     if row.excluded_downtime_seconds:
@@ -158,6 +159,8 @@ def _source_lines(service: ServiceDetail) -> Iterator[Text]:
     """Yield the uptime by checks, servers and clients. An older alarm engine sends only the counts of requests."""
     for card in sources.cards(service):
         yield Text(_plain(f"{card.name.capitalize():<8}{card.uptime:>10}  {', '.join(card.facts)}"))
+        if card.is_failing:
+            yield _line(f"{'':<9}Failing now", "bold red")
         if card.warning:
             yield _line(f"{'':<9}{card.warning}", "yellow")
     for figures in service.sources:

@@ -9,7 +9,7 @@ from rich.text import Text
 
 from dashboards.console import part_wording
 from fivenines.commands.display.views import escape_for_terminal
-from fivenines_core.model.formatting import duration, local_time, percent
+from fivenines_core.model.formatting import duration, local_time, objective_percent, uptime_percent
 from fivenines_core.wire.api_parts import Parts, PartWithOutages
 
 MAX_OUTAGES = 15
@@ -26,11 +26,11 @@ def parts_lines(parts: Parts | None) -> Iterator[Text]:
 
 def render_part(part: PartWithOutages, overflow_warning: str | None = None) -> RenderableType:
     """Render one part's figure, and the rows that add up to its downtime."""
-    uptime = "no data" if part.uptime is None else percent(part.uptime)
+    uptime = "no data" if part.uptime is None else uptime_percent(part.uptime)
     style = "bold red" if part.uptime_verdict == "missed" else "bold"
     lines: list[RenderableType] = [
         _line(f"{part.service}/{part.part}   {uptime}   {part_wording.verdict(part)}", style),
-        _line(f"Objective: {part.objective * 100:.10g} % in 30 days; {part_wording.allowance(part)}."),
+        _line(f"Objective: {objective_percent(part.objective)}; {part_wording.allowance(part)}."),
     ]
     if part.outages:
         lines.append(_outage_rows(part))

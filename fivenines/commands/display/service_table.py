@@ -2,9 +2,9 @@
 
 from collections.abc import Sequence
 
-from dashboards.console import jobs, wording
+from dashboards.console import jobs, overview
 from fivenines.commands.display.views import format_percent
-from fivenines_core.model.formatting import duration
+from fivenines_core.model.formatting import budget_left, downtime_left, duration, objective_percent
 from fivenines_core.wire.api_services import Service
 
 STATES = {
@@ -25,7 +25,7 @@ def service_lines(services: Sequence[Service], at: float, width: int, time_zone:
     measured = [service for service in services if not service.job_only]
     in_time = any(service.has_uptime for service in measured)
     headings = {"ratio": "uptime" if in_time else "availability", "objective": "objective"}
-    headings |= ({"down": "downtime"} if in_time else {}) | {"budget": "budget left"}
+    headings |= ({"down": "downtime"} if in_time else {}) | {"budget": "budget"}
     figures = {service.name: _figures(service, at) for service in measured}
     widths = {key: max(len(cells[key]) for cells in (headings, *figures.values())) for key in headings}
     states = [_state(service, at) for service in services]
@@ -58,21 +58,19 @@ def _state(service: Service, at: float) -> str:
 
 
 def _figures(service: Service, at: float) -> dict[str, str]:
-    cells = {"ratio": "–", "objective": f"{service.objective * 100:.10g} %", "down": "–", "budget": "–"}
+    cells = {"ratio": "–", "objective": objective_percent(service.objective), "down": "–", "budget": "–"}
     if not service.has_uptime:
-        remaining = service.budget_left
-        budget = "spent" if remaining is not None and remaining <= 0 else format_percent(remaining, 0)
+        budget = "–" if service.budget_left is None else budget_left(service.budget_left)
         # The forecast assumes that the last hour's failures go on, so it would mislead once the service is healthy.
         if service.budget_ends_at and service.state != "ok":
-            budget += f", for {_rough_duration(service.budget_ends_at - at)}"
+            budget += f", gone in {_rough_duration(service.budget_ends_at - at)}"
         return cells | {"ratio": format_percent(service.availability), "budget": budget}
     if service.downtime_seconds is None or service.downtime_allowed_seconds is None:
         return cells
-    left = service.downtime_allowed_seconds - service.downtime_seconds
     return cells | {
         "ratio": "~" * service.uptime_estimated + format_percent(service.uptime),
         "down": duration(service.downtime_seconds),
-        "budget": duration(left) if left >= 0 else f"{duration(max(1.0, -left))} over",
+        "budget": downtime_left(service.downtime_seconds, service.downtime_allowed_seconds),
     }
 
 
@@ -85,10 +83,15 @@ def _runs(service: Service, at: float, room: int) -> str:
 
 
 def _caption(services: Sequence[Service], time_zone: str) -> str:
-    """Name the period, which is "since 26 Dec" until one of the services has 30 days."""
-    since = min((each.watched_since or 0.0 for each in services if each.availability is not None), default=0.0)
-    period = f"Figures since {wording.day(since, time_zone)}; the budget is for 30 days." if since else "Last 30 days."
-    return period + " ~ means estimated." * any(service.uptime_estimated for service in services)
+    """Name the time that the figures cover, by the service that has been measured longest."""
+    with_figures = [service for service in services if service.figure is not None]
+    if not with_figures:
+        return "No figures yet."
+    oldest = min(with_figures, key=lambda service: (service.watched_since or 0.0, -service.watched_seconds))
+    caption = f"Figures {overview.period(oldest, time_zone)}; budget for 30 days."
+    if any(service.uptime_estimated for service in services):
+        caption += " ~ means estimated."
+    return caption
 
 
 def _shorten(name: str, width: int) -> str:

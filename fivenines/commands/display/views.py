@@ -9,7 +9,6 @@ import re
 import textwrap
 from collections.abc import Iterator, Sequence
 from datetime import datetime
-from decimal import ROUND_FLOOR, Decimal
 from zoneinfo import ZoneInfo
 
 from rich import box
@@ -19,11 +18,11 @@ from rich.text import Text
 
 from dashboards.console import wording
 from dashboards.console.banner import choose_banner
-from dashboards.console.budget import late_detection_note
 from dashboards.console.incident import notification_summary, was_muted
-from dashboards.console.service_detail import counts_heading, traffic_label
+from dashboards.console.scopes import late_detection_note
+from dashboards.console.service_detail import counts_heading, traffic_label, window_headings
 from dashboards.console.timeline import audience_text, reason_text, shown_entries
-from fivenines_core.model.formatting import budget_percent, duration, local_time
+from fivenines_core.model.formatting import budget_percent, duration, local_time, objective_percent, uptime_percent
 from fivenines_core.model.part_scopes import typed_scope
 from fivenines_core.model.public_updates import numbered_updates
 from fivenines_core.model.subject import is_check
@@ -54,15 +53,9 @@ def escape_for_terminal(text: str) -> str:
     return _CONTROL.sub(lambda match: ascii(match[0])[1:-1], text.replace("\r\n", "\n")).replace("\n", "\n      ")
 
 
-def format_percent(ratio: float | None, digits: int | None = None) -> str:
-    """Format a ratio as a percentage, never rounding up (0.99999 is not 100 %); None becomes a dash.
-
-    Without ``digits``, it has as many decimals as in the console.
-    """
-    if ratio is None or digits is None:
-        return wording.percent(ratio).replace(wording.THIN, " ")
-    value = (Decimal(repr(float(ratio))) * 100).quantize(Decimal(1).scaleb(-digits), ROUND_FLOOR)
-    return f"{value} %" if value < 100 else "100 %"
+def format_percent(ratio: float | None) -> str:
+    """Format an uptime or availability, or return a dash if it is unknown."""
+    return wording.NOTHING if ratio is None else uptime_percent(ratio)
 
 
 def _new_table(title: str, padding: int = 1) -> Table:
@@ -114,7 +107,7 @@ def render_banner(status: Status, incidents: list[Incident]) -> Text:
         for is_open in (True, False)
     )
     summary = choose_banner(status, None, opened, closed)
-    text = Text(f"{status.region}  {at}  objective {(status.objective or 0.0) * 100:.10g} %  ")
+    text = Text(f"{status.region}  {at}  objective {objective_percent(status.objective or 0.0)}  ")
     return text.append(f"{summary.symbol} {summary.title}", style=_BANNER_STYLES[summary.mood]).append(
         f"\n{summary.detail}"
     )
@@ -180,7 +173,7 @@ def _format_cell(cell: Cell | None) -> Text:
     if cell is None or cell.availability is None:
         return Text(f"{sign}–", style=style)
     if cell.availability < 1:
-        return Text(f"{sign}{format_percent(cell.availability, 1)}", style=style)
+        return Text(f"{sign}{format_percent(cell.availability)}", style=style)
     p50 = cell.latency_ms_p50
     return Text(f"{sign}{p50:.0f}" if p50 is not None else sign, style=style)
 
@@ -190,8 +183,8 @@ def availability_table(status: Status) -> Table:
     rows = [row for row in status.availability if set(row.scope) in ({"region"}, {"service"}, {"zone"})]
     windows = list(rows[0].windows) if rows else []
     table = _new_table("Rolling availability in percent", padding=0)
-    for name in ("scope", "side", *windows):
-        table.add_column(name, justify="left" if name in ("scope", "side") else "right", no_wrap=True)
+    for name in ("scope", "kind", *windows):
+        table.add_column(name, justify="left" if name in ("scope", "kind") else "right", no_wrap=True)
     for row in rows:
         (name,) = row.scope.values()
         values = [_format_window(row.windows[window]) for window in windows]
@@ -264,8 +257,9 @@ def breakdown_table(service: ServiceDetail) -> Table:
     if service.parts_omitted:
         table.caption = f"{service.parts_omitted:,} more are not shown; fivenines tables lists all."
     table.add_column("part", overflow="fold")
-    for window in service.windows:
-        table.add_column(window, justify="right", no_wrap=True)
+    headings = window_headings(service)
+    for heading in headings.values():
+        table.add_column(heading.lower(), justify="right", no_wrap=True)
     rows = [("all checks" if service.counters else "all", service.windows)]
     for part in sorted(service.parts, key=lambda part: -part.windows["5m"].bad):
         name = " ".join(f"{key_labels.get(key, key)} {value}" for key, value in part.scope.items()) or "all"
@@ -273,9 +267,7 @@ def breakdown_table(service: ServiceDetail) -> Table:
             name = traffic_label(service, part) or f"{name} ({part.vantage}s)"
         rows.append((name, part.windows))
     for name, windows in rows:
-        table.add_row(
-            Text(escape_for_terminal(name)), *(format_percent(each.availability) for each in windows.values())
-        )
+        table.add_row(Text(escape_for_terminal(name)), *(format_percent(windows[key].availability) for key in headings))
     return table
 
 

@@ -34,7 +34,7 @@ if TYPE_CHECKING:
     from fivenines.config import Config
 
 ledger = typer.Typer(
-    help="Verify, query and adjust the recorded request counts.\n\nThe ledger is the collector's database of request counts, from which availability is calculated.\n\nExample: fivenines ledger verify",
+    help="Exclude downtime from the figures, or verify and query the recorded counts.\n\nThe ledger is the collector's database of request counts, from which availability is calculated.\n\nExample: fivenines ledger verify",
     no_args_is_help=True,
 )
 
@@ -257,7 +257,7 @@ def availability(
     if as_json:
         print_json(rows)
     for row in () if as_json else rows:
-        ratio = "nothing seen" if row["availability"] is None else format_percent(row["availability"], 5)
+        ratio = "nothing seen" if row["availability"] is None else format_percent(row["availability"])
         omitted = "".join(f", {row[name]:,} {name}" for name in ("recused", "excluded") if row[name])
         versions = ", ".join(f"{count} at version {number}" for number, count in row["versions"].items())
         typer.echo(

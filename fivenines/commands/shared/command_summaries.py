@@ -26,7 +26,7 @@ SUMMARIES = {
     "report": "Write an availability report for a week, a month or a day.",
     "customers": "List each customer's uptime and SLA credit, or send their reports.",
     "trends": "Show how each service has done week by week, and what to change.",
-    "ledger": "Verify, query and adjust the recorded request counts.",
+    "ledger": "Exclude downtime from the figures, or verify and query the recorded counts.",
     "backtest": "Replay recorded results to test alarm settings.",
     "dashboards": "Generate, check and upload Grafana dashboards.",
     "rules": "Generate and check Prometheus recording and alert rules.",

@@ -16,6 +16,7 @@ from fivenines.commands.shared.connecting import find_instance, reading_client
 from fivenines.commands.shared.name_checks import suggest_names, table_names
 from fivenines.commands.shared.output import JsonOption, fail, print_json
 from fivenines_core.io.quantities import parse_duration
+from fivenines_core.model.formatting import budget_left
 
 WINDOWS = ("5m", "1h", "1d", "30d")
 
@@ -72,20 +73,22 @@ def _render_table(rows: list[dict[str, Any]]) -> Table:
     table = Table(
         "table",
         "seen by",
-        "side",
+        "kind",
         *(f"burn {window}" for window in WINDOWS),
-        "available 30d",
-        "budget left",
+        "available",
+        "budget",
         "verdict 1h",
         "outage seen after",
+        caption="Availability and budget are of the requests counted so far, up to 30 days back.",
     )
     for row in rows:
         for side, windows in row["sides"].items():
             month = windows["30d"]
             burns = [_format_number(windows[window]["burn_rate"]) for window in WINDOWS]
+            budget = "–" if month["budget_remaining"] is None else budget_left(month["budget_remaining"])
             table.add_row(
                 Text(row["table"]), row["vantage"], side, *burns, format_percent(month["availability"]),
-                format_percent(month["budget_remaining"], 1), windows["1h"]["verdict"],
+                budget, windows["1h"]["verdict"],
                 duration(row.get("outage_seen_after_seconds", {}).get(side)),
             )  # fmt: skip
     return table

@@ -34,7 +34,7 @@ pytestmark = pytest.mark.slow
 SHOP = MonitoredService(name="shop", objective=0.99999, part_labels={"servers": "tenant"})
 INVENTORY = Inventory({"shop": SHOP, "mail": MonitoredService(name="mail", objective=0.999)})
 DAY = Period.parse(time.strftime("%Y-%m-%d", time.gmtime(time.time() - 86_400)))
-SUMMARY = "1 of 212 tenants missed: t7 96.2 %"
+SUMMARY = "1 of 212 tenants missed: t7 96.15 %"
 
 
 @pytest.fixture
@@ -97,7 +97,7 @@ async def test_a_tenants_response_conforms_to_the_description(config):
 async def test_status_shows_a_tenant_and_never_calls_a_misspelt_one_healthy(config):
     async with engine(config):
         shown = (await status(config, "shop/t7")).output
-        assert "shop/t7   96.2 %   missed" in shown
+        assert "shop/t7   96.15 %   missed" in shown
         assert "2 min 30 s in scattered failed requests" in shown
         assert json.loads((await status(config, f"shop/{ODD_NAME}", "--json")).stdout)["part"] == ODD_NAME
         misspelt = await status(config, "shop/larg")
@@ -119,7 +119,7 @@ async def test_the_console_links_to_a_tenant_of_any_name(config):
     assert SUMMARY in text_of(listing)
     assert link in listing
     assert "=a/../&lt;b&gt;" in odd
-    assert "down 2 min 30 s, 26 s allowed" in text_of(worst)
+    assert "Down 2 min 30 s in the 1 h 5 min measured; 30 days allow 26 s" in text_of(worst)
 
 
 async def test_without_the_ledger_no_tenant_has_a_figure(tmp_path):

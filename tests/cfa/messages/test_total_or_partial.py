@@ -77,7 +77,7 @@ def test_a_partial_failure_stays_partial_through_short_runs_and_after_its_end():
     story = Story({"shop": {"page_after": "30s"}})
     story.run(70, every_third)
     story.run(5, SHOP)
-    assert (current(story).title, current(story).lead[:30]) == (PARTIAL, "38.7 % of probes have failed s")
+    assert (current(story).title, current(story).lead[:30]) == (PARTIAL, "39 % of probes have failed sin")
     story.run(100)
     assert "intermittent HTTP 500" in current(story).text
 

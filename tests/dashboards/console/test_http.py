@@ -71,7 +71,7 @@ async def test_many_browsers_share_one_upstream_request(start: Start) -> None:
 @pytest.mark.parametrize(
     ("name", "path", "words"),
     [
-        ("well", "/", ["All healthy", "99.9992", "99\u202f% of budget left"]),
+        ("well", "/", ["All healthy", "99.9992", "Budget: 99 % left"]),
         ("well", "/scopes", ["99.9992", "Zone × endpoint"]),
         ("well", "/services/store?range=nonsense", ["dualstack", "30 of 30 attempts good"]),
         ("zone_down", "/?offset=-1&state=x", ["store: down in zone az1", "Since 15:59:38 UTC (22 s)", "100\u202f% of these"]),

@@ -56,9 +56,9 @@ def test_a_collector_that_does_not_answer_is_named() -> None:
     [
         (0.29, "29 %"),
         (0.9999, "99 %"),
-        (0.001, "<1 %"),
-        (0.0, "used up"),
-        (-1.5, "2.5× the failures allowed"),
+        (0.001, "under 1 %"),
+        (0.0, " 0 % left"),
+        (-1.5, "spent 2.5 times"),
         (None, "unknown"),
     ],
 )

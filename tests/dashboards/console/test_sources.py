@@ -1,13 +1,16 @@
 """Checks, servers and clients side by side, and headlines that agree with what stands below them."""
 
+import re
+
 import pytest
 
 from fivenines.commands.display.overview import render_service_detail
 from fivenines_core.wire.api_reading import read
 from fivenines_core.wire.api_services import ServiceDetail
+from tests.cfa.detectors.traffic.story import ALL_THREE, TrafficStory, failing
 from tests.dashboards import sample_traffic, samples
 from tests.dashboards.console.page_support import missing, pages, text_of
-from tests.dashboards.real_engine import printed
+from tests.dashboards.real_engine import printed, readers_of
 
 
 @pytest.mark.slow
@@ -56,3 +59,26 @@ async def test_all_healthy_never_stands_above_a_red_tile():
 async def test_each_table_has_its_own_objective():
     for page in await pages(sample_traffic.few_services(), "/", "/services/store"):
         assert not missing(page, "orders objective 99.999 %", "sessions objective 99.9 %")
+
+
+@pytest.mark.slow
+async def test_only_the_sources_that_fail_now_are_marked(tmp_path):
+    story = TrafficStory({"api": ALL_THREE | {"page_after": "20s"}})
+
+    async def marked() -> list[str]:
+        async with readers_of(story.evaluator, tmp_path) as readers:
+            names = re.findall(r'<div class="(checks|servers|clients) failing">', await readers.page("/services/api"))
+            assert (await readers.status("api")).count("Failing now") == len(names)
+            return names
+
+    story.play(30)
+    story.play(10, checks=lambda _: True)
+    assert await marked() == ["checks"], "before the page"
+    story.play(60, failing(0.5), checks=lambda _: True)
+    assert await marked() == ["checks", "servers", "clients"]
+    story.play(60, failing(0.5, source="clients"))
+    assert await marked() == ["clients"]
+    story.play(60, checks=lambda _: True)
+    assert await marked() == ["checks"]
+    story.play(40)
+    assert await marked() == []

@@ -9,7 +9,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from dashboards.console import banner, budget, evidence, matrix
+from dashboards.console import banner, evidence, matrix, scopes
 from fivenines.commands.display.views import describe_slow_detection
 from fivenines_core.wire.api_incidents import Incident
 from fivenines_core.wire.api_reading import read
@@ -131,7 +131,7 @@ def test_unobserved_data_is_never_green(good: int, bad: int, verdict: str) -> No
     assert (matrix.build_tile(cell).verdict == "ok") == (
         green or (good > bad == 0 and verdict == "not_enough_evidence")
     )
-    assert (budget.window_display(window).verdict == "ok") == green
+    assert (scopes.window_display(window).verdict == "ok") == green
 
 
 def test_an_unknown_cell_is_unobserved() -> None:
@@ -163,15 +163,13 @@ def test_the_matrix_keeps_its_order() -> None:
     assert (table.rows[0].unseen, table.rows[1].failing) == (24, 24)
 
 
-def test_budget_groups_follow_the_scopes() -> None:
+def test_groups_follow_the_scopes() -> None:
     """Region first, then zones; a zone × endpoint is its own kind, a partition is not a table."""
-    groups = budget.build_groups(known("zone_down").status.availability)  # type: ignore[union-attr]
+    groups = scopes.build_groups(known("zone_down").status.availability)  # type: ignore[union-attr]
     kinds = [group.kind for group in groups]
     assert kinds == ["region", "zone", "endpoint", "zone-endpoint", "operation", "table", "partition"]
     assert [(row.scope, row.side) for row in groups[1].rows][:2] == [("az1", "read"), ("az1", "write")]
     assert groups[1].note == "1 scope below the objective"
-    assert groups[1].rows[0].left == 0
-    assert groups[1].rows[0].left_text == "overspent"
 
 
 def test_a_rarely_probed_service_shows_its_detection_delay() -> None:
@@ -181,7 +179,7 @@ def test_a_rarely_probed_service_shows_its_detection_delay() -> None:
     counted = healthy | {"scope": {"table": "orders"}, "outage_seen_after_seconds": 18_000}
     status = samples.status(availability=[healthy | {"outage_seen_after_seconds": 2}, seldom], seen_late=[counted])
     parsed = known("well", **status).status
-    groups = budget.build_groups([*parsed.availability, *parsed.seen_late])
+    groups = scopes.build_groups([*parsed.availability, *parsed.seen_late])
     delays = {row.scope: row.late for group in groups for row in group.rows}
     after = "an outage is seen after"
     assert delays == {"local": "", "shop": f"{after} 1 h", "orders": f"{after} 5 h"}
@@ -189,10 +187,10 @@ def test_a_rarely_probed_service_shows_its_detection_delay() -> None:
 
 
 def test_a_window_shows_its_count_or_no_data() -> None:
-    some = budget.window_display(Window(good=9000, bad=0, verdict="not_enough_evidence"))
-    assert some.note == "0 of 9\u202f000 failed"
+    some = scopes.window_display(Window(good=9000, bad=0, verdict="not_enough_evidence"))
+    assert some.note == "0 of 9,000 failed"
     assert "too few requests" in some.title
-    assert budget.window_display(Window()).value == "no data"
+    assert scopes.window_display(Window()).value == "no data"
 
 
 def test_the_summary_of_the_matrix_adds_up_each_endpoint() -> None:

@@ -14,14 +14,15 @@ def shown(text: str) -> Fraction:
     return Fraction(text.replace(wording.THIN, "").removesuffix("%")) / 100
 
 
+@given(st.fractions(0, 1, max_denominator=10**8))
+def test_a_percentage_is_the_exact_uptime_rounded_down(failed: Fraction) -> None:
+    step = Fraction(1, 10**6) if failed <= Fraction(1, 100) else Fraction(1, 10**4)
+    assert shown(wording.percent(1 - float(failed))) == (1 - failed) // step * step
+
+
 @given(st.floats(0, 1))
-@pytest.mark.parametrize("form", [wording.percent, wording.percent_short])
-def test_a_percentage_is_never_rounded_up(form: object, ratio: float) -> None:
-    """100 % is shown only for exactly 1."""
-    assert callable(form)
-    text = form(ratio)
-    assert shown(text) <= Fraction(repr(ratio))
-    assert (shown(text) == 1) == (ratio == 1)
+def test_only_exactly_1_is_100_percent(ratio: float) -> None:
+    assert (shown(wording.percent(ratio)) == 1) == (ratio == 1)
 
 
 @pytest.mark.parametrize(
@@ -45,18 +46,18 @@ def test_times_follow_the_time_zone() -> None:
 
 
 @pytest.mark.parametrize(
-    ("ratio", "text"), [(0.0, "0"), (3e-7, "<0.01"), (0.0001, "0.01"), (0.99999, "99.99"), (1.0, "100")]
+    ("ratio", "text"), [(0.0, "0"), (3e-7, "under 0.001"), (0.0001, "0.01"), (0.99999, "99"), (1.0, "100")]
 )
 def test_a_small_share_is_not_shown_as_zero(ratio: float, text: str) -> None:
     """One failure of three million requests is not "0.00 %" of them."""
-    assert wording.small_percent(ratio) == f"{text}{wording.THIN}%"
+    assert wording.failed_percent(ratio) == f"{text}{wording.THIN}%"
 
 
 def test_unknown_is_a_dash() -> None:
     """No value is never shown as zero."""
     for form in (
         wording.percent,
-        wording.percent_short,
+        wording.failed_percent,
         wording.objective,
         wording.milliseconds,
         wording.duration,

@@ -1,6 +1,7 @@
-"""Build the console's table of rolling availability and error budget per scope, for reads and writes (pure).
+"""Build the console's table of rolling availability per scope, for reads and writes (pure).
 
 A scope is the thing measured, such as the region, a service, a zone or a table. The ``/scopes`` page shows the table.
+It has no budgets: one made from a scope's probes would contradict the service's own.
 """
 
 from collections.abc import Mapping, Sequence
@@ -31,7 +32,7 @@ class WindowDisplay:
     """The table cell for one rolling window.
 
     ``verdict`` selects the colour and ``mark`` the symbol. ``value`` is the availability, ``note`` the counts behind
-    it, and ``title`` the tooltip, which adds the burn rate and budget.
+    it, and ``title`` the tooltip, which adds the burn rate.
     """
 
     verdict: str
@@ -42,12 +43,10 @@ class WindowDisplay:
 
 
 @dataclass(frozen=True, slots=True)
-class BudgetRow:
+class ScopeRow:
     """The table row for either the reads or the writes (``side``) of one scope.
 
-    ``figures`` has one entry per rolling window. ``left`` is the percentage of the error budget that remains in the
-    longest window with data, or None if unknown. ``left_text`` and ``left_title`` are its label and tooltip. ``first``
-    marks the first row of a scope.
+    ``figures`` has one entry per rolling window. ``first`` marks the first row of a scope.
     """
 
     scope: str
@@ -56,23 +55,20 @@ class BudgetRow:
     late: str
     """A warning that gives the time to detect an outage, if that is long."""
     figures: tuple[WindowDisplay, ...]
-    left: int | None
-    left_text: str
-    left_title: str
 
 
 @dataclass(frozen=True, slots=True)
-class BudgetGroup:
+class ScopeGroup:
     """The rows of one kind of scope. ``open_at_first`` groups are expanded when the page loads."""
 
     kind: str
     name: str
     note: str
     open_at_first: bool
-    rows: tuple[BudgetRow, ...]
+    rows: tuple[ScopeRow, ...]
 
 
-def build_groups(rows: Sequence[Availability]) -> tuple[BudgetGroup, ...]:
+def build_groups(rows: Sequence[Availability]) -> tuple[ScopeGroup, ...]:
     """Return the table's groups in the order of :data:`KINDS`, followed by other kinds alphabetically."""
     by_kind: dict[str, list[Availability]] = {}
     for row in rows:
@@ -91,19 +87,19 @@ def kind_of(scope: Mapping[str, str]) -> str:
     return " ".join(sorted(keys, key=lambda key: (key != "zone", key)))
 
 
-def _build_group(kind: str, name: str, rows: list[Availability]) -> BudgetGroup:
+def _build_group(kind: str, name: str, rows: list[Availability]) -> ScopeGroup:
     """Build a group sorted by scope, reads before writes, with a note on how many scopes breach in any window."""
     rows = sorted(rows, key=lambda row: (_label(row.scope), row.side))
     breaching = {
         _label(row.scope) for row in rows if any(window.verdict == "breach" for window in row.windows.values())
     }
     note = f"{wording.plural(len(breaching), 'scope')} below the objective" if breaching else ""
-    budget_rows, previous = [], None
+    scope_rows, previous = [], None
     for row in rows:
         label = _label(row.scope)
-        budget_rows.append(_build_row(row, label, first=label != previous))
+        scope_rows.append(_build_row(row, label, first=label != previous))
         previous = label
-    return BudgetGroup(kind.replace(" ", "-"), name, note, kind in ("region", "service", "zone"), tuple(budget_rows))
+    return ScopeGroup(kind.replace(" ", "-"), name, note, kind in ("region", "service", "zone"), tuple(scope_rows))
 
 
 def _label(scope: Mapping[str, str]) -> str:
@@ -115,19 +111,10 @@ def _label(scope: Mapping[str, str]) -> str:
     return (" / " if "partition" in scope else " × ").join(parts)
 
 
-def _build_row(row: Availability, label: str, *, first: bool) -> BudgetRow:
+def _build_row(row: Availability, label: str, *, first: bool) -> ScopeRow:
     """Build the row for the reads or the writes of one scope, with all its windows."""
     displays = tuple(window_display(row.windows.get(name)) for name in WINDOWS)
-    with_data = [name for name in WINDOWS if _valid_attempts(row.windows.get(name))]
-    longest = row.windows[with_data[-1]] if with_data else None
-    if longest is None or longest.budget_remaining is None:
-        return BudgetRow(
-            label, row.side, first, late_detection_note(row), displays, None, wording.NOTHING, "budget unknown"
-        )
-    left = longest.budget_remaining
-    title = f"budget left over {with_data[-1]}, counted from what was observed"
-    rounded = round(100 * min(1.0, max(0.0, left)))
-    return BudgetRow(label, row.side, first, late_detection_note(row), displays, rounded, _format_budget(left), title)
+    return ScopeRow(label, row.side, first, late_detection_note(row), displays)
 
 
 def late_detection_note(row: Availability) -> str:
@@ -140,11 +127,6 @@ def late_detection_note(row: Availability) -> str:
     )
 
 
-def _format_budget(ratio: float) -> str:
-    """Format the remaining budget, or "overspent" if it is negative."""
-    return wording.percent_short(ratio) if ratio >= 0 else "overspent"
-
-
 def window_display(window: Window | None) -> WindowDisplay:
     """Build the cell for one window. A window without observations is never shown as healthy."""
     if window is None or not _valid_attempts(window):
@@ -153,8 +135,6 @@ def window_display(window: Window | None) -> WindowDisplay:
     verdict = window.verdict if window.verdict in ("ok", "breach", "not_enough_evidence") else "unobserved"
     mark = {"ok": "✓", "breach": "✕", "not_enough_evidence": "≈"}.get(verdict, "–")
     title = f"burn rate {wording.times(window.burn_rate)}"
-    if window.budget_remaining is not None:
-        title += f"; budget left {_format_budget(window.budget_remaining)}"
     if verdict == "not_enough_evidence":
         title += "; too few requests to compare with the objective"
     note = f"{wording.whole(window.bad)} of {wording.whole(total)} failed"
