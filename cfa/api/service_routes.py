@@ -52,6 +52,8 @@ class ServicesApi:
         self.catalogue = ServiceCatalogue(engine.config.listed_services)
         self._cached: tuple[float, int, ServiceBoard] | None = None
         """When the board was built, the number of the latest operator action at that time, and the board."""
+        self._counted_at: float | None = None
+        """The time of the cached board's counts of requests."""
         self._stored_blips: tuple[float, dict[str, Incident]] | None = None
 
     def add_routes(self, router: web.UrlDispatcher) -> None:
@@ -69,6 +71,7 @@ class ServicesApi:
             or cached[1] != evaluator.triage.applied
         ):
             book = self.uptime.book()
+            self._counted_at = self.uptime.counted_at
             board = ServiceBoard(evaluator, self.catalogue, self._live_incidents().values(), book.at, book)
             cached = self._cached = (time.monotonic(), evaluator.triage.applied, board)
         return cached[2]
@@ -96,6 +99,7 @@ class ServicesApi:
         return json_response(
             {
                 "at": board.at,
+                "counted_at": self._counted_at,
                 "region": self._engine.config.region,
                 "time_zone": inventory.time_zone,
                 "teams": dict(inventory.teams),
@@ -143,7 +147,9 @@ class ServicesApi:
         limit = parse_page(request).stop if request.query.get("limit") else None
         evaluator = self._engine.evaluator
         detail = service_detail(evaluator, self.catalogue, board, matches[0], limit, blips=blips)
-        return json_response(replace(detail, sources=source_figures(evaluator, board.book, name)))
+        sources = source_figures(evaluator, board.book, name)
+        counted_at = self._counted_at if sources else None
+        return json_response(replace(detail, sources=sources, counted_at=counted_at))
 
     async def blip_counts(self) -> Counter[str]:
         """Return the number of blips of the last 30 days by service."""

@@ -14,6 +14,7 @@ from urllib.parse import urlencode
 
 from msgspec.structs import asdict, replace
 
+from dashboards.console.ages import CURRENT_SECONDS
 from dashboards.console.engine_client import LONG_TIMEOUT_SECONDS, AlarmEngineClient, Unavailable
 from fivenines_core.wire.api_history import Graph, History, Series
 
@@ -60,7 +61,8 @@ class HistoryCache:
     async def get(self, names: Sequence[str], query: HistoryQuery, wait: float | None = None) -> dict[str, Series]:
         """Return the series by service name, waiting for ``wait`` seconds at most, or ``WAIT_SECONDS`` by default.
 
-        One whose first load has not finished is missing, and one that failed has no points.
+        One whose first load has not finished is missing, and one that failed has no points. An old one is missing
+        too until it is reloaded, because a graph claims to reach until now.
         """
         now = time.monotonic()
         for key in [key for key, (at, _) in self._refreshes.items() if now - at > EXPIRY_SECONDS]:
@@ -70,11 +72,14 @@ class HistoryCache:
         if due := [name for name in names if self._is_due(name, query, now)]:
             task = asyncio.create_task(self._refresh(due, query))
             self._refreshes |= {(name, query): (now, task) for name in due}
-        stale = [name for name in names if now - self._loaded_at.get((name, query), -math.inf) > STALE_SECONDS]
+        stale = [name for name in names if self._age(name, query, now) > STALE_SECONDS]
         if loading := [self._refreshes[name, query] for name in stale]:
             deadline = max(began for began, _ in loading) + (WAIT_SECONDS if wait is None else wait)
             await asyncio.wait({task for _, task in loading}, timeout=max(0.0, deadline - now))
-        return {name: self._series[name, query] for name in names if (name, query) in self._series}
+        return {name: self._series[name, query] for name in names if self._age(name, query, now) <= CURRENT_SECONDS}
+
+    def _age(self, name: str, query: HistoryQuery, now: float) -> float:
+        return now - self._loaded_at.get((name, query), -math.inf)
 
     def _is_due(self, name: str, query: HistoryQuery, now: float) -> bool:
         refresh = self._refreshes.get((name, query))

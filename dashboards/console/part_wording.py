@@ -1,12 +1,10 @@
 """Word the figures of a service's parts, such as its tenants, for the console and the terminal (pure)."""
 
 from dashboards.console import wording
+from dashboards.console.ages import CURRENT_SECONDS
 from fivenines_core.model.formatting import duration, join_names
 from fivenines_core.model.part_wording import plural_label
 from fivenines_core.wire.api_parts import Part, PartOutage, Parts, PartWithOutages
-
-CURRENT_SECONDS = 60.0
-"""Older figures are shown with their age."""
 
 
 def heading(parts: Parts) -> str:

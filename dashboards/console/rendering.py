@@ -22,6 +22,7 @@ from aiohttp.typedefs import Handler
 
 from dashboards.config import ConsoleConfig
 from dashboards.console import (
+    ages,
     customers,
     graphs,
     incident,
@@ -100,7 +101,7 @@ class Renderer:
         )
         templates.globals |= {"say": wording, "graphs": graphs, "incidents": incident, "overview": overview}
         templates.globals |= {"details": service_detail, "matrices": matrix, "jobs": jobs, "locations": locations}
-        templates.globals |= {"sources": sources, "part_words": part_wording}
+        templates.globals |= {"sources": sources, "part_words": part_wording, "ages": ages}
         templates.globals |= {"customers": customers, "customer_words": customer_wording}
         templates.globals |= {"config": self._config, "version": VERSION, "panel": ""}
         templates.filters["segment"] = segment

@@ -253,10 +253,11 @@ class ServiceDetail(Service, frozen=True, kw_only=True):
     """A ``Service`` with its windows ``5m 1h 1d 30d`` and its parts. The store has ``zones`` instead of ``checks``.
 
     ``parts_omitted`` counts those beyond the request's ``limit``. ``blips`` has the newest 20 of the last 30 days.
-    ``sources`` is empty for a service without real traffic.
+    ``sources`` is empty for a service without real traffic. ``counted_at`` is as in ``Services``.
     """
 
     at: float = 0.0
+    counted_at: float | None = None
     windows: dict[str, WindowCounts] = {}
     matrix: list[Cell] = []
     parts: list[ServiceComponent] = []
@@ -270,9 +271,14 @@ class ServiceDetail(Service, frozen=True, kw_only=True):
 
 
 class Services(msgspec.Struct, frozen=True, kw_only=True):
-    """The response of ``GET /v1/services``. ``counts`` covers all services, ``total`` those that match the query."""
+    """The response of ``GET /v1/services``. ``counts`` covers all services, ``total`` those that match the query.
+
+    States and outages are as of ``at``, and the scattered failed requests in the uptime as of ``counted_at``. That is
+    null without real traffic, and until the counts have been read.
+    """
 
     at: float
+    counted_at: float | None = None
     region: str = ""
     time_zone: str = "UTC"
     teams: dict[str, str] = {}

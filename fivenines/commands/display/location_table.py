@@ -2,14 +2,14 @@
 
 from collections.abc import Iterator
 
-from dashboards.console import locations, wording
+from dashboards.console import ages, locations, wording
 from fivenines.commands.display.views import format_percent
 from fivenines_core.wire.by_location import ByLocation, LocationFigures
 
 NAME_WIDTH_MAX = 24
 
 
-def location_lines(figures: ByLocation | None, limit: int | None = None) -> Iterator[tuple[str, str]]:
+def location_lines(figures: ByLocation | None, now: float, limit: int | None = None) -> Iterator[tuple[str, str]]:
     """Yield the text and style of a heading and of each location, worst first; nothing if there is only one.
 
     At most ``limit`` lines follow the heading.
@@ -26,6 +26,8 @@ def location_lines(figures: ByLocation | None, limit: int | None = None) -> Iter
         yield f"  {len(rows) - len(shown):,} more locations: fivenines status --detail", "dim"
     if figures.service and figures.others:
         yield f"  Not probed from {locations.few(figures.others)}.", "dim"
+    if age := ages.of_locations(figures, now):
+        yield f"  {age}", "yellow"
     if figures.ledgers_missing:
         yield f"  Without the counts of {', '.join(figures.ledgers_missing)}.", "yellow"
 

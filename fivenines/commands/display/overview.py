@@ -10,7 +10,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from rich.console import Group, RenderableType
 from rich.text import Text
 
-from dashboards.console import jobs, locations, sources, wording
+from dashboards.console import ages, jobs, locations, sources, wording
 from dashboards.console.overview import page_countdown, page_rule, period
 from fivenines.commands.display.location_table import location_lines
 from fivenines.commands.display.service_table import STATES, service_lines
@@ -55,9 +55,10 @@ def render_overview(
     head = [_summary_line(overview, monitoring_ok=not warnings), *warnings[:MAX_WARNINGS]]
     head += _incident_lines(overview.incidents, overview.incidents_open, overview.at)
     head += _pending_lines(overview.services, overview.at)[:MAX_PENDING]
+    head += _age_lines(overview)
     head += [_line("")] if alone else []
     # Three rows go to the table's heading, its caption and the footer.
-    room, by_location = ROWS - len(head) - 3, render_locations(figures, MAX_LOCATIONS)
+    room, by_location = ROWS - len(head) - 3, render_locations(figures, overview.at, MAX_LOCATIONS)
     if room - len(by_location) < min(MIN_SERVICES, overview.total):
         by_location = []
     rows = overview.services[: room - len(by_location)]
@@ -66,9 +67,9 @@ def render_overview(
     return Group(*head, *_table(rows, overview, width), *by_location, *foot)
 
 
-def render_locations(figures: ByLocation | None, limit: int | None = None) -> list[Text]:
+def render_locations(figures: ByLocation | None, now: float, limit: int | None = None) -> list[Text]:
     """Render availability and latency by location below an empty line; nothing if there is only one location."""
-    lines = [_line(text, style) for text, style in location_lines(figures, limit)]
+    lines = [_line(text, style) for text, style in location_lines(figures, now, limit)]
     return [_line(""), *lines] if lines else []
 
 
@@ -85,13 +86,14 @@ def render_service_detail(
     tables = [] if row.job_only else [*(render_matrix(row.matrix) if row.matrix else ()), breakdown_table(row)]
     return Group(
         *_table([row], row, width),
+        *_age_lines(row),
         *_uptime_lines(row),
         *_source_lines(row),
         *about_parts,
         *_pending_lines([row], row.at),
         *incidents,
         *_detail_lines(row, row.time_zone),
-        *render_locations(figures),
+        *render_locations(figures, row.at),
         _line(""),
         *tables,
     )
@@ -140,6 +142,11 @@ def _detail_lines(service: ServiceDetail, time_zone: str) -> Iterator[Text]:
 def _table(rows: list[Service], response: Services | ServiceDetail, width: int) -> list[Text]:
     lines = service_lines(rows, response.at, width, response.time_zone)
     return [_line(_plain(text), style) for text, style in lines]
+
+
+def _age_lines(response: Services | ServiceDetail) -> Iterator[Text]:
+    if age := ages.of_uptime(response):
+        yield _line(age, "yellow")
 
 
 def _uptime_lines(row: Service) -> Iterator[Text]:

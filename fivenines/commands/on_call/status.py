@@ -120,7 +120,7 @@ def render_screen(
             screen = render_overview(overview, width, fleet=_fleet(client), figures=_by_location(client))
             return screen, bool(overview.incidents_open)
     engine_status, incidents = client.status_and_incidents()
-    screen = Group(render_status(engine_status, incidents), *render_locations(_by_location(client)))
+    screen = Group(render_status(engine_status, incidents), *render_locations(_by_location(client), engine_status.at))
     return screen, any(incident.state == "open" for incident in incidents)
 
 
