@@ -23,6 +23,7 @@ from cfa.api.location_metrics import location_metrics
 from cfa.api.metrics import MAX_SCOPES_PER_KIND, CfaMetrics, matrix_metrics, render_in_chunks
 from cfa.api.notices import NoticeApi
 from cfa.api.operators import OperatorApi
+from cfa.api.overload_watch import OverloadWatch
 from cfa.api.parameters import parse_timestamp
 from cfa.api.part_routes import PartsApi
 from cfa.api.pings import PingApi
@@ -84,6 +85,7 @@ class Api:
         self._registry = registry
         self._delivery = delivery
         self._failed_tasks = failed_tasks
+        self._overload = OverloadWatch()
         self._status: tuple[float, Status] | None = None
         self._in_flight: Counter[str] = Counter()
         self.refused: Counter[str] = Counter()
@@ -99,6 +101,7 @@ class Api:
     def application(self) -> web.Application:
         """Build the aiohttp application."""
         app = web.Application(client_max_size=MAX_REQUEST_BYTES, middlewares=[self._guard, self._limit])
+        app.cleanup_ctx.append(self._overload.while_serving)
         app.router.add_get("/v1/status", self.status)
         app.router.add_get("/v1/availability", self.availability)
         app.router.add_get("/v1/incidents", self.incidents)
@@ -199,6 +202,7 @@ class Api:
             feeds=[replace(feed, url=without_secrets(feed.url)) for feed in self._engine.feeds],
             delivery=self._delivery(),
             tasks=self._failed_tasks(),
+            is_overloaded=self._overload.is_overloaded,
         )
 
     async def locations(self, _: web.Request) -> web.Response:

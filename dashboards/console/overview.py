@@ -3,7 +3,7 @@
 from collections.abc import Sequence
 from dataclasses import dataclass
 
-from dashboards.console import incident, jobs, wording
+from dashboards.console import incident, jobs, overload, wording
 from fivenines_core.model.formatting import budget_left, downtime_left
 from fivenines_core.wire.api_incidents import Incident
 from fivenines_core.wire.api_monitoring import Monitoring
@@ -232,6 +232,8 @@ def problems(monitoring: Monitoring) -> list[str]:
         )
     if monitoring.feed_error and all(feed.ok for feed in monitoring.feeds):
         messages.insert(0, monitoring.feed_error)
+    if monitoring.is_overloaded:
+        messages.append(overload.TITLE)
     if monitoring.services_not_followed:
         messages.append(
             f"The alarm engine has no room for {wording.plural(monitoring.services_not_followed, 'service')}"

@@ -13,6 +13,7 @@ from collections.abc import Awaitable, Callable, Mapping
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from functools import cached_property, partial
+from math import inf
 from pathlib import Path
 from typing import TYPE_CHECKING
 from urllib.parse import quote
@@ -29,6 +30,7 @@ from dashboards.console import (
     jobs,
     locations,
     matrix,
+    overload,
     overview,
     part_wording,
     service_detail,
@@ -48,6 +50,8 @@ if TYPE_CHECKING:
 
 CACHE_SECONDS = 0.25
 FRAME_CACHE_SECONDS = 10.0
+OVERLOAD_KEPT_SECONDS = 60.0
+"""An overloaded alarm engine often responds too late, so the notice outlasts its last response by this long."""
 TEMPLATES_WITH_PANEL = ("services.html", "incident.html")
 PATH_PREFIX = re.compile(r"(/[\w~-][\w.~-]*)+/?", re.ASCII)
 """A usable ``X-Forwarded-Prefix``: a plain path, which cannot name another host."""
@@ -85,6 +89,7 @@ class Renderer:
     def __init__(self, config: ConsoleConfig, engine: AlarmEngineClient, extension: Extension) -> None:
         self._config, self._engine, self._extension = config, engine, extension
         self._time_zone, self._is_distributed, self._frame_expires_at = "UTC", False, 0.0
+        self._overloaded_until = -inf
         self._page_cache: dict[tuple[str, str], asyncio.Task[_Rendered]] = {}
 
     @cached_property
@@ -101,7 +106,7 @@ class Renderer:
         )
         templates.globals |= {"say": wording, "graphs": graphs, "incidents": incident, "overview": overview}
         templates.globals |= {"details": service_detail, "matrices": matrix, "jobs": jobs, "locations": locations}
-        templates.globals |= {"sources": sources, "part_words": part_wording, "ages": ages}
+        templates.globals |= {"sources": sources, "part_words": part_wording, "ages": ages, "overload": overload}
         templates.globals |= {"customers": customers, "customer_words": customer_wording}
         templates.globals |= {"config": self._config, "version": VERSION, "panel": ""}
         templates.filters["segment"] = segment
@@ -110,6 +115,7 @@ class Renderer:
     def render_text(self, view: View, request: web.Request) -> str:
         """Render a view to text."""
         common = {"url": request.rel_url, "root": root_of(request), "zone": self._time_zone, "now": time.time()}
+        common["is_overloaded"] = time.monotonic() < self._overloaded_until
         return self._templates.get_template(view.template).render(
             {**common, "is_distributed": self._is_distributed, **view.values}
         )
@@ -146,10 +152,15 @@ class Renderer:
         return _Rendered(view.status, self.render_text(view, request).encode())
 
     async def _refresh_frame(self) -> None:
-        """Follow the alarm engine's ``time_zone`` and locations, and keep what is known while it is unavailable."""
+        """Follow the alarm engine's ``time_zone``, load and locations, and keep what is known while it is unavailable."""
         if time.monotonic() >= self._frame_expires_at:
             with suppress(Unavailable):
-                self._time_zone = (await self._engine.read("/v1/services?limit=0", Services)).time_zone
+                services = await self._engine.read("/v1/services?limit=0", Services)
+                self._time_zone = services.time_zone
+                if services.monitoring.is_overloaded:
+                    self._overloaded_until = time.monotonic() + OVERLOAD_KEPT_SECONDS
+                else:
+                    self._overloaded_until = -inf
                 if fleet := await self._engine.read_optional("/v1/locations", Fleet):
                     self._is_distributed = locations.is_distributed(fleet)
                 self._frame_expires_at = time.monotonic() + FRAME_CACHE_SECONDS

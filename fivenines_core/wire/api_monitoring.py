@@ -177,7 +177,10 @@ class FailedTask(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Health(msgspec.Struct, frozen=True, kw_only=True):
-    """The state of the alarm engine and its sources. ``mutes`` are those in force."""
+    """The state of the alarm engine and its sources. ``mutes`` are those in force.
+
+    ``is_overloaded`` is true while the alarm engine's machine cannot keep up.
+    """
 
     state: str = ""
     ready: bool = False
@@ -189,6 +192,7 @@ class Health(msgspec.Struct, frozen=True, kw_only=True):
     feeds: list[FeedState] = []
     delivery: Delivery = Delivery()
     tasks: list[FailedTask] = []
+    is_overloaded: bool = False
 
 
 class Monitoring(Health, frozen=True, kw_only=True):

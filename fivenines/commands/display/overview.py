@@ -19,6 +19,7 @@ from fivenines.commands.display.views import (
     escape_for_terminal,
     format_percent,
     incident_title,
+    overload_lines,
     render_matrix,
 )
 from fivenines_core.model.formatting import duration, local_time, objective_percent
@@ -52,7 +53,8 @@ def render_overview(
     ``alone`` is False when other regions share the screen.
     """
     warnings = [_line(text, "yellow") for text in (*_fleet_warnings(fleet), *_monitoring_warnings(overview.monitoring))]
-    head = [_summary_line(overview, monitoring_ok=not warnings), *warnings[:MAX_WARNINGS]]
+    warnings = [*warnings[:MAX_WARNINGS], *overload_lines(overview.monitoring)]
+    head = [_summary_line(overview, monitoring_ok=not warnings), *warnings]
     head += _incident_lines(overview.incidents, overview.incidents_open, overview.at)
     head += _pending_lines(overview.services, overview.at)[:MAX_PENDING]
     head += _age_lines(overview)

@@ -16,7 +16,7 @@ from rich.console import Group, RenderableType
 from rich.table import Column, Table
 from rich.text import Text
 
-from dashboards.console import wording
+from dashboards.console import overload, wording
 from dashboards.console.banner import choose_banner
 from dashboards.console.incident import notification_summary, was_muted
 from dashboards.console.scopes import late_detection_note
@@ -27,7 +27,7 @@ from fivenines_core.model.part_scopes import typed_scope
 from fivenines_core.model.public_updates import numbered_updates
 from fivenines_core.model.subject import is_check
 from fivenines_core.wire.api_incidents import Incident
-from fivenines_core.wire.api_monitoring import Mute
+from fivenines_core.wire.api_monitoring import Health, Mute
 from fivenines_core.wire.api_services import ServiceDetail, ServiceIncident
 from fivenines_core.wire.api_status import Cell, Status, Window
 from fivenines_core.wire.exclusion import IncidentExclusion
@@ -72,6 +72,7 @@ def render_status(status: Status, incidents: list[Incident]) -> RenderableType:
     """
     sections: list[RenderableType] = [
         render_banner(status, incidents),
+        *overload_lines(status),
         *render_matrix(status.matrix),
         availability_table(status),
     ]
@@ -97,6 +98,13 @@ def describe_slow_detection(status: Status) -> str:
     return "; ".join(
         f"{next(iter(row.scope.values()))} {row.side}s, {delay}" for row in rows if (delay := late_detection_note(row))
     )
+
+
+def overload_lines(health: Health) -> list[Text]:
+    """Render the notice that the machine cannot keep up; nothing if it can."""
+    if not health.is_overloaded:
+        return []
+    return [Text(line, "yellow") for line in (f"{overload.TITLE}.", overload.MEANING, overload.REMEDY)]
 
 
 def render_banner(status: Status, incidents: list[Incident]) -> Text:
