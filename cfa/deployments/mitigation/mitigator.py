@@ -37,6 +37,14 @@ from fivenines_core.io.durable_files import replacing
 
 logger = logging.getLogger("cfa.mitigation")
 
+_REASON_TEXTS = {
+    MitigationReason.BLIND: "too few canaries report",
+    MitigationReason.LONE_WITNESS: "fewer than two canary hosts see the failure",
+    MitigationReason.MANY_ZONES: "more than one zone fails",
+    MitigationReason.REDUNDANCY: "too many zones are out of traffic already",
+    MitigationReason.VELOCITY: "the limit of actions in an hour is reached",
+}
+
 POLL_SECONDS = 0.5
 CHECK_SECONDS = 5.0
 """Interval between health checks of a component that was taken out of service."""
