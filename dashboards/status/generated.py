@@ -8,12 +8,14 @@ import msgspec
 
 from dashboards.status.budget import now
 from dashboards.status.site import Site
-from dashboards.status.source import CURRENT_SECONDS, REFRESH_SECONDS, TIMEOUT_SECONDS, Fetch
+from dashboards.status.source import CURRENT_SECONDS, REFRESH_SECONDS, Fetch
 from fivenines_core.io.responses import RequestRejected
 from fivenines_core.model.status_page import ServiceGroup, StatusPage
 from fivenines_core.wire.api_status_pages import PageLink, PageList
 
 logger = logging.getLogger("dashboards")
+
+TIMEOUT_SECONDS = 4.0
 
 
 class GeneratedSites:
