@@ -475,7 +475,7 @@ console:
   read_token_file: null
   # Whether reading needs a sign-in too, at the console and the alarm engine.
   private: false
-  # Single sign-on through a proxy: user_header, groups_header, trusted_proxies, operators, token_file (docs/guide/teams.md).
+  # Single sign-on through a proxy: user_header, groups_header, trusted_proxies, operators, token_file (docs/reference/sso.md).
   login: null
   # Region → console URL, for the links in the header, and this console's region; `fivenines up` fills these in.
   regions: {}

@@ -43,6 +43,7 @@ _KEYS_OF_OTHER_TOOLS = {
     "timeout": ("within", "deadline_seconds"),
     "interval": ("every", "cadence_seconds"),
     "status": ("expect_status",),
+    "slo": ("objective",),
 }
 """Keys that other monitoring tools use, mapped to our equivalents."""
 _URL_KEYS = ("url", "get", "head", "options", "post", "put", "patch", "delete")

@@ -190,6 +190,7 @@ notify:
         ("services:\n  carts:\n    dynamodb: db.example\n", "my.yaml:3: services.carts.dynamodb: write the endpoint's address, such as https://"),
         ("services:\n  shop:\n    objective: 100 %\n    checks: https://a.example/\n", "my.yaml:3: services.shop.objective: 100 % is not an objective; write a share below 100 %"),
         ("services:\n  shop:\n    - get: https://a.example/\n      evry: 5s\n", "my.yaml:4: services.shop.0.evry: no such key; did you mean 'every'?"),
+        ("services:\n  shop:\n    url: https://a.example/\n    slo: 99.9 %\n", "my.yaml:4: services.shop.slo: no such key; did you mean 'objective'?"),
         ("services:\n  shop:\n    - https://a.example/\n    - {get: 'https://a.example/', every: often}\n", "my.yaml:4: services.shop.1.every: write a number, or a duration"),
         ("services:\n  shop:\n    - {json: {a: 1}}\n", "my.yaml:3: services.shop.0: a check names one URL"),
         ("services:\n  shop:\n    - {url: 'tcp://a.example:1', json: {a: 1}}\n", "my.yaml:3: services.shop.0: json is the body of an HTTP request"),
