@@ -38,7 +38,7 @@ class StandingRule(msgspec.Struct, omit_defaults=True):
         if report.description is None:
             return self._end(report, now)
         if self.alert:
-            self.alert.traffic_failed_at = now
+            self.alert.traffic_failed_at = max(self.alert.traffic_failed_at, report.failed_after)
         newly_dead = [part for part in report.dead_parts if part.name not in self.dead_parts]
         # If a page has ended by moving here, its last message points to this ticket, so the ticket is updated at once.
         has_gained_page = self.moved_count is not None and report.moved_count > self.moved_count

@@ -66,6 +66,11 @@ class CountHistory(msgspec.Struct):
         """The end of the latest count."""
         return self.counts[-1].until if self.counts else NEVER
 
+    @property
+    def failed_after(self) -> float:
+        """The start of the latest count that has a failed request."""
+        return max((count.since for count in self.counts if count.failed.total), default=NEVER)
+
     def column_of(self, part: str) -> int:
         """Return a part's column, which is added if it is new."""
         if part not in self.columns and len(self.columns) >= MAX_PARTS:

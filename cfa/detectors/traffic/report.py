@@ -11,7 +11,7 @@ import msgspec
 
 from fivenines_core.model.spans import Span, Stretch
 from fivenines_core.wire.incident import Severity
-from fivenines_core.wire.marks import Timestamp
+from fivenines_core.wire.marks import NEVER, Timestamp
 from fivenines_core.wire.traffic import FailedShare, FailingTraffic, TrafficSource
 
 WHOLE = ""
@@ -133,6 +133,8 @@ class StandingReport(NamedTuple):
     """How many of them were pages that nobody has fixed."""
     has_successes: bool = True
     """False if the errors are gone only because there are no requests."""
+    failed_after: float = NEVER
+    """A time after which a request has certainly failed. The errors of a day are still reported when none are added."""
 
 
 class KnownOfService(NamedTuple):

@@ -171,7 +171,8 @@ def _report(listed: list[_Errors], sources: Mapping[TrafficSource, SourceTraffic
         is_standing=True,
     )
     dead = tuple(share for share in shares if parts[share.name].is_dead)
-    return StandingReport(description=description, parts=tuple(parts), dead_parts=dead)
+    failed_after = max(sources[name].subjects.history.failed_after for name in overall)
+    return StandingReport(description=description, parts=tuple(parts), dead_parts=dead, failed_after=failed_after)
 
 
 def _stands_out(errors: _Errors, overall: Sums) -> bool:

@@ -21,6 +21,19 @@ def test_the_usual_errors_are_one_ticket_that_is_updated_daily_and_ends_with_the
     assert story.sent[-1].incident.closed_reason == "recovered"
 
 
+def test_after_a_restore_the_ticket_is_repeated_only_once_a_request_has_failed():
+    story = BusyService(sample_seconds=60)
+    story.serve(600)
+    usual_share = story.background
+    story.background = 0
+    story.evaluator.triage.record_restore(story.evaluator.feed_at)
+    story.serve(300)
+    assert story.kinds() == ["ticket"]
+    story.background = usual_share
+    story.serve(300)
+    assert "restored from a backup, and this still fails" in story.text(story.sent[-1])
+
+
 def test_a_rare_route_that_dies_is_named_within_the_hour_and_shown_as_down():
     story = BusyService(PER_SECOND | {"export": 1 / 300}, sample_seconds=60)
     story.serve(2 * HOUR)
