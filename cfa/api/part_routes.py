@@ -4,11 +4,15 @@ A service that has parts is *divided*. Its *ranking* has a line of figures for e
 background. Its *book* gives the uptime and the outages of any one part.
 """
 
+from collections.abc import Iterator
+
 import msgspec
 from aiohttp import web
+from prometheus_client.core import Metric
 
 from cfa.api.parameters import parse_page
 from cfa.engine.engine import Engine
+from cfa.parts.exporting import PartExporter
 from cfa.parts.live import LiveParts, Ranking
 from cfa.parts.summary import count_verdicts, overflow_warning, summary_of
 from cfa.services.live import LiveUptime
@@ -31,6 +35,7 @@ class PartsApi:
         self._engine = engine
         self._uptime = uptime
         self._live: dict[str, LiveParts] = {}
+        self._exporter = PartExporter()
 
     def add_routes(self, app: web.Application) -> None:
         """Add the routes. A part is named in the query, because no path can hold a name such as ``..``."""
@@ -39,6 +44,7 @@ class PartsApi:
         app.on_cleanup.append(self._close)
 
     async def _close(self, _: web.Application) -> None:
+        await self._exporter.close()
         for live in self._live.values():
             await live.close()
 
@@ -49,9 +55,17 @@ class PartsApi:
             raise web.HTTPNotFound(text=f"no service {service} is configured")
         if service not in divided_services(inventory):
             raise web.HTTPNotFound(text=f"{service} has no parts; set part under its counters or its clients")
+        return common_label(inventory.services[service].part_labels.values()), self._live_parts(service)
+
+    def _live_parts(self, service: str) -> LiveParts:
         if service not in self._live:
             self._live[service] = LiveParts(self._uptime, service)
-        return common_label(inventory.services[service].part_labels.values()), self._live[service]
+        return self._live[service]
+
+    def metrics(self) -> Iterator[Metric]:
+        """Return the metrics of each divided service's worst parts."""
+        services = divided_services(self._engine.config.inventory)
+        return self._exporter.metrics({service: self._live_parts(service) for service in services})
 
     def is_part(self, name: str) -> bool:
         """Return whether a name such as ``api/acme`` is that of a part of a divided service."""

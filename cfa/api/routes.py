@@ -289,6 +289,7 @@ class Api:
         body += await render_in_chunks(
             matrix_metrics(status.matrix),
             service_metrics(await self.services.board(), blips),
+            self.parts.metrics(),
             location_metrics(self._engine.evaluator.locations(self._engine.now()), figures),
         )
         return web.Response(body=body, headers={"Content-Type": CONTENT_TYPE_LATEST})

@@ -63,6 +63,16 @@ class LiveParts:
         await self._refresh.wait_briefly()
         return self._ranking
 
+    @property
+    def latest(self) -> Ranking | None:
+        """The latest result, if there is one. Reading it starts no computation."""
+        return self._ranking
+
+    async def renew(self) -> None:
+        """Start a computation if one is due, and wait for its end."""
+        await self.ranking()
+        await self._refresh.wait()
+
     def book(self, counts: PartCounts) -> PartBook:
         """Return the parts with these counts, and with the outages and the planned work of this moment."""
         book = self._uptime.book()

@@ -32,7 +32,7 @@ _FIELDS = {
     "budget_gone_at": ("cfa_service_budget_gone_timestamp_seconds", "Projected end of the earned budget, Unix time"),
 }
 """The fields of a service that are exported as they are, each with its metric's name and help text."""
-_VERDICTS = {"met": 0, None: 1, "not_enough_watched": 1, "missed": 2}
+VERDICTS = {"met": 0, None: 1, "not_enough_watched": 1, "missed": 2}
 """The metric's value for each verdict on whether the uptime meets the objective. None means no verdict."""
 _JOB_FIELDS = {
     "last_ping_at": ("cfa_job_last_ping_timestamp_seconds", "Unix time of the job's latest ping of any kind"),
@@ -74,7 +74,7 @@ def _uptime_metrics(board: ServiceBoard, rows: Mapping[int, Service]) -> Iterato
     ratios = {(row.name, "30d"): row.uptime for row in rows.values()}
     ratios |= {(row.name, "1d"): board.uptime(number, 86_400).uptime for number, row in rows.items()}
     yield gauge("cfa_service_uptime_ratio", "1 - downtime / watched time in the window", ratios, "service", "window")
-    verdicts = {row.name: _VERDICTS[row.uptime_verdict] for row in rows.values()}
+    verdicts = {row.name: VERDICTS[row.uptime_verdict] for row in rows.values()}
     yield gauge("cfa_service_uptime_verdict", "Over 30 days: 0 met, 1 undecided, 2 missed", verdicts, "service")
     estimated = {row.name: 1 for row in rows.values() if row.uptime_estimated}
     yield gauge("cfa_service_uptime_estimated", "Present if a part of the 30 days is estimated", estimated, "service")

@@ -86,6 +86,7 @@ BUDGET = Scale("percentunit", 0, {-1: "red", 0.1: "orange", 0.5: "blue"}, {-1: "
 BURN = Scale("suffix:×", 1, {0: "text", 1: "orange", 14.4: "red"})
 FAULTS = Scale("none", 0, {0: "blue", 1: "red"})
 WARNINGS = Scale("none", 0, {0: "blue", 1: "orange"})
+VERDICT = Scale(colors={0: "blue", 1: GRAY, 2: "red"}, words={0: "met", 1: "undecided", 2: "missed"})
 UP = Scale(colors={0: "red", 1: "blue"}, words={0: "down", 1: "up"})
 STATE = Scale(
     colors={q.OK: "green", q.MAINTENANCE: "blue", q.UNKNOWN: GRAY, q.DEGRADED: "orange", q.FAILING: "red"},

@@ -5,7 +5,7 @@ from grafana_foundation_sdk.models.common import GraphDrawStyle, VisibilityMode
 from dashboards.boards import panels as p
 from dashboards.boards import queries as q
 from dashboards.boards.board import board
-from dashboards.boards.services import recent_successes, service_stats
+from dashboards.boards.services import recent_successes, service_stats, worst_parts
 from fivenines_core.model.formatting import WHAT_IT_SEES
 
 _STATS = service_stats(q.SERVICE)
@@ -63,6 +63,8 @@ BOARD = board(
             p.AVAILABILITY, {source: _uptime_by(source, "5m") for source in WHAT_IT_SEES},
         ).no_value("Only for a service with real traffic"),
     ],
+    "Tenants and routes",
+    worst_parts(q.SERVICE),
     "Where it fails",
     [
         p.graph(

@@ -55,6 +55,31 @@ def recent_successes(*matchers: str) -> str:
     return q.if_observed(f"min by (service) ({ratio})", on="service")
 
 
+def worst_parts(*matchers: str) -> list[p.Panel]:
+    """Return a row with the worst tenants or routes, how many have missed their objective, and the figures' age."""
+
+    def worst(metric: str, end: str) -> str:
+        return f"{end} by (service, part) ({q.engine(metric, *matchers)})"
+
+    columns = {
+        "Uptime": (p.AVAILABILITY, worst("cfa_worst_part_uptime_ratio", "min")),
+        "Downtime": (p.DOWNTIME, f"round({worst('cfa_worst_part_downtime_seconds', 'max')})"),
+        "Verdict": (p.VERDICT, worst("cfa_worst_part_uptime_verdict", "max")),
+    }
+    missed = f"max by (service) ({q.engine('cfa_service_parts_missed', *matchers)})"
+    computed_at = f"1000 * min by (service) ({q.engine('cfa_service_parts_timestamp_seconds', *matchers)})"
+    return [
+        p.value_table(
+            "Worst tenants and routes", "A service's ten with the most downtime in 30 days, if it sets `part`. The console lists all.",
+            ("service", "part"), columns, ("-Downtime", "Uptime", "Part"),
+        ),
+        p.value_table(
+            "Tenants and routes that missed", "How many have missed their objective over 30 days, and when both tables were computed.",
+            ("service",), {"Missed": (p.FAULTS, missed), "As of": (p.MOMENT, computed_at)}, ("-Missed", "Service"),
+        ),
+    ]  # fmt: skip
+
+
 def _state_count_panel(state: int, description: str) -> p.Panel:
     scale = p.Scale(colors={1: "orange" if state == q.UNKNOWN else p.STATE.colors[state]})
     return p.single_stat(p.STATE.words[state], description, scale, f"sum({q.service_state()} == bool {state})")
@@ -88,4 +113,5 @@ BOARD = board(
         ).no_value("No data. Does Prometheus have the collector's token?"),
     ],
     [p.timeline("State over time", "The same ten services.", p.STATE, f"{q.service_state()} and on (service) {_WORST}", "{{service}}").height(6)],
+    worst_parts(),
 )  # fmt: skip

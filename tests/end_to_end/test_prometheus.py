@@ -37,7 +37,8 @@ MAY_BE_ABSENT = {
 }
 """Metrics that need not have a sample in this run. Their queries have a fallback, which would hide a misspelt name of any other."""
 ACROSS_REGIONS = "canary-fleet: Freshness across regions"
-OF_REAL_TRAFFIC = {f"service: {title}" for title in ("Checks", "Servers", "Clients", "Uptime by source")}
+OF_PARTS = ("Worst tenants and routes", "Tenants and routes that missed")
+OF_REAL_TRAFFIC = {f"service: {title}" for title in ("Checks", "Servers", "Clients", "Uptime by source", *OF_PARTS)}
 OF_LOCATIONS = {
     f"canary-fleet: Locations{rest}"
     for rest in (" reporting", " with a problem", " silent", ", worst first", " over time")
@@ -91,7 +92,8 @@ async def test_the_generated_files_fill_every_panel_that_applies_to_three_servic
             shop.status = 500
             await until(url, lambda now: now.values("up"), [1, 1, 1])
             of_stores = {ACROSS_REGIONS, "service: Burn rate"}
-            await until(url, empty_panels, of_stores | OF_REAL_TRAFFIC, "shop")
+            of_parts = {f"services: {title}" for title in OF_PARTS}
+            await until(url, empty_panels, of_stores | of_parts | OF_REAL_TRAFFIC, "shop")
 
 
 @pytest.mark.proof(part="stack")

@@ -34,6 +34,13 @@ def samples() -> dict[str, dict[int, float]]:
                 gauges[f"cfa_service_downtime_seconds{{{labels}}}"] = (1 - availability) * 30 * 86_400
         for source, uptime in (("checks", 1), ("clients", 0.9993)):
             gauges[f'cfa_service_source_uptime_ratio{{{engine},service="a.b",source="{source}",window="30d"}}'] = uptime
+        for name, part, uptime in (("a.b", "acme", 0.9999996), ("a-b", "birch", 0.9)):
+            labels = f'{engine},service="{name}"'
+            gauges[f'cfa_worst_part_uptime_ratio{{{labels},part="{part}"}}'] = uptime if active else 0
+            gauges[f'cfa_worst_part_downtime_seconds{{{labels},part="{part}"}}'] = (1 - uptime) * 30 * 86_400
+            gauges[f'cfa_worst_part_uptime_verdict{{{labels},part="{part}"}}'] = 0 if part == "acme" else 2
+            gauges[f"cfa_service_parts_missed{{{labels}}}"] = 0 if part == "acme" else 25
+            gauges[f"cfa_service_parts_timestamp_seconds{{{labels}}}"] = NOW - 300
         for location, state in (("az1", 0), ("az2", 3)):
             gauges[f'cfa_location_state{{{engine},location="{location}"}}'] = state if active else 1
         for zone, result, count in (("az1", "good", 4), ("az2", "good", 3), ("az2", "bad", 1), ("az3", "good", 0)):
@@ -167,3 +174,16 @@ def test_only_a_change_of_version_is_a_deployment(url: str) -> None:
 def test_freshness_is_the_oldest_that_any_zone_sees(url: str) -> None:
     """One line for each source region and table."""
     assert Reader(url, NOW).shown("canary-fleet", "Freshness across regions") == [72]
+
+
+def test_the_worst_tenants_come_from_the_active_engine_while_it_runs(url: str) -> None:
+    def columns(reader: Reader, board: str, title: str) -> list[list[float]]:
+        return [sorted(reader.values(target["expr"])) for target in panel(board, title)["targets"]]
+
+    worst = "Worst tenants and routes"
+    assert columns(Reader(url, NOW, "a.b"), "service", worst) == [[0.999999], [1], [0]]
+    assert columns(Reader(url, NOW), "services", worst) == [[0.9, 0.999999], [1, 259_200], [0, 2]]
+    assert columns(Reader(url, NOW + 120), "services", worst) == [[], [], []]
+    missed = "Tenants and routes that missed"
+    assert columns(Reader(url, NOW, "a-b"), "service", missed) == [[25], [1000 * (NOW - 300)]]
+    assert columns(Reader(url, NOW, "a"), "service", missed) == [[], []]
