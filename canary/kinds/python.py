@@ -1,5 +1,6 @@
 """The ``python`` check: an async function from a file or an installed package (shell)."""
 
+import os
 import re
 from functools import cached_property
 from pathlib import Path
@@ -13,6 +14,7 @@ from canary.client.trace import AttemptFailed
 from canary.kinds.kind import MAX_NAME_CHARS, SimpleKind
 from canary.probes.python import ProbeContext
 from canary.web.sent_secrets import named_secrets
+from fivenines_core.io.yaml_values import expand_home
 from fivenines_core.model.masking import without_secrets
 from fivenines_core.model.settings import File, Holds
 from fivenines_core.wire.observation import Phase
@@ -45,6 +47,12 @@ class PythonCheck(SimpleKind):
     def target(self) -> str:
         """The function's name."""
         return self.probe
+
+    @property
+    def file(self) -> Path | None:
+        """The full path of the file in ``FILE.py:FUNCTION``, which need not exist. None for an entry point."""
+        name = self.probe.rpartition(":")[0]
+        return Path(os.path.realpath(expand_home(name))) if name.endswith(".py") else None
 
     @classmethod
     def expand(cls, written: dict[str, Any]) -> dict[str, Any]:

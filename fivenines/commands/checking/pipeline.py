@@ -23,6 +23,7 @@ from fivenines.commands.shared.progress import spinner
 from fivenines.config import Config
 from fivenines.config.check_locations import check_locations, endpoint_locations
 from fivenines.config.origin import NO_COMPONENT, Purpose
+from fivenines.embedded.reserved_names import hidden_modules
 from fivenines_core.model.plain_text import shorten
 from fivenines_core.model.similar_names import similar_names
 
@@ -47,7 +48,7 @@ def run_tests(
     _write_junit(junit, [_UNFINISHED])  # an earlier run's report must not pass for this one's
     wait_seconds = 0.0 if wait is None else wait.seconds()
     loaded, chosen, skipped = _load(config, services or ())
-    print_warnings(loaded.origin.file_warnings)
+    print_warnings([*loaded.origin.file_warnings, *hidden_modules(chosen.checks)])
     results = asyncio.run(run_until_passing(loaded, chosen, wait_seconds))
     cases = [*_cases(results, chosen), *skipped]
     count = Counter(case.label for case in cases)

@@ -23,6 +23,7 @@ from fivenines.config.reach import unreachable_destinations
 from fivenines.config.unseen_acknowledgements import unseen_acknowledgements
 from fivenines.embedded.change_warnings import change_warnings
 from fivenines.embedded.config_files import SECTIONS, find_problems
+from fivenines.embedded.reserved_names import hidden_modules
 from fivenines.embedded.sign_in import missing_tokens
 from fivenines.embedded.unreadable_logs import unreadable_logs
 from fivenines.embedded.used_folder import demo_problem, reused_name_problems
@@ -84,6 +85,7 @@ def check(
     if loaded:
         warnings += unseen_acknowledgements(origin.tree, loaded.cfa)
         warnings += unreachable_destinations(origin.tree, loaded.cfa)
+        warnings += hidden_modules(loaded.canary.checks)
     if loaded and "collector" in sections and not asks:
         warnings += unreadable_logs(loaded)
     if loaded and (files_of or _is_wired_by_hand(loaded)):
