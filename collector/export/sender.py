@@ -30,7 +30,7 @@ from collector.ledger.running_totals import CELLS_MAX, ChangedKeys
 from collector.ledger.writer import LedgerWriter
 from collector.queries.ledger import LedgerReader
 from fivenines_core.io.client_tls import client_tls
-from fivenines_core.io.http_client import http_session, proxy_of, tcp_connector
+from fivenines_core.io.http_client import http_session, proxy_of, read_start, tcp_connector
 from fivenines_core.io.secret_file import read_secret, read_token
 from fivenines_core.model.masking import without_secrets
 from fivenines_core.wire.series import FeedEntry
@@ -90,7 +90,7 @@ class RemoteWriteClient:
                 allow_redirects=False,
                 proxy=proxy_of(self._config.url),
             ) as response:
-                error_body = b"" if response.status < 300 else await response.content.read(_ERROR_BODY_BYTES_MAX)
+                error_body = b"" if response.status < 300 else await read_start(response, _ERROR_BODY_BYTES_MAX)
                 moved = (
                     f"moved to {response.headers['Location']}: change url. " if "Location" in response.headers else ""
                 )

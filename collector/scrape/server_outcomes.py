@@ -20,7 +20,7 @@ from collector.ingest.metrics import Metrics
 from collector.ingest.server_outcome import RouterReport, classify_request, decode, select_traceable_failures
 from collector.ingest.submission import ScrapeSubmission, Submission
 from collector.ledger.writer import BusyError, LedgerWriter, StorageUnavailableError
-from fivenines_core.io.http_client import http_session
+from fivenines_core.io.http_client import http_session, read_start
 from fivenines_core.wire.codec import Batch
 from fivenines_core.wire.observation import Observation
 from fivenines_core.wire.series import RequestFate
@@ -119,7 +119,7 @@ async def _query_router(session: aiohttp.ClientSession, url: str, ids: set[str])
         async with session.get(query, allow_redirects=False) as response:
             if response.status != 200:
                 return None
-            return decode(await response.content.read(RESPONSE_BYTES_MAX))
+            return decode(await read_start(response, RESPONSE_BYTES_MAX))
     except (aiohttp.ClientError, TimeoutError, OSError) as error:
         logger.debug("cannot look up requests at %s: %r", url, error)
         return None

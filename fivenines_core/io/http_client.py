@@ -8,6 +8,7 @@ import os
 import socket
 import ssl
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from functools import cached_property
 from typing import Any
 from urllib.parse import urlsplit
@@ -81,3 +82,17 @@ def proxy_of(url: str) -> str | None:
     parts = urlsplit(url)
     host, port = parts.hostname or "", parts.port or (443 if parts.scheme == "https" else 80)
     return None if is_loopback(host) else environment_proxy(parts.scheme, host, port, os.environ)
+
+
+async def read_start(response: aiohttp.ClientResponse, bytes_max: int) -> bytes:
+    """Return the first ``bytes_max`` bytes of a body, or what has arrived when it ends or breaks off.
+
+    ``response.content.read(n)`` would return as soon as any bytes are there.
+    """
+    body = bytearray()
+    with suppress(aiohttp.ClientError, OSError):
+        async for chunk in response.content.iter_any():
+            body += chunk
+            if len(body) >= bytes_max:
+                break
+    return bytes(body[:bytes_max])

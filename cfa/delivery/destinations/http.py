@@ -17,7 +17,7 @@ from cfa.delivery.destinations.private_ca import private_ca_advice
 from cfa.delivery.destinations.refusal import describe, refusal
 from fivenines_core.io import secret_file
 from fivenines_core.io.client_tls import client_tls
-from fivenines_core.io.http_client import http_session, proxy_of, tcp_connector
+from fivenines_core.io.http_client import http_session, proxy_of, read_start, tcp_connector
 from fivenines_core.io.secret_file import bearer_header
 from fivenines_core.model.masking import without_secrets
 
@@ -87,13 +87,13 @@ class JsonPoster:
             async with self._session.post(
                 url, data=body, headers=all_headers, allow_redirects=False, proxy=proxy
             ) as response:
-                text = await _read_start(response)
                 if not 200 <= response.status < 300:
+                    text = (await read_start(response, MAX_RESPONSE_BYTES)).decode(errors="replace").strip()
                     wait = parse_retry_after(response.headers.get("Retry-After", ""), time.time())
                     secret_url = "" if isinstance(self._url, str) else url
                     text_without_secrets = describe(text, secret_url)
                     raise refusal(response.status, text_without_secrets, wait)  # a DeliveryFailed
-                return text
+                return await _read_first_chunk(response)
         except aiohttp.ConnectionTimeoutError as error:
             raise DeliveryFailed(f"no connection within {CONNECT_SECONDS:g} s") from error
         except TimeoutError as error:
@@ -132,8 +132,11 @@ class JsonPoster:
         await self._session.close()
 
 
-async def _read_start(response: aiohttp.ClientResponse) -> str:
-    """Return the start of the response body. Read errors are ignored: the status has already decided the outcome."""
+async def _read_first_chunk(response: aiohttp.ClientResponse) -> str:
+    """Return the first chunk of the body. Waiting for more would let a body that never ends delay the next page.
+
+    Read errors are ignored: the status has already decided the outcome.
+    """
     with suppress(aiohttp.ClientError, OSError):
         return (await response.content.read(MAX_RESPONSE_BYTES)).decode(errors="replace").strip()
     return ""

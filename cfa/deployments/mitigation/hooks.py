@@ -12,7 +12,7 @@ from typing import Any, Literal
 import aiohttp
 
 from cfa.config.mitigation import Hook
-from fivenines_core.io.http_client import http_session
+from fivenines_core.io.http_client import http_session, read_start
 from fivenines_core.io.secret_file import read_token
 
 Verb = Literal["do", "check", "undo"]
@@ -88,11 +88,11 @@ async def _post(hook: Hook, verb: Verb, payload: bytes) -> bool:
             http_session(connector=connector, timeout=aiohttp.ClientTimeout(total=None)) as session,
             session.post(hook.url, data=payload, headers=headers, allow_redirects=False) as response,
         ):
-            text = (await response.content.read(MAX_OUTPUT_BYTES)).decode(errors="replace")
             if response.status < 300:
                 return True
             if verb == "check" and response.status == 409:
                 return False
+            text = (await read_start(response, MAX_OUTPUT_BYTES)).decode(errors="replace")
             raise HookFailed(f"{hook.name} answered {response.status}: {text.strip()[:300]}")
     except aiohttp.ClientError as error:
         raise HookFailed(f"{hook.name}: {error}") from error

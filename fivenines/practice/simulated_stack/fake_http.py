@@ -76,9 +76,6 @@ class _Content(msgspec.Struct):
     async def iter_any(self) -> AsyncIterator[bytes]:
         yield self.body
 
-    async def read(self, max_bytes: int) -> bytes:
-        return self.body[:max_bytes]
-
 
 @dataclass(frozen=True, slots=True)
 class FakeResponse:
