@@ -80,9 +80,9 @@ class Follower:
         else:
             # A full copy starts at change 0. If no database was followed so far, ``changes`` starts there already.
             logger.info("copying the other alarm engine's state")
-            await self._fetch_and_apply(
-                changes if not position.source else await self._fetch_changes(0, wait=0.0), full_copy=True
-            )
+            if position.source:
+                changes = await self._fetch_more(changes, after=0)
+            await self._fetch_and_apply(changes, full_copy=True)
         self.synced_at = self._monotonic()
 
     async def _fetch_and_apply(self, changes: Changes, *, full_copy: bool) -> None:
@@ -92,7 +92,7 @@ class Follower:
         """
         rows, size = list(changes.rows), 0
         while changes.rows and changes.rows[-1][0] < changes.newest:
-            changes = await self._fetch_changes(changes.rows[-1][0], wait=0.0)
+            changes = await self._fetch_more(changes, after=changes.rows[-1][0])
             rows += changes.rows
             size += 1024 * len(changes.rows)  # a rough estimate of 1 KiB a row
             if size > MAX_COPY_BYTES:
@@ -103,6 +103,13 @@ class Follower:
             )
             await self._database.run(self._database.apply_changes, rows, position, full_copy=full_copy)
 
+    async def _fetch_more(self, earlier: Changes, *, after: int) -> Changes:
+        """Fetch another batch from the database that ``earlier`` came from. Raises ValueError if that is gone."""
+        changes = await self._fetch_changes(after, wait=0.0)
+        if changes.store != earlier.store:
+            raise ValueError("the other alarm engine's database was replaced while it was being copied")
+        return changes
+
     async def _fetch_changes(self, after: int, *, wait: float) -> Changes:
         url = f"{self._pair.peer.rstrip('/')}/v1/changes"
         query = {"after": str(after), "wait": f"{wait:g}", "name": self._pair.name}
@@ -111,11 +118,7 @@ class Follower:
         async with self._session.get(
             url, params=query, headers=headers, timeout=timeout, allow_redirects=False
         ) as response:
-            body = (
-                await response.content.read(MAX_RESPONSE_BYTES)
-                if response.status != 200
-                else await _read_body(response)
-            )
+            body = await _read_body(response)
             if response.status != 200:
                 raise ValueError(f"HTTP {response.status} {body[:100].decode(errors='replace')}")
             return msgspec.msgpack.decode(body, type=Changes)
