@@ -142,9 +142,10 @@ class Outgoing:
         if self._ranges_to_reregister:
             self._range_in_flight = self._ranges_to_reregister[0]
         elif self._batches[0].highest >= self._registered_count:
+            # Later series wait for their own batch, so that a name which is rejected cannot cost this one.
             self._range_in_flight = (
                 self._registered_count,
-                min(len(self._series), self._registered_count + MAX_NAMES) - 1,
+                min(self._batches[0].highest, self._registered_count + MAX_NAMES - 1),
             )
         if self._range_in_flight is None:
             return self._batches[0].body
@@ -158,14 +159,14 @@ class Outgoing:
     def handle_response(self, status: int, response: dict[str, Any], *, at: float) -> None:
         """Handle the response to the frame from the last :meth:`next`; ``status`` 0 means that there was none.
 
-        A frame that is neither accepted nor a permanently rejected batch is sent again.
+        A frame that is neither accepted nor permanently rejected is sent again.
         """
         self.problem = "" if status == 200 else f"{status} {response.get('error', '')}: {response.get('detail', '')}"
         if status == 200:
             self._on_accepted()
         elif status == 409:  # the collector does not know these series numbers
             self._ranges_to_reregister.extend(_split_ranges(response.get("ranges", ()), len(self._series)))
-        elif status in (400, 413, 422) and self._range_in_flight is None:
+        elif status in (400, 413, 422):
             self._on_rejected(at)
 
     def _on_accepted(self) -> None:
@@ -177,10 +178,11 @@ class Outgoing:
             self._registered_count = self._range_in_flight[1] + 1
 
     def _on_rejected(self, at: float) -> None:
-        """Replace a permanently rejected batch with an empty one that reports the loss.
+        """Replace a batch whose counts or names were permanently rejected with an empty one that reports the loss.
 
         If the empty batch is rejected too, it is discarded, and the collector sees a gap in the sequence numbers.
         """
+        self._ranges_to_reregister.clear()  # the collector asks again for those that a later batch needs
         if self._batches[0].highest >= 0:
             self._drop_counts(self._batches[0], at)
         else:

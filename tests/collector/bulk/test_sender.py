@@ -4,6 +4,8 @@ import asyncio
 import time
 from collections import Counter
 from collections.abc import Callable
+from dataclasses import replace
+from itertools import islice
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Any
@@ -153,3 +155,18 @@ async def test_counts_keep_their_interval_while_the_collector_is_down(config_of)
         with pytest.raises(asyncio.CancelledError):
             await sending
     assert {row["start"] - first: row["counts"]["timeout"] for row in rows} == {0: 1, 300: 10, 600: 100}
+
+
+def test_a_rejected_name_does_not_block_the_batches_of_earlier_series(tmp_path: Path) -> None:
+    storage, outgoing = open_storage(tmp_path), Outgoing("lb-7", "az1", "b")
+    good = outgoing.number(series(0))
+    bad = outgoing.number(replace(series(1), table="line\nbreak"))
+    for number, count in ((good, 1), (bad, 20), (good, 300)):
+        outgoing.add("success", number, count)
+        outgoing.cut(NOW, sent_at=NOW)
+    for body in islice(iter(outgoing.next, None), 10):
+        outgoing.handle_response(*answer_of(storage, body), at=NOW)
+    assert outgoing.waiting == 0
+    assert sum(totals(storage).values()) == 301
+    assert outgoing.dropped == 20
+    storage.close()
