@@ -105,14 +105,18 @@ def _check_sealed_files(folder: Path, audit: Audit) -> None:
     for start, files in versions.items():
         for first, last in find_gaps(version for version, _, _ in files):
             audit.add_finding("version_missing", f"{folder}, interval {start}", f"versions {first}–{last} are missing")
-        before = (0, 0)
+        through_before = 0
+        total_before = 0
         for version, through, path in sorted(files):
             total = _check_sealed_file(path, start, version, audit)
-            if total is not None and (through, total) < before:
+            if total is None:
+                continue
+            if through < through_before or total < total_before:
                 audit.add_finding(
                     "sums_differ", str(path), "it has lower counts or an earlier cursor than the previous version"
                 )
-            before = (through, total or 0)
+            through_before = through
+            total_before = total
 
 
 def _check_sealed_file(path: Path, start: int, version: int, audit: Audit) -> int | None:

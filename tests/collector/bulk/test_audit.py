@@ -3,6 +3,7 @@
 from collections.abc import Callable
 from pathlib import Path
 
+import pyarrow.parquet as pq
 import pytest
 
 from collector.audit.report import Audit
@@ -77,3 +78,9 @@ def test_each_kind_of_damage_is_named_with_its_file(folder: Path, damage: Callab
     found = audited(folder)[0].findings
     assert kind in {one.kind for one in found}
     assert all(str(folder) in one.place for one in found)
+
+
+def test_a_later_version_with_lower_counts_is_found(folder: Path) -> None:
+    second = next(folder.glob("sealed/*-v2-*.parquet"))
+    pq.write_table(pq.read_table(second).slice(1), second)
+    assert [finding.kind for finding in audited(folder)[0].findings] == ["sums_differ"]
