@@ -4,20 +4,21 @@ The input is an alert, which lists the failing rows. A row is one table's reads 
 table's index. The alert's vantage says who counted the requests: clients or servers.
 """
 
-from collections.abc import Iterable
+from collections.abc import Sequence
 from dataclasses import dataclass
 from math import log
 
 import numpy as np
 
 from cfa.detectors.counters.alert import CounterAlert
-from cfa.detectors.counters.counter_set import CounterSet
+from cfa.detectors.counters.counter_set import SERVICE_ROWS, CounterSet
 from cfa.detectors.counters.policy import MAX_TABLES_NAMED, SEGMENTS
 from cfa.detectors.counters.rowsets import sides
 from cfa.detectors.counters.table_index import VANTAGES
 from cfa.incidents.incident import Incident, once_in_years
 from cfa.incidents.lifecycle import IncidentDetails
 from cfa.incidents.source import DetectorKind
+from cfa.statistics.count_evidence import Rows
 from cfa.statistics.cube import SIDES
 from cfa.statistics.objective import jeffreys_interval
 from fivenines_core.model.formatting import percent, time_of_day
@@ -143,17 +144,25 @@ def _worst_tables(alert: CounterAlert, counter_set: CounterSet) -> tuple[str, ..
     return tuple(counter_set.table_index.tables[subject] for subject in list(subjects)[:MAX_TABLES_NAMED])
 
 
-def _traffic_fraction(alert: CounterAlert, counter_set: CounterSet, among: Iterable[int]) -> float:
+def _traffic_fraction(alert: CounterAlert, counter_set: CounterSet, among: Sequence[int]) -> float:
     """Return the alert's fraction of all requests of the last five minutes. ``among`` selects reads, writes or both."""
     service = np.array([2 * alert.vantage + side for side in among], np.int64)
     if counter_set.is_part[alert.rows].any():  # the service-wide rows leave parts out
-        service = np.concatenate([service, np.flatnonzero(counter_set.sums_parts)])
+        service = _rollups_with_parts(alert, counter_set, among)
     # ``[:2]`` takes the good and the bad counts, and leaves out the excluded ones.
     inside, total = (
         sum(int(counts.sum()) for counts in block.rings.window(0, rows)[:2])
         for block, rows in ((counter_set.tables, alert.rows), (counter_set.rollups, service))
     )
     return round(inside / total, 4) if total else 0.0
+
+
+def _rollups_with_parts(alert: CounterAlert, counter_set: CounterSet, among: Sequence[int]) -> Rows:
+    """Return the roll-ups that sum all tables and all parts, for the alert's vantages and the sides in ``among``."""
+    rollups = np.concatenate([np.arange(SERVICE_ROWS), np.flatnonzero(counter_set.sums_parts)])
+    has_vantage = np.isin(counter_set.rollup_vantage(rollups), counter_set.table_index.vantage_of(alert.rows))
+    has_side = np.isin(rollups % 2, among)
+    return np.asarray(rollups[has_vantage & has_side], np.int64)
 
 
 def _build_summary(alert: CounterAlert, counter_set: CounterSet, context: AlertContext, ratio_text: str) -> str:

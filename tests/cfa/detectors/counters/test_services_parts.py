@@ -163,3 +163,14 @@ def test_slowness_that_spreads_beyond_a_silence_is_announced(scope: dict[str, st
     assert ticket.incident.muted_by
     spread = region.play(30, slow=all_of_api)[-1].incident
     assert (spread.id, spread.scope, spread.muted_by) == (ticket.incident.id, {"service": "api"}, ())
+
+
+@pytest.mark.parametrize("vantages", [{Vantage.SERVER}, {Vantage.SERVER, Vantage.CUSTOMER}])
+def test_a_slow_parts_share_is_of_the_requests_that_the_same_sources_counted(vantages: set[Vantage]) -> None:
+    events = Region().play(400, slow=lambda series: series.table == "api/acme" and series.vantage in vantages)
+    radius = events[-1].incident.blast_radius
+    requests = sum(RATES.values()) - RATES["sessions"]  # which has no limit for slow responses
+    reads = requests - RATES["db/orders"]
+    # The tolerance is for the canary's few probes.
+    assert radius.share_of_region == pytest.approx(RATES["api/acme"] / requests, abs=0.002)
+    assert radius.share_of_operations == pytest.approx(RATES["api/acme"] / reads, abs=0.002)
