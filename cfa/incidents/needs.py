@@ -67,7 +67,7 @@ class Needs:
         """Each service's alerts, as their incident and their position in it. It is built when it is needed."""
 
     def forget_index(self) -> None:
-        """Discard the index of alerts by service. Call this whenever an incident is added or changed."""
+        """Discard the index of alerts by service. Call this whenever an incident is added, changed or removed."""
         self._index = None
 
     def is_explaining(self, incident: Incident, alert: AlertStatus, at: float) -> bool:

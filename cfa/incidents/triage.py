@@ -142,6 +142,7 @@ class Triage:
                 events += self.faults.run(f"incident {incident_id}", self._review, triaged, at)
             elif at - closed_at >= KEEP_CLOSED_SECONDS:
                 del self.incidents[incident_id]
+                self.needs.forget_index()
         for mute_id, mute in list(self.mutes.items()):
             if at - mute.over_at > KEPT_AFTER_SECONDS:
                 del self.mutes[mute_id]

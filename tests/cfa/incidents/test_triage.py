@@ -17,7 +17,7 @@ from prometheus_client import CollectorRegistry
 from cfa.api.metrics import CfaMetrics
 from cfa.api.routes import Api
 from cfa.config import CfaConfig
-from cfa.config.policy import KINDS, NORMAL_THRESHOLDS, REDUCED_REDUNDANCY_THRESHOLDS
+from cfa.config.policy import KEEP_CLOSED_SECONDS, KINDS, NORMAL_THRESHOLDS, REDUCED_REDUNDANCY_THRESHOLDS
 from cfa.delivery.outbox import Outbox
 from cfa.engine.engine import Engine
 from cfa.engine.evaluator import Evaluator
@@ -419,3 +419,13 @@ def test_a_failure_elsewhere_pages_faster_during_maintenance(share: str) -> None
         events = (one for entry in world.run(30) for one in evaluator.step(entry))
         after[window] = next(one.at for one in events if one.event == "paged")
     assert after[True] < after[False]
+
+
+def test_a_forgotten_incident_no_longer_counts_as_a_failure_of_a_needed_service() -> None:
+    """A restarted engine would not know it either."""
+    rig = TriageRig()
+    rig.step(0, event("opened", 0, scope={"service": "backup"}))
+    rig.step(10, event("closed", 10, scope={"service": "backup"}))
+    assert rig.triage.needs.results_of("backup").failures
+    rig.step(10 + KEEP_CLOSED_SECONDS)
+    assert not rig.triage.needs.results_of("backup").failures
