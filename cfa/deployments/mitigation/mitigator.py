@@ -2,8 +2,7 @@
 
 A hook is a configured command or URL that mitigates an incident, for example by draining a zone.
 :mod:`cfa.deployments.mitigation.decision` decides when to call one. Each action is written to a journal before its hook
-is called. After a crash of the process, an action that may have run is therefore not repeated. The journal is not
-synced to the disk, so a power failure can lose its latest change.
+is called. After a crash or a power failure, an action that may have run is therefore not repeated.
 """
 
 import asyncio
@@ -68,7 +67,7 @@ class Journal:
     def put(self, action: MitigationRecord) -> None:
         """Add an action, or replace the one with the same key, and write the file before returning."""
         self.taken = [*(t for t in self.taken if t.key != action.key), action][-MAX_JOURNAL_ENTRIES:]
-        with replacing(self._path, mode=0o600, durable=False) as file:
+        with replacing(self._path, mode=0o600) as file:
             file.write(json.dumps([asdict(t) for t in self.taken], indent=1).encode())
 
 
