@@ -105,6 +105,11 @@ def delete_exported(database: sqlite3.Connection, before: float, limit: int) -> 
     return database.execute(_DELETE_EXPORTED, (before, limit)).rowcount
 
 
+def read_kept_manifests(database: sqlite3.Connection) -> list[str]:
+    """Return the paths of the manifests for which no removal is recorded."""
+    return [path for (path,) in database.execute("SELECT name FROM manifests WHERE removed_at IS NULL")]
+
+
 def record_removal(database: sqlite3.Connection, path: str, at: float) -> None:
     """Record that retention deleted a manifest's files; call this within a transaction."""
     database.execute("UPDATE manifests SET removed_at = ? WHERE name = ?", (at, path))

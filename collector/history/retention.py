@@ -18,7 +18,7 @@ from collector.history import bookkeeping, layout
 from collector.history.arrow import DimensionCodes
 from collector.history.index import HistoryIndex
 from collector.history.layout import DAY_SECONDS, HOUR_SECONDS
-from collector.history.manifest import Manifest, ManifestError
+from collector.history.manifest import Manifest, ManifestError, decode
 from collector.history.reading import History
 from collector.history.storage import open_storage
 from collector.history.writing import HistoryWriter
@@ -111,6 +111,7 @@ class HistoryMaintainer:
 
     async def _run_next_step(self, at: float) -> bool:
         if not self._has_adopted_manifests:
+            await self._finish_interrupted_removals(at)
             await self._adopt_unrecorded_manifests()
         await self._restore_needed_versions(at)
         manifest = await asyncio.to_thread(self._write_next, at)
@@ -216,12 +217,25 @@ class HistoryMaintainer:
             :REMOVED_AT_ONCE
         ]
         for manifest in expired:
-            await asyncio.to_thread(remove_files, self._history, manifest, at)
-            work = partial(bookkeeping.record_removal, path=_manifest_path(manifest), at=at)
-            await self._writer.work(lambda ledger, work=work: _run_in_transaction(ledger, work))  # type: ignore[misc]
+            await self._remove(manifest, at)
         if expired:
             await asyncio.to_thread(self._history.refresh)
         return bool(expired)
+
+    async def _finish_interrupted_removals(self, at: float) -> None:
+        """Delete the files that a crash left behind a removal marker. The catalog no longer has their manifests."""
+        storage = self._history.storage
+        stored = set(await asyncio.to_thread(storage.list, "manifests"))
+        kept = await self._writer.work(lambda ledger: _run_in_transaction(ledger, bookkeeping.read_kept_manifests))
+        for path in kept:
+            if path in stored and layout.removal_marker_path(path) in stored:
+                manifest = decode(await asyncio.to_thread(storage.read, path))
+                await self._remove(manifest, at)
+
+    async def _remove(self, manifest: Manifest, at: float) -> None:
+        await asyncio.to_thread(remove_files, self._history, manifest, at)
+        work = partial(bookkeeping.record_removal, path=_manifest_path(manifest), at=at)
+        await self._writer.work(lambda ledger: _run_in_transaction(ledger, work))
 
 
 def remove_files(history: History, manifest: Manifest, at: float) -> None:

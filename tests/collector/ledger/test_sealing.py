@@ -283,3 +283,24 @@ async def test_a_report_does_not_delay_a_small_query(
     assert not report.done()
     go_on.set()
     assert 0 < small.counts.sum() < (await report).counts.sum()
+
+
+async def test_an_interrupted_removal_is_finished_at_the_next_start(
+    worlds: Callable[..., World], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    def crash(*_: object) -> None:
+        raise RuntimeError("crash")
+
+    world = worlds()
+    await fill(world, 1)
+    await world.seal(DAY + 5000)
+    await world.keep(DAY + 5000)
+    with monkeypatch.context() as patch:
+        patch.setattr(type(world.history.storage), "delete", crash)
+        with pytest.raises(RuntimeError, match="crash"):
+            await world.keep(DAY + 401 * 86400)
+    await world.close()
+    world = worlds()
+    await world.keep(DAY + 401 * 86400)
+    assert world.history.storage.list("intervals") == []
+    assert count(database_path(world.config.data_dir), "SELECT count(*) FROM exports") == 0
