@@ -128,11 +128,23 @@ def _inherits(entry: Entry, key: str, defaults: Settings) -> bool:
 
 def _differences(service: Settings, written: Any, defaults: Settings) -> list[str]:
     """Return the keys that the file has with another value than ``service`` has or implies."""
-    own = written if isinstance(written, dict) else {"url": written}
+    own = _as_definition(written)
     # A URL without a method is a GET.
     actual = {"get": own.get("url")} | defaults | own
     changed = [key for key, value in _as_text(service).items() if key != "title" and actual.get(key) != value]
     return changed + [key for key in _IMPLIED_KEYS if key not in service and own.get(key) not in (None, "200", "true")]
+
+
+def _as_definition(written: Any) -> Settings:
+    """Return a service of the file in the form of :func:`_definition`: a single check stands directly under it."""
+    if isinstance(written, list):
+        written = {"checks": written}
+    if not isinstance(written, dict):
+        return {"url": written}
+    match written:
+        case {"checks": [check], **settings}:
+            return settings | _as_definition(check)
+    return written
 
 
 def _common_settings(services: list[Settings]) -> Settings:
