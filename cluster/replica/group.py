@@ -244,6 +244,9 @@ class HostedGroup:
         until shortly before the next write.
         """
         number = next(self._proposal_numbers)
+        if self.stopped:
+            then(Rejected(number, "not_leader"))
+            return
         # ``clear`` is a cached result of ``is_open()``. Testing it first saves the call when no split is planned.
         if not self.cutover.clear and must_serve and not self.cutover.is_open():
             then(Rejected(number, "splitting"))
@@ -264,8 +267,8 @@ class HostedGroup:
     async def propose(self, payload: bytes, *, must_serve: bool = True) -> Decision:
         """Propose ``payload`` for the log, and wait for the decision.
 
-        A running replica rejects it unless it :meth:`serves`. Splits and scrubs pass ``must_serve=False``, and need
-        only a leader. A proposal that is made after :meth:`close` may never get a decision.
+        The replica rejects it unless it :meth:`serves`. Splits and scrubs pass ``must_serve=False``, and need
+        only a leader.
         """
         future, then = _future()
         self.propose_then(payload, then, must_serve=must_serve)
@@ -273,8 +276,10 @@ class HostedGroup:
 
     async def change_members(self, members: Members) -> Decision:
         """Propose ``members`` as the group's new membership, and wait for the decision."""
-        future, then = _future()
         number = next(self._proposal_numbers)
+        if self.stopped:
+            return Rejected(number, "not_leader")
+        future, then = _future()
         self._proposals[number] = then
         self.step(ChangeMembers(number, members))
         return await future
