@@ -94,10 +94,10 @@ class DatabaseFiles:
     def damaged_pages(self, first: int, count: int) -> tuple[set[int], bool]:
         """Return the damaged pages among ``count`` from ``first`` (counting from 1), and whether more pages follow."""
         log = _read(self.log) or b""
-        with self.path.open("rb") as file:
-            file.seek((first - 1) * PAGE_BYTES)
-            data = file.read(count * PAGE_BYTES)
-            more = bool(file.read(1))
+        try:
+            data, more = _read_locked(self.path, (first - 1) * PAGE_BYTES, count * PAGE_BYTES)
+        except apsw.Error as error:
+            raise OSError(f"{self.path} cannot be read: {error}") from error
         found = damaged_pages(data, first, log, self.progress)
         if first == 1:  # the log is checked once in each pass over the file
             found |= damaged_frames(log, self.progress)
@@ -176,6 +176,22 @@ def _read(path: Path) -> bytes | None:
         return path.read_bytes()
     except FileNotFoundError:
         return None
+
+
+def _read_locked(path: Path, offset: int, length: int) -> tuple[bytes, bool]:
+    """Return a part of a database file that is in use, and whether more follows.
+
+    Closing any descriptor of a file drops all of the process's locks on it (fcntl(2)). So the file is opened through
+    SQLite, which keeps the descriptor for as long as it holds a lock.
+    """
+    file = apsw.VFSFile(BASE, str(path), [apsw.SQLITE_OPEN_MAIN_DB | apsw.SQLITE_OPEN_READONLY, 0])
+    try:
+        remaining = file.xFileSize() - offset
+        if remaining <= 0:
+            return b"", False
+        return file.xRead(min(length, remaining), offset), remaining > length
+    finally:
+        file.xClose()
 
 
 def fsync_directory(path: Path) -> None:
