@@ -171,7 +171,8 @@ class SetChange(msgspec.Struct, frozen=True):
         existing, change = old[kind], set(members)
         kept = [member for member in existing if self.add or member not in change]
         if self.add:
-            kept += [member for member in members if member not in set(kept)]
+            present = set(existing)
+            kept += [member for member in members if member not in present]
         # DynamoDB has no empty sets, so deleting the last member removes the attribute.
         return {kind: kept} if kept else None
 
