@@ -19,7 +19,6 @@ from cluster.api.head_cache import MAX_BODY_BYTES
 from cluster.api.injection import FrontFaults
 from cluster.api.metrics import RouterMetrics
 from cluster.api.seen import SeenRequests
-from cluster.api.signature import Authorization
 from cluster.contract.store import Item, ItemKey, ReadAnswer, Store, StoreError, Table, Via
 from cluster.model.attributes import MAX_PARTITION_KEY_BYTES, MAX_SORT_KEY_BYTES, check_index_keys, check_item
 from cluster.model.errors import ApiError
@@ -53,7 +52,7 @@ _encode = msgspec.json.Encoder().encode
 class FastPath:
     """The fast path of one request router.
 
-    ``verify`` checks a signature, or is None if signatures are not verified. ``refusal`` takes a request, its table,
+    ``authenticate`` raises ApiError unless a signature is acceptable. ``refusal`` takes a request, its table,
     the store's error and the request's id, and returns the API error and its response. ``seen`` records recent requests
     so that their outcomes can be looked up.
     """
@@ -63,14 +62,14 @@ class FastPath:
         *,
         router: str,
         store: Store,
-        verify: Callable[[Mapping[str, str], bytes, float], Authorization] | None,
+        authenticate: Callable[[Request], None],
         faults: FrontFaults,
         metrics: RouterMetrics,
         seen: SeenRequests,
         endpoint_by_host: Mapping[str, str],
         refusal: Callable[[Request, str, StoreError, int], tuple[ApiError, Response]],
     ) -> None:
-        self._router, self._store, self._verify, self._faults = router, store, verify, faults
+        self._router, self._store, self._authenticate, self._faults = router, store, authenticate, faults
         self._metrics, self._seen, self._endpoint_by_host, self._refusal = metrics, seen, endpoint_by_host, refusal
         self._head = b""
         self._head_second = 0
@@ -80,7 +79,7 @@ class FastPath:
     def begin(self, request: Request, then: Then) -> None:
         """Start serving a request, and call ``then`` now or later. A request that falls back has had no effect."""
         now = time.time()
-        parsed = self._parse(request, now) if self._faults.quiet else None
+        parsed = self._parse(request) if self._faults.quiet else None
         table = None if parsed is None else self._store.known(parsed.table_name)
         if parsed is None or table is None:
             then(None)
@@ -89,7 +88,7 @@ class FastPath:
         else:
             self._begin_put(request, table, parsed.item, now, then)
 
-    def _parse(self, request: Request, now: float) -> _Get | _Put | None:
+    def _parse(self, request: Request) -> _Get | _Put | None:
         """Parse and authorize the request, if it is simple enough for the fast path."""
         headers, body = request.headers, request.body
         decode = _DECODERS.get(headers.get("x-amz-target", ""))
@@ -104,8 +103,7 @@ class FastPath:
             return None
         try:
             parsed = decode(body)
-            if self._verify is not None:
-                self._verify(headers, body, now)
+            self._authenticate(request)
         except (ApiError, msgspec.MsgspecError, UnicodeDecodeError):
             return None  # the general path serves the request, or reports its error
         return parsed

@@ -101,7 +101,7 @@ class Front:
         self._fast_path = FastPath(
             router=router,
             store=store,
-            verify=self._keyring.verify if config.signatures == "verify" else None,
+            authenticate=self._authenticate,
             faults=faults,
             metrics=metrics,
             seen=self._seen,

@@ -20,7 +20,7 @@ PARTITIONS = (Partition("p0", 0, 2**64 - 1, ("az1-node-1",)),)
 VARIES = re.compile(rb"(x-amzn-RequestId: |Date: )[^\r]*")
 
 
-def front(store=None):
+def front(store=None, signatures="off"):
     """A router in front of two tables, one with a sort key and one with a number as its key; no socket."""
     store = store or MemoryStore()
     for name, hash_key, range_key in (
@@ -34,7 +34,7 @@ def front(store=None):
     return Front(
         router="az1-router-1",
         store=store,
-        config=ClusterConfig(signatures="off"),
+        config=ClusterConfig(signatures=signatures),
         hosts={},
         secrets={},
         faults=NoFaults(),
@@ -119,3 +119,17 @@ async def test_the_simplest_requests_take_the_fast_path():
     for operation, field in (("GetItem", "Key"), ("PutItem", "Item")):
         quick, _ = await both(request(operation, {"TableName": "orders", field: KEY}))
         assert quick is not None
+
+
+async def test_the_setting_parse_requires_a_well_formed_signature_on_both_paths():
+    router = front(signatures="parse")
+    sent = request("GetItem", {"TableName": "orders", "Key": KEY})
+    quick, slow = await both(sent, short=router, long=router)
+    assert b"MissingAuthenticationToken" in slow[1]
+    assert quick is None
+    sent.headers["x-amz-date"] = "20260101T000000Z"
+    sent.headers["authorization"] = (
+        "AWS4-HMAC-SHA256 Credential=any/20260101/local/dynamodb/aws4_request, SignedHeaders=host, Signature=00"
+    )
+    quick, slow = await both(sent, short=router, long=router)
+    assert quick == slow
