@@ -102,7 +102,8 @@ def run_(
             options = {"--file": file, "--lasts": lasts, "--config": config}
             rows, real_seconds = _run_simulated(scenarios, loaded, options, seed=seed, repeat=repeat, trace=trace)
         else:
-            rows, real_seconds = asyncio.run(_run_all(loaded, scenarios * repeat, seed)), None
+            runs = [(scenario, seed + offset) for offset in range(repeat) for scenario in scenarios]
+            rows, real_seconds = asyncio.run(_run_all(loaded, runs)), None
     except (ScenarioError, ValueError, StartupConflict, StackFailed, NotRunning, ControlError, DrillFailed) as error:
         fail(f"fivenines drill: {error}")
     except ExceptionGroup as group:
@@ -183,15 +184,15 @@ def _filter_scenarios(scenarios: list[Scenario], only: list[str], skip: list[str
     return selected
 
 
-async def _run_all(config: Config, scenarios: list[Scenario], seed: int) -> list[DrillRow]:
-    """Run the drills in real time, one after another, skipping those that the running demo cannot support."""
+async def _run_all(config: Config, runs: list[tuple[Scenario, int]]) -> list[DrillRow]:
+    """Run each drill with its seed in real time, in turn, skipping those that the running demo cannot support."""
 
     def progress(line: str) -> None:
         typer.echo(f"  {line}", err=True)
 
     rows: list[DrillRow] = []
     async with use_or_start_stack(config, progress) as environment:
-        for scenario in scenarios:
+        for scenario, seed in runs:
             typer.echo(f"{scenario.name}: {scenario.about}", err=True)
             started = time.monotonic()
             unsupported = unsupported_faults(scenario)
@@ -209,7 +210,7 @@ async def _run_all(config: Config, scenarios: list[Scenario], seed: int) -> list
             except (DrillFailed, ControlError, ExceptionGroup) as error:
                 reason = first_cause(error)
                 # One drill that cannot run must not stop the others. An unforeseen error stops them all.
-                if len(scenarios) == 1 or not isinstance(reason, DrillFailed | ControlError):
+                if len(runs) == 1 or not isinstance(reason, DrillFailed | ControlError):
                     raise
                 verdict = could_not_run(scenario, seed, str(reason))
             rows.append(DrillRow(scenario.name, verdict, verdict.reason, time.monotonic() - started))
