@@ -15,8 +15,6 @@ from fivenines.practice.checkers.linearizable import check_linearizable
 SORT_KEY = "item"
 """The sort key of every item that the drill writes."""
 READS = frozenset({OperationKind.READ, OperationKind.EVENTUAL_READ})
-MAX_LISTED_FINDINGS = 20
-"""Maximum number of unreadable keys, and of keys with differing replicas, that a verdict lists."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

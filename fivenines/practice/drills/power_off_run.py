@@ -185,8 +185,8 @@ class _PowerOffDrill:
             groups_not_whole=missing,
             whole_after_seconds=recovered_after,
             keys_read_back=len(self.workload.keys) - len(unreadable_keys),
-            keys_not_read_back=unreadable_keys[: durability.MAX_LISTED_FINDINGS],
-            replicas_differ=differences[: durability.MAX_LISTED_FINDINGS],
+            keys_not_read_back=unreadable_keys,
+            replicas_differ=differences,
             scrub=await self.zones.scrub(),
         )
 
