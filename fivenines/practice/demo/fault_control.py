@@ -96,7 +96,8 @@ class FaultControl:
         if timer is not None:
             timer.cancel()
         for name in active.plan.freeze:
-            self._supervisor.thaw(name)
+            if not any(name in other.plan.freeze for other in self.active()):
+                self._supervisor.thaw(name)
         await asyncio.gather(*(self._supervisor.release(name, fault_id) for name in active.plan.kill))
         await asyncio.gather(*(self._withdraw_fault(name, fault_id) for name in active.plan.send_to))
         logger.info("fault_removed id=%s kind=%s", fault_id, active.fault.kind)
