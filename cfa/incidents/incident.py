@@ -167,11 +167,6 @@ class Incident(IncidentRecord):
         return self.source is DetectorKind.ENGINE
 
     @property
-    def is_about_drafts(self) -> bool:
-        """True if it only says that customers' reports wait to be sent (:mod:`cfa.customers.ticket`)."""
-        return self.is_internal and "drafts" in self.scope
-
-    @property
     def trouble(self) -> TroubleKind | None:
         """The kind of trouble that fivenines has itself, if the incident is about one."""
         if self.is_internal and "trouble" in self.scope:

@@ -73,7 +73,7 @@ def is_acute(incident: Incident) -> bool:
     Two kinds do not, because they last for days: standing errors (a steady share of failed requests that is no outage),
     and drafts of customers' reports that wait to be sent.
     """
-    return not incident.is_about_standing_errors and "drafts" not in incident.scope
+    return not incident.is_about_standing_errors and not incident.is_about_drafts
 
 
 def was_muted(incident: Incident) -> bool:

@@ -362,6 +362,11 @@ class IncidentRecord:
         return any(each.traffic and each.traffic.is_standing for each in self.affected)
 
     @property
+    def is_about_drafts(self) -> bool:
+        """True if it only says that customers' reports wait to be sent."""
+        return "drafts" in self.scope
+
+    @property
     def is_blip(self) -> bool:
         """True for the record of an outage that ended before it would have paged."""
         return self.closed_reason == "blip"
