@@ -140,9 +140,9 @@ def summary(lead: str, subjects: Sequence[Alert], recovered: Sequence[Alert], ev
 
     locations = join_names(sorted({name for alert in everything for name in alert.counts.locations}))
     if any(alert.only_traffic for alert in everything):
-        clauses.append(f"{evidence.failures} of {evidence.attempts} requests")
+        clauses.append(f"{evidence.failures:,} of {evidence.attempts:,} requests")
     else:
-        clauses.append(f"{evidence.failures} of {evidence.attempts} attempts by canaries in {locations}")
+        clauses.append(f"{evidence.failures:,} of {evidence.attempts:,} attempts by canaries in {locations}")
     if len(subjects) > MAX_NAMES:
         listed = ", ".join(alert.service for alert in subjects[:MAX_LISTED_SERVICES])
         ellipsis = " …" if len(subjects) > MAX_LISTED_SERVICES else ""

@@ -104,7 +104,7 @@ def decide(query: GateQuery, inputs: GateInputs) -> GateResponse:
     decision: Decision = "hold"
     if worse := next((finding for finding in evidence if finding.result == "worse"), None):
         decision = "roll_back"
-        reason = f"{_describe_finding(worse)}; {worse.baseline}: {worse.baseline_bad} of {worse.baseline_total}"
+        reason = f"{_describe_finding(worse)}; {worse.baseline}: {worse.baseline_bad:,} of {worse.baseline_total:,}"
     elif missing_data := inputs.blind or _missing_data_reason(rollout, inputs, versions):
         reason = missing_data
     elif over_objective := next((finding for finding in evidence if finding.result != "ok"), None):
@@ -171,4 +171,4 @@ def _missing_data_reason(rollout: Rollout, inputs: GateInputs, versions: list[st
 def _describe_finding(finding: GateFinding) -> str:
     problem = "requests fail" if finding.limit_ms is None else f"responses take over {finding.limit_ms:g} ms"
     unnamed = f" ({finding.unnamed} named no version)" if finding.unnamed else ""
-    return f"{finding.source} saw {finding.bad} of {finding.total} {problem}{unnamed}"
+    return f"{finding.source} saw {finding.bad:,} of {finding.total:,} {problem}{unnamed}"

@@ -76,7 +76,7 @@ def details_of(alert: CounterAlert, counter_set: CounterSet, context: AlertConte
     low, high = jeffreys_interval(alert.bad, alert.attempts) if alert.attempts else (0.0, 0.0)
     is_server = vantage is Vantage.SERVER
     side: Side = "both" if alert.is_seen_by_both(counter_set) else "server" if is_server else "client"
-    counts_text = f"{alert.bad} of {alert.attempts} requests failed" if is_server else "requests failed too"
+    counts_text = f"{alert.bad:,} of {alert.attempts:,} requests failed" if is_server else "requests failed too"
     details = IncidentDetails(
         source=DetectorKind.COUNTERS,
         scope=alert.scope,
@@ -175,16 +175,16 @@ def _build_summary(alert: CounterAlert, counter_set: CounterSet, context: AlertC
     }[alert.kind]
     since = time_of_day(alert.since)
     if context.limit_ms is not None:
-        late = f"{alert.bad} of {alert.attempts} answers ({ratio_text}) took longer than {context.limit_ms:g} ms"
+        late = f"{alert.bad:,} of {alert.attempts:,} answers ({ratio_text}) took longer than {context.limit_ms:g} ms"
         return f"{subject} {'is' if is_singular else 'are'} slow: {late} since {since} UTC"
     is_of_services = service_of(counter_set.table_index.tables[int(alert.rows[0]) // 2]) is not None
     operations = "" if is_of_services else f" {' and '.join(f'{SIDES[side]}s' for side in sides(alert.rows))}"
     burn = counter_set.tables.assessment.burn[0, alert.rows]
     burning = burn[np.isfinite(burn)]
     burn_text = (
-        f"; budget burns {np.median(burning):.3g} times too fast ({SEGMENTS[0].name}, median)" if len(burning) else ""
+        f"; budget burns {np.median(burning):,.1f} times too fast ({SEGMENTS[0].name}, median)" if len(burning) else ""
     )
     return (
         f"{subject} fail{'s' if is_singular else ''}{operations}, as {VANTAGE_LABELS[VANTAGES[alert.vantage]]} count it: "
-        f"{alert.bad} of {alert.attempts} requests ({ratio_text}) since {since} UTC{burn_text}"
+        f"{alert.bad:,} of {alert.attempts:,} requests ({ratio_text}) since {since} UTC{burn_text}"
     )

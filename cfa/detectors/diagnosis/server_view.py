@@ -138,7 +138,7 @@ class ServersView:
                 detail=f"{_abbreviate_names(silent)} {'does' if len(silent) == 1 else 'do'} not answer",
             )
         bad, valid = self._counts(scope, since, excluded_scopes)
-        detail = f"{len(scraped) - len(silent)} of {len(scraped)} answer; by their own count {bad} of {valid} requests failed"
+        detail = f"{len(scraped) - len(silent)} of {len(scraped)} answer; by their own count {bad:,} of {valid:,} requests failed"
         if bad >= max(MIN_SERVER_FAILURES, MIN_RATIO_OF_CLIENT_FAILURES * client_failures):
             return ServerAssessment(verdict="bad", detail=detail)
         # If the excluded scopes leave no request to judge by, the lack of failures does not show health.

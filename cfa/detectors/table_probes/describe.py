@@ -247,7 +247,7 @@ def build_summary(
     first = counted_from if alert.returns else _first_failure(alert, context)
     # If the failure began well before the counts do, say "of the last N attempts", because they cover only its end.
     since, last = (time_of_day(first), "the last ") if counted_from - first >= 10 else (time_of_day(counted_from), "")
-    statistics = f"{evidence.failures} of {last}{evidence.attempts} attempts ({percent(evidence.share_low)}–{percent(evidence.share_high)})"
+    statistics = f"{evidence.failures:,} of {last}{evidence.attempts:,} attempts ({percent(evidence.share_low)}–{percent(evidence.share_high)})"
     paths = [context.cube.paths[path_index] for path_index in alert.tally.failed_places]
     zones = join_names(_sorted_names(path.observer_zone for path in paths))
     if not KINDS[alert.kind].pages:
