@@ -2,14 +2,11 @@
 
 import asyncio
 import csv
-import io
 import time
 from dataclasses import replace
 
-import aiohttp
 import pytest
 from aiohttp import web
-from rich.console import Console
 
 from cfa.api import by_location
 from cfa.config import CfaConfig
@@ -20,18 +17,15 @@ from cfa.reports.generating.compute import compute_report
 from cfa.reports.model.period import Period
 from cfa.reports.rendering.page import render, render_mail_body
 from cfa.reports.rendering.sheets import write_csv
-from dashboards.config import ConsoleConfig
-from dashboards.console import app
-from fivenines.clients.alarm_engine import AlarmEngineClient
-from fivenines.commands.on_call.status import render_screen
 from fivenines_core.model.inventory import Inventory, MonitoredCheck, MonitoredService
 from fivenines_core.wire.codec import IntervalRow
 from fivenines_core.wire.observation import Level, OperationClass, Outcome
 from fivenines_core.wire.series import Reading
 from fivenines_core.wire.totals import sum_rows
 from tests.cfa.api.running_engine import collector, engine
+from tests.cfa.api.screens import console_pages, printed
 from tests.cfa.process_support import config_for, get
-from tests.cfa.shell_world import eventually, running, serving
+from tests.cfa.shell_world import eventually, serving
 from tests.collector import samples
 from tests.dashboards.console.page_support import text_of
 from tests.ports import free_port
@@ -69,19 +63,6 @@ def row(*arguments, **changes):
 def report_of(rows, every=60.0):
     terms = ReportTerms(region="local", objective=0.999, tables={}, inventory=inventory(every))
     return build_report(terms, DAY, rows, now=DAY.end + 1000)
-
-
-def printed(config, service=None):
-    terminal = Console(file=io.StringIO(), width=80)
-    terminal.print(render_screen(AlarmEngineClient.from_config(config), 80, service)[0])
-    return " ".join(terminal.file.getvalue().split())
-
-
-async def console_pages(config, *paths):
-    settings, ready = ConsoleConfig(port=free_port(), cfa=f"http://{config.host}:{config.port}"), asyncio.Event()
-    async with running(app.run(settings, ready)), aiohttp.ClientSession(f"http://127.0.0.1:{settings.port}") as session:
-        await ready.wait()
-        return [text_of(await (await session.get(path)).text()) for path in paths]
 
 
 @pytest.mark.slow
