@@ -133,7 +133,7 @@ async def test_the_summary_names_the_worst(failing, expected):
 
 async def test_the_summary_names_a_bad_part_that_has_not_spent_the_budget_yet():
     parts = await parts_of([servers(0, 99, 1)], watched=WatchedTime(traffic={"shop": [(START, START + 300)]}))
-    assert summary_of([parts.uptime("acme")]) == "1 of 1 tenant below the objective so far: acme 99 %"
+    assert summary_of([parts.uptime("acme")]) == "1 of 1 tenant below the objective so far: acme 99.0000 %"
 
 
 async def test_the_sum_of_the_small_parts_is_no_part():

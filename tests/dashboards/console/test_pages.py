@@ -94,7 +94,9 @@ async def test_an_outage_has_the_duration_and_cost_of_its_notification() -> None
     page, listing, service = await pages(answers, f"/incidents/{resolved.id}", "/incidents", "/services/shop")
     assert not missing(page, f"Duration {lasted}", f"Error budget used {cost}", "Page, resolved")
     assert not missing(listing, f"resolved after {lasted}")
-    assert not missing(service, f"resolved after {lasted}", "of downtime since", "Healthy now, but below its objective")
+    assert not missing(
+        service, f"resolved after {lasted}", "of downtime in the", "Healthy now, but below its objective"
+    )
 
 
 @pytest.mark.slow
@@ -105,7 +107,7 @@ async def test_failed_probes_of_one_location_are_no_downtime() -> None:
     (page,) = await pages(answers_of(story.evaluator, counts), "/services/cache")
     assert not missing(page, "100 % uptime", "No downtime", "Probes that succeeded")
     assert "below its objective" not in page
-    assert not missing(page, "az1 96.66 % 2 of 60", "Pages after", "0 in 30 days")
+    assert not missing(page, "az1 96.66 % 2 of 60", "Pages after", "Blips 0 in the 1 min measured")
 
 
 async def test_a_check_shows_its_latest_result_from_each_location() -> None:

@@ -20,9 +20,9 @@ BLIP = {"id": "i-blip", "title": "shop: HTTP 502 on GET /", "first_failure_at": 
 PENDING = row(
     "shop", 6, state="degraded", since=NOW - 4, pending_seconds=4.2, page_after_seconds=30.0, kind="service",
     page_after_reason="recent_short_outage", budget_remaining=-40.0, full_budget_remaining=0.88, watched_since=1_766_707_200.0,
-    counters={"good": 990, "bad": 10, "availability": 0.99}, blips=[BLIP], blips_total=1,
+    counters={"good": 990, "bad": 10, "availability": 0.99}, blips=[BLIP], blips_total=1, watched_seconds=7200,
 )  # fmt: skip
-FACTS = ("for 4 s, pages at 30 s", "43 min 6 s", "since 26 Dec", "10 of 1")
+FACTS = ("for 4 s, pages at 30 s", "43 min 6 s", "in the 2 h measured", "10 of 1")
 DETAILS = ("Pages after 30 s of downtime, because it had an outage of under two minutes", "shop: HTTP 502 on GET /")
 
 
@@ -42,7 +42,7 @@ def test_the_terminal_shows_the_countdown_the_rule_and_the_blips() -> None:
 async def test_the_console_shows_the_same() -> None:
     async with console(state("well") | {"services": [PENDING]}) as running, aiohttp.ClientSession() as session:
         home, detail = [
-            (await (await session.get(running.url + path)).text()).replace("\u202f", " ").replace("Since", "since")
+            (await (await session.get(running.url + path)).text()).replace("\u202f", " ")
             for path in ("/", "/services/shop")
         ]
     assert [fact for fact in FACTS if fact not in home] == []

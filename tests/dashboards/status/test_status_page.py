@@ -155,7 +155,7 @@ async def test_badges_show_the_title_and_since_when(story):
         badges = [await site.get(f"/status/badges/shop/{kind}.svg") for kind in ("state", "availability")]
     assert [ET.fromstring(badge.text)[0].text for badge in badges] == [
         "Läden <&> 店: disrupted",
-        "Läden <&> 店: 12.2 % since 24 Nov",
+        "Läden <&> 店: 12.19 % since 24 Nov",
     ]
     assert badges[0].headers["Cross-Origin-Resource-Policy"] == "cross-origin"
 

@@ -126,5 +126,6 @@ def test_eighty_columns_are_enough() -> None:
     ]
     shown = text_of(status(matrix=matrix, availability=rows), [], width=80)
     assert shown.count("99.9870") == 28
+    assert shown.count("98.70 %") == 18
     assert all(line.count("99.9870") == 7 for line in shown.splitlines() if "99.9870" in line)
-    assert all(line.count("98.7 %") == 6 for line in shown.splitlines() if "98.7 %" in line)
+    assert all(line.count("98.70 %") == 6 for line in shown.splitlines() if "98.70 %" in line)
