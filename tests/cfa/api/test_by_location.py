@@ -145,7 +145,7 @@ def test_the_reports_locations_add_up_and_show_unobserved_time(tmp_path):
         lines = [line for line in report.locations if line.scope == total.scope]
         assert (sum(line.n for line in lines), sum(line.bad for line in lines)) == (total.n, total.bad)
     assert sum(line.n for line in report.locations if not line.scope) == sum(total.n for total in report.totals)
-    assert "az2 80.000 % 264 of 1,320 15 ms 20 ms 2 h az3 no data – – – all the time" in text_of(render(report))
+    assert "az2 80.00 % 264 of 1,320 15 ms 20 ms 2 h az3 no data – – – all the time" in text_of(render(report))
     path = next(path for path in write_csv(report, tmp_path / "r") if path.name == "r-locations.csv")
     lines = csv.DictReader(path.read_text("utf-8-sig").splitlines())
     assert [line["ratio"] for line in lines if line["scope"] == "shop"] == ["0.8", "", "1.0"]

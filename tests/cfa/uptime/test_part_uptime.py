@@ -123,7 +123,7 @@ async def test_a_source_that_does_not_name_a_part_does_not_charge_its_fault_agai
     [
         ((), "1 of 1 tenant met the objective"),
         (("other",), "0 of 1 tenant missed, but the requests under “other” did"),
-        (("a", "b", "c", "d"), "4 of 5 tenants missed: a 95.8 %, b 95.8 %, c 95.8 % and 1 more"),
+        (("a", "b", "c", "d"), "4 of 5 tenants missed: a 95.83 %, b 95.83 %, c 95.83 % and 1 more"),
     ],
 )
 async def test_the_summary_names_the_worst(failing, expected):
