@@ -42,15 +42,15 @@ def draw_console(address: str, file: Path, **options: Any) -> None:
 
 
 def draw_demo(file: Path) -> None:
-    """The real demo, once the failure of one tenant has paged. It needs the default ports, and two minutes."""
+    """The real demo, once the loss of a zone has paged. It needs the default ports, and two minutes."""
 
     async def draw() -> None:
-        await asyncio.sleep(45)  # so that the graph has a healthy start
-        demo_visitor.press("tenant")
+        await asyncio.sleep(45)  # so that every table has counts
+        demo_visitor.press("zone")
         async with browser(viewport={"width": 1440, "height": 915}) as page:
             await page.goto(demo_visitor.CONSOLE)
             await expect(page.locator(".sent.failing")).to_be_visible()
-            await asyncio.sleep(20)  # until the figures and the graph have caught up
+            await asyncio.sleep(20)  # until the figures have caught up
             await page.screenshot(path=file)
 
     with tempfile.TemporaryDirectory() as folder:

@@ -203,6 +203,7 @@ class Api:
             delivery=self._delivery(),
             tasks=self._failed_tasks(),
             is_overloaded=self._overload.is_overloaded,
+            sample_until=self._engine.config.inventory.sample_until,
         )
 
     async def locations(self, _: web.Request) -> web.Response:

@@ -90,6 +90,8 @@ class CollectorConfig(BaseModel):
     """The parts that a status page or a report names, such as ``api/acme``. No limit moves them to ``other``."""
     verdicts: SkipJsonSchema[dict[str, VerdictRule]] = {}
     """For each service with a ``past``, what tells the finished periods that it must not change. It is derived."""
+    sample_until: SkipJsonSchema[int | None] = None
+    """The end of the demo's sample history in ``data_dir``. It is derived."""
     token_file: TokenFile | None = Field(
         None,
         description="The file with the bearer token that clients must present to write or read. If unset, only "

@@ -152,6 +152,10 @@ class HistoryMaintainer:
         work = partial(bookkeeping.record_manifest, path=_manifest_path(manifest), manifest=manifest)
         await self._writer.work(lambda ledger: _run_in_transaction(ledger, work))
 
+    def _unexported_until(self, at: float) -> float:
+        """Return a time in the last hour to leave out. The demo's sample stays local, because a history may be shared."""
+        return max(at - self._config.interval_retention_seconds, self._config.sample_until or 0)
+
     def _write_next(self, at: float) -> Manifest | None:
         """Write the next due hour or, if there is none, the next due day's roll-ups. Runs on a worker thread."""
         database = self._get_read_connection()
@@ -161,7 +165,7 @@ class HistoryMaintainer:
             at,
             seal_after=self._config.seal_after_seconds + INTERVAL_SECONDS,
             gather=GATHER_SECONDS,
-            oldest=at - self._config.interval_retention_seconds,
+            oldest=self._unexported_until(at),
         )
         catalog = self._history.catalog
         if hour is not None:

@@ -42,6 +42,7 @@ from dashboards.console.extension import Extension
 from fivenines_core.io.process_metrics import VERSION
 from fivenines_core.io.responses import accepts_gzip
 from fivenines_core.model import customer_wording
+from fivenines_core.model.formatting import sample_note
 from fivenines_core.wire.api_services import Services
 from fivenines_core.wire.fleet import Fleet
 
@@ -90,6 +91,7 @@ class Renderer:
         self._config, self._engine, self._extension = config, engine, extension
         self._time_zone, self._is_distributed, self._frame_expires_at = "UTC", False, 0.0
         self._overloaded_until = -inf
+        self._sample_note = ""
         self._page_cache: dict[tuple[str, str], asyncio.Task[_Rendered]] = {}
 
     @cached_property
@@ -115,6 +117,7 @@ class Renderer:
     def render_text(self, view: View, request: web.Request) -> str:
         """Render a view to text."""
         common = {"url": request.rel_url, "root": root_of(request), "zone": self._time_zone, "now": time.time()}
+        common["sample_note"] = self._sample_note
         common["is_overloaded"] = time.monotonic() < self._overloaded_until
         return self._templates.get_template(view.template).render(
             {**common, "is_distributed": self._is_distributed, **view.values}
@@ -157,6 +160,7 @@ class Renderer:
             with suppress(Unavailable):
                 services = await self._engine.read("/v1/services?limit=0", Services)
                 self._time_zone = services.time_zone
+                self._sample_note = sample_note(services.monitoring.sample_until, services.time_zone)
                 if services.monitoring.is_overloaded:
                     self._overloaded_until = time.monotonic() + OVERLOAD_KEPT_SECONDS
                 else:

@@ -163,7 +163,7 @@ class Config(Watched):
     def with_inventory(self) -> Self:
         """Return a copy in which canaries and alarm engine have the inventory. Call it again after changing either."""
         inventory = build_inventory(self.canary, self.collector, self.cfa, self.joined_locations)
-        inventory = replace(inventory, is_private=self.console.private)
+        inventory = replace(inventory, is_private=self.console.private, sample_until=self.collector.sample_until)
         shares = self.shares(inventory)
         locations = inventory.locations or (self.canary.zones if inventory.endpoints else ())
         update = {"inventory": replace(inventory, digests={name: shares.digest(name) for name in locations})}

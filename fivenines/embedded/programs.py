@@ -2,12 +2,14 @@
 
 import asyncio
 from collections.abc import Awaitable
+from pathlib import Path
 
 from prometheus_client import CollectorRegistry
 
 from canary.running.live_config import LiveConfig
 from fivenines.config import Config
 from fivenines.embedded.removed import with_removed
+from fivenines.embedded.sample_folders import set_sample_aside
 from fivenines_core.io.process_metrics import PROCESS
 
 
@@ -35,10 +37,12 @@ def component_coroutine(
         case "collector":
             from collector.process import run as run_collector  # noqa: PLC0415
 
+            _leave_sample_to_demo(config, config.collector.data_dir)
             return run_collector(config.collector, ready)
         case "cfa":
             from cfa.process import run as run_cfa  # noqa: PLC0415
 
+            _leave_sample_to_demo(config, config.cfa.data_dir)
             return run_cfa(with_removed(config), ready)
         case "console":
             from dashboards.console.app import run as run_console  # noqa: PLC0415
@@ -47,3 +51,9 @@ def component_coroutine(
             registry.register(PROCESS)
             return run_console(config.console, ready, registry)
     raise ValueError(f"no component '{kind}'")
+
+
+def _leave_sample_to_demo(config: Config, data_dir: Path) -> None:
+    """Start with an empty folder if this one has the demo's sample history, and something else is to be monitored."""
+    if config.collector.sample_until is None:
+        set_sample_aside(data_dir)

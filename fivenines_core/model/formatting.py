@@ -82,6 +82,14 @@ def local_time(at: float, time_zone: str, now: float | None = None) -> str:
     return text if is_today else f"{moment.day} {moment:%b} {text}"
 
 
+def sample_note(until: float | None, time_zone: str) -> str:
+    """Return the sentence that marks the demo's sample history, or "" if there is none."""
+    if until is None:
+        return ""
+    moment = dt.datetime.fromtimestamp(until, ZoneInfo(time_zone))
+    return f"Everything before {moment.day} {moment:%b %H:%M %Z} is made-up sample history."
+
+
 def time_of_day(at: float) -> str:
     """Format a timestamp as ``09:30:05``, in UTC."""
     return f"{dt.datetime.fromtimestamp(at, tz=dt.UTC):%H:%M:%S}"

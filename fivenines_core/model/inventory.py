@@ -106,6 +106,8 @@ class Inventory:
     """The rate of the planned probes of the tables that belong to no service, from all locations together."""
     is_private: bool = False
     """True if the console is private, so that no port may name a service to a reader without a token."""
+    sample_until: int | None = None
+    """In the demo, the time before which all figures and incidents are made up."""
 
     def has_traffic_alert(self, name: str | None) -> bool:
         """Return whether requests that are counted for this name are evidence for a service's alert and uptime."""

@@ -179,7 +179,8 @@ class FailedTask(msgspec.Struct, frozen=True, kw_only=True):
 class Health(msgspec.Struct, frozen=True, kw_only=True):
     """The state of the alarm engine and its sources. ``mutes`` are those in force.
 
-    ``is_overloaded`` is true while the alarm engine's machine cannot keep up.
+    ``is_overloaded`` is true while the alarm engine's machine cannot keep up. In the demo, the figures and incidents
+    before ``sample_until`` are made up.
     """
 
     state: str = ""
@@ -193,6 +194,7 @@ class Health(msgspec.Struct, frozen=True, kw_only=True):
     delivery: Delivery = Delivery()
     tasks: list[FailedTask] = []
     is_overloaded: bool = False
+    sample_until: int | None = None
 
 
 class Monitoring(Health, frozen=True, kw_only=True):

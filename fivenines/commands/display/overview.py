@@ -22,7 +22,7 @@ from fivenines.commands.display.views import (
     overload_lines,
     render_matrix,
 )
-from fivenines_core.model.formatting import duration, local_time, objective_percent
+from fivenines_core.model.formatting import duration, local_time, objective_percent, sample_note
 from fivenines_core.wire.api_incidents import Incident
 from fivenines_core.wire.api_monitoring import Monitoring
 from fivenines_core.wire.api_services import Service, ServiceDetail, ServiceIncident, Services
@@ -58,6 +58,8 @@ def render_overview(
     head += _incident_lines(overview.incidents, overview.incidents_open, overview.at)
     head += _pending_lines(overview.services, overview.at)[:MAX_PENDING]
     head += _age_lines(overview)
+    if note := sample_note(overview.monitoring.sample_until, overview.time_zone):
+        head.append(_line(note, "dim"))
     head += [_line("")] if alone else []
     # Three rows go to the table's heading, its caption and the footer.
     room, by_location = ROWS - len(head) - 3, render_locations(figures, overview.at, MAX_LOCATIONS)

@@ -20,6 +20,7 @@ from fivenines.commands.display.views import escape_for_terminal
 from fivenines.commands.shared.options import ConfigOption, JsonOption, RegionOption, fail, load_effective_config
 from fivenines.commands.shared.progress import progress_bar
 from fivenines.config import Config
+from fivenines_core.model.formatting import sample_note
 from fivenines_core.model.similar_names import similar_names
 from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of
 
@@ -84,6 +85,8 @@ def trends(
         typer.echo(msgspec.json.format(json.dumps(msgspec.to_builtins(result))))  # json.dumps is slow to indent
         return
     console = Console(highlight=False)
+    if note := sample_note(settings.cfa.inventory.sample_until, settings.cfa.report_zone):
+        console.print(note, style="dim")
     measured = {name for name, configured in settings.cfa.inventory.services.items() if configured.is_measured}
     silent = [] if service else sorted(measured - {trend.service for trend in result.services})
     for line in render_trends(result, silent, min(console.width, 100)):

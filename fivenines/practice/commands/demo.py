@@ -1,7 +1,7 @@
 """The command ``fivenines demo``: run the bundled store and its monitoring on this machine (shell)."""
 
 import asyncio
-import textwrap
+import time
 
 import typer
 
@@ -13,7 +13,7 @@ from fivenines.config import Config
 from fivenines.embedded.preflight import StartupConflict
 from fivenines.embedded.reloading import Reloader
 from fivenines.practice.demo.buttons import GRAFANA_COMMAND
-from fivenines.practice.demo.shop_config import shop_yaml
+from fivenines.practice.demo.sample.settings import plan_sample
 from fivenines.practice.demo.stack import Stack, StackFailed, check_demo_folder
 from fivenines.practice.demo.stack_reload import reloadable_stack
 from fivenines.practice.demo.wiring import resolve
@@ -43,6 +43,7 @@ def run_demo(reloader: Reloader, command: str, *, quiet: bool) -> None:
     """Run the bundled store and its monitoring until Ctrl-C. Errors name the ``command`` that was typed."""
     try:
         check_demo_folder(reloader.config)  # before anything is written, also for several regions
+        plan_sample(resolve_demo(reloader.config), time.time())
         asyncio.run(
             run_in_foreground(reloadable_stack(reloader, print_progress), _print_welcome, reloader, quiet=quiet)
         )
@@ -60,13 +61,10 @@ def resolve_demo(config: Config) -> Config:
 
 
 def _print_welcome(stack: Stack) -> None:
-    if text := shop_yaml(stack.config):
-        typer.echo("\n  A sample shop keeps its data in the store. This is its part of fivenines.yaml:\n")
-        typer.echo(textwrap.indent(text.rstrip(), "    "))
     consoles = [f"{name} {url}" for name, url in stack.config.console.regions.items()]
     drill = "region-power-off" if len(consoles) > 1 else "zone-power-off"
     typer.echo(f"\n  Console   {' · '.join(consoles) or stack.state()['console']}")
-    typer.echo("  Next      cause an outage with a button in the console, or:")
+    typer.echo("  Next      press 'A zone loses power' in the console, or:")
     typer.echo(f"            fivenines drill run {drill}     (in another terminal: .venv/bin/fivenines …)")
     typer.echo("  Look      fivenines status · fivenines incidents · fivenines endpoints")
     typer.echo(f"  Grafana   {GRAFANA_COMMAND}")

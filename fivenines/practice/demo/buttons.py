@@ -27,7 +27,8 @@ class Drill(NamedTuple):
     """One button of the console's drill panel.
 
     ``seen_by`` is the caption below the button. ``during`` is shown while the fault is active, and the panel completes
-    it with a countdown such as "in 30 s". ``after`` is shown afterwards. ``cause(seconds)`` injects the fault.
+    it with a countdown such as "in 30 s". ``after`` is shown afterwards. ``cause(seconds)`` injects the fault,
+    and ``end()`` removes it early.
     """
 
     label: str
@@ -36,6 +37,7 @@ class Drill(NamedTuple):
     after: str
     seconds: float
     cause: Callable[[float], Awaitable[object]]
+    end: Callable[[], Awaitable[None]]
 
 
 def shop_drills(control: ControlClient) -> dict[str, Drill]:
@@ -48,6 +50,7 @@ def shop_drills(control: ControlClient) -> dict[str, Drill]:
             after=f"The tenant {BROKEN_TENANT} is served again. An uptime checker would have seen nothing.",
             seconds=COUNTED_FAULT_SECONDS,
             cause=partial(control.break_shop, ShopFault.TENANT),
+            end=partial(control.repair_shop, ShopFault.TENANT),
         ),
         "balancer": Drill(
             label="The balancer drops requests",
@@ -56,6 +59,7 @@ def shop_drills(control: ControlClient) -> dict[str, Drill]:
             after="The balancer works again. Neither the checks nor the server saw a failure.",
             seconds=COUNTED_FAULT_SECONDS,
             cause=partial(control.break_shop, ShopFault.BALANCER),
+            end=partial(control.repair_shop, ShopFault.BALANCER),
         ),
         "shop": Drill(
             label="The shop gets a bad deployment",
@@ -64,6 +68,7 @@ def shop_drills(control: ControlClient) -> dict[str, Drill]:
             after="The shop has been rolled back.",
             seconds=PROBED_FAULT_SECONDS,
             cause=partial(control.break_shop, ShopFault.DEPLOYMENT),
+            end=partial(control.repair_shop, ShopFault.DEPLOYMENT),
         ),
     }
 
@@ -73,10 +78,17 @@ def store_drills(control: ControlClient, zone: str) -> dict[str, Drill]:
     return {
         "zone": Drill(
             label="A zone loses power",
-            seen_by="The probes of the shop's database find the zone.",
+            seen_by="The canaries of the other zones see it in seconds.",
             during=f"Zone {zone} has no power: its servers and canaries are off. The power returns",
             after=f"Zone {zone} has power again.",
             seconds=PROBED_FAULT_SECONDS,
             cause=partial(control.add, Fault(kind="power_off", zone=zone)),
+            end=partial(_restore_power, control, zone),
         )
     }
+
+
+async def _restore_power(control: ControlClient, zone: str) -> None:
+    for active in await control.faults():
+        if active["fault"] == {"kind": "power_off", "zone": zone}:
+            await control.remove(active["id"])

@@ -67,6 +67,18 @@ def _console(config: Config) -> Awaitable[None]:
     return run_console(config)
 
 
+def _write_sample_history(kind: str, config: Config) -> None:
+    """Write a component's part of the sample history. Its own process has to load the modules for that anyway."""
+    if kind == "collector":
+        from fivenines.practice.demo.sample.ledger import write_sample_ledger  # noqa: PLC0415
+
+        write_sample_ledger(config)
+    elif kind == "cfa":
+        from fivenines.practice.demo.sample.engine_state import write_sample_engine_state  # noqa: PLC0415
+
+        write_sample_engine_state(config)
+
+
 def serve(kind: str, config: Config, zone: str | None, parent_pipe: int | None = None) -> None:
     """Run a component in this process until it is stopped."""
 
@@ -105,6 +117,7 @@ def main() -> int:
         return 2
     saved_variables(config.state_dir)  # the resolved file does not say which of its values are secret
     last_reload_gauge().set_function(lambda: not (config.state_dir / RELOAD_REJECTED_FILE).exists())
+    _write_sample_history(arguments.kind, config)
     serve(arguments.kind, config, arguments.zone, arguments.parent_pipe)
     return 0
 

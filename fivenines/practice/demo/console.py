@@ -6,6 +6,7 @@ A drill is a short, deliberate outage. An incident is *flapping* if its failure 
 import asyncio
 import math
 import time
+from collections.abc import Awaitable, Callable
 from functools import partial
 from pathlib import Path
 
@@ -22,6 +23,7 @@ from fivenines.config import Config
 from fivenines.practice.demo.buttons import GRAFANA_COMMAND, Drill, shop_drills, store_drills
 from fivenines.practice.demo.control import ControlClient, ControlError, NotRunning
 from fivenines.practice.demo.real_services import has_real_service
+from fivenines.practice.demo.sample.settings import month_with_credit
 from fivenines.practice.demo.sent_messages import sent_since
 from fivenines.practice.demo.shop_config import SERVICE, shop_yaml
 from fivenines_core.io.access import READ_METHODS
@@ -42,11 +44,12 @@ class DrillPanel(Extension):
         super().__init__(engine)
         self._config, self._control = config, ControlClient(config.state_dir)
         self._shop_yaml = shop_yaml(config)
-        self._drills = shop_drills(self._control) if self._shop_yaml else {}
-        self._drills |= store_drills(self._control, config.cluster.zones[0])
+        self._drills = store_drills(self._control, config.cluster.zones[0])
+        if self._shop_yaml:
+            self._drills |= shop_drills(self._control)
         self._latest: Drill | None = None
         self._started_at, self._ends_at = time.time(), 0.0
-        self._starting = asyncio.Lock()
+        self._changing = asyncio.Lock()
         self._templates = jinja2.Environment(
             loader=jinja2.FileSystemLoader(HERE), autoescape=True, undefined=jinja2.StrictUndefined
         )
@@ -55,7 +58,8 @@ class DrillPanel(Extension):
         """Register a route for each button, and the panel's style sheet."""
         router.add_get("/demo/panel.css", _style_sheet)
         for name, drill in self._drills.items():
-            router.add_post(f"/demo/drills/{name}", partial(self._press, drill, find_user))
+            router.add_post(f"/demo/drills/{name}", partial(_press, partial(self._start, drill), find_user))
+        router.add_post("/demo/end", partial(_press, self._end, find_user))
 
     def guest(self, request: web.Request, /) -> Guest | None:
         """Treat a browser on this machine as an operator, unless the console restricts who may read it."""
@@ -84,6 +88,8 @@ class DrillPanel(Extension):
             grafana_command=GRAFANA_COMMAND,
             shop=SERVICE,
             shop_yaml=self._shop_yaml,
+            has_sample=cfa.inventory.sample_until is not None,
+            month_with_credit=month_with_credit(self._config),
         )
 
     def _seconds_left(self) -> int:
@@ -103,21 +109,8 @@ class DrillPanel(Extension):
         found = await self._engine.read_optional("/v1/incidents?state=open&severity=page", Incidents)
         return found.incidents if found else []
 
-    async def _press(self, drill: Drill, find_user: FindUser, request: web.Request) -> web.Response:
-        check_origin(request)
-        user = await find_user(request) if _is_local_browser(request) else None
-        if user is None or user.role != "operator":
-            detail = "only an operator's browser on the demo's machine starts drills; or use: fivenines drill run"
-            raise RequestRejected(403, "not_from_here", detail)
-        try:
-            # Finish even if the browser disconnects, so that the panel knows of every fault that it has injected.
-            await asyncio.shield(self._start(drill))
-        except (ControlError, NotRunning) as error:
-            raise RequestRejected(503, "drill_failed", f"the drill did not start: {error}") from error
-        return json_response({})
-
     async def _start(self, drill: Drill) -> None:
-        async with self._starting:
+        async with self._changing:
             if self._is_busy(await self._open_pages()):
                 raise RequestRejected(409, "busy", "an outage is under way; wait until it has resolved")
             if await self._control.faults():
@@ -128,6 +121,12 @@ class DrillPanel(Extension):
             self._started_at = started_at
             self._ends_at = time.monotonic() + drill.seconds
 
+    async def _end(self) -> None:
+        async with self._changing:
+            if self._latest and self._seconds_left():
+                await self._latest.end()
+                self._ends_at = time.monotonic()
+
 
 async def run(config: Config) -> None:
     """Serve the demo's console. Leave out the drill panel if any of the user's own services is monitored."""
@@ -135,6 +134,20 @@ async def run(config: Config) -> None:
     registry.register(PROCESS)
     extension = Extension if has_real_service(config) else partial(DrillPanel, config)
     await app.run(config.console, None, registry, extension)
+
+
+async def _press(action: Callable[[], Awaitable[None]], find_user: FindUser, request: web.Request) -> web.Response:
+    check_origin(request)
+    user = await find_user(request) if _is_local_browser(request) else None
+    if user is None or user.role != "operator":
+        detail = "only an operator's browser on the demo's machine starts drills; or use: fivenines drill run"
+        raise RequestRejected(403, "not_from_here", detail)
+    try:
+        # Finish even if the browser disconnects, so that the panel knows of every fault that it has injected.
+        await asyncio.shield(action())
+    except (ControlError, NotRunning) as error:
+        raise RequestRejected(503, "drill_failed", f"the demo could not do that: {error}") from error
+    return json_response({})
 
 
 def _is_flapping(incident: Incident) -> bool:

@@ -3,7 +3,7 @@
 The stack is the bundled demo store with its monitoring, running as child processes on this machine. ``fivenines
 fault``, ``fivenines drill`` and the alarm engine's mitigation hooks use the socket. It is a Unix socket that only its
 owner can open, and it speaks HTTP: ``GET /state``, ``GET|POST /faults``, ``DELETE /faults/ID``, ``GET|POST
-/mitigations``, ``POST /shop/FAULT``.
+/mitigations``, ``POST|DELETE /shop/FAULT``.
 """
 
 import hashlib
@@ -63,6 +63,7 @@ async def serve_control_socket(
             web.post("/faults", _add_handler(faults)),
             web.delete("/faults/{id}", _remove_handler(faults)),
             *(web.post(fault.path, _break_shop_handler(faults, fault)) for fault in ShopFault),
+            *(web.delete(fault.path, _repair_shop_handler(faults, fault)) for fault in ShopFault),
             web.get("/mitigations", _mitigations_handler(mitigations)),
             web.post("/mitigations", _mitigate_handler(mitigations)),
         ]
@@ -131,6 +132,17 @@ def _break_shop_handler(faults: FaultControl, fault: ShopFault) -> Handler:
     return handle
 
 
+def _repair_shop_handler(faults: FaultControl, fault: ShopFault) -> Handler:
+    async def handle(_request: web.Request) -> web.StreamResponse:
+        try:
+            await faults.repair_shop(fault)
+        except FaultRefused as error:
+            return web.json_response({"error": describe_error(error)}, status=422)
+        return web.json_response({})
+
+    return handle
+
+
 def _mitigations_handler(mitigations: Mitigations) -> Handler:
     async def handle(_request: web.Request) -> web.StreamResponse:
         return web.json_response({"withdrawn": mitigations.view()})
@@ -189,6 +201,10 @@ class ControlClient:
     async def break_shop(self, fault: ShopFault, lasts: float) -> None:
         """Break the shop for ``lasts`` seconds; raise :class:`ControlError` if it does not answer."""
         await self._call("POST", fault.path, {"lasts": lasts})
+
+    async def repair_shop(self, fault: ShopFault) -> None:
+        """End a fault of the shop now; raise :class:`ControlError` if it does not answer."""
+        await self._call("DELETE", fault.path)
 
     async def _call(self, method: str, path: str, body: dict[str, Any] | None = None) -> dict[str, Any]:
         if not self._path.exists():

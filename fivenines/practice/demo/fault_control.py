@@ -108,13 +108,17 @@ class FaultControl:
         if earlier := self._timers.get(fault):
             earlier.cancel()
         # Schedule the repair first, so that the fault ends even if the shop's response is lost.
-        self._timers[fault] = asyncio.create_task(self._repair_shop(fault, lasts))
+        self._timers[fault] = asyncio.create_task(self._repair_shop_after(fault, lasts))
         await self._call_shop("PUT", fault)
 
-    async def _repair_shop(self, fault: ShopFault, after_seconds: float) -> None:
-        await asyncio.sleep(after_seconds)
+    async def repair_shop(self, fault: ShopFault) -> None:
+        """End a fault in the sample shop, if it has that fault; raise :class:`FaultRefused`."""
+        await self._call_shop("DELETE", fault)
+
+    async def _repair_shop_after(self, fault: ShopFault, seconds: float) -> None:
+        await asyncio.sleep(seconds)
         with contextlib.suppress(FaultRefused):  # a shop that is down starts without faults
-            await self._call_shop("DELETE", fault)
+            await self.repair_shop(fault)
 
     async def _call_shop(self, method: str, fault: ShopFault) -> None:
         url = listener_url(self._config.traffic.admin_host, self._config.traffic.admin_port) + fault.path

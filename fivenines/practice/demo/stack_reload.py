@@ -54,7 +54,11 @@ class _SupervisedComponents(ComponentRunner):
 
     def further_sections(self, old: Config, new: Config) -> set[str]:
         # The console decides at its start whether a local browser may act without a token.
-        return {"console"} if has_real_service(old) != has_real_service(new) else set()
+        sections = {"console"} if has_real_service(old) != has_real_service(new) else set()
+        # The alarm engine sets its sample history aside only as it starts.
+        if old.collector.sample_until != new.collector.sample_until:
+            sections.add("cfa")
+        return sections
 
     def save(self, given: Config, resolved: Config) -> None:
         save(resolved.state_dir, given, resolved)

@@ -19,6 +19,7 @@ from fivenines.config.regions import CSM_PORT, console_urls, is_witness
 from fivenines.embedded.component_specs import ComponentSpec, monitoring_components
 from fivenines.embedded.wiring import fill_defaults, resolve_monitoring, secrets_dir
 from fivenines.practice.demo import global_canaries
+from fivenines.practice.demo.sample.settings import with_sample
 from fivenines.practice.demo.shop_config import can_run_shop, has_shop, with_shop
 from fivenines_core.model.listening import ListenAddress, listener_url
 
@@ -77,7 +78,7 @@ def resolve(config: Config, topology: Topology, state_dir: Path, *, shop: bool =
     sections = {"cluster": cluster, "canary": canary, "collector": collector, "cfa": cfa, "console": console}
     config = config.model_copy(update=sections)
     resolved = resolve_monitoring(with_shop(config) if shop else config, state_dir)
-    return resolved.model_copy(update={"traffic": _traffic_config(resolved, topology)})
+    return with_sample(resolved.model_copy(update={"traffic": _traffic_config(resolved, topology)}))
 
 
 def _sample_objectives(config: Config) -> dict[str, float]:

@@ -1,0 +1,111 @@
+"""Make up the counts of probes and requests in the sample history, at the rates of the running demo (pure).
+
+The collector and the alarm engine each compute them, and get the same numbers.
+"""
+
+from collections.abc import Iterator
+from itertools import product
+
+import numpy as np
+from numpy.typing import NDArray
+
+from fivenines.config import Config
+from fivenines.practice.demo.sample.story import SAMPLE_SECONDS, SampleOutage, sample_outages
+from fivenines.practice.demo.shop_config import SERVICE
+from fivenines.practice.demo.shop_customers import TENANTS
+from fivenines.practice.demo.shop_faults import BROKEN_TENANT, DROPPED_ONE_IN
+from fivenines_core.model.subject import owner_of
+from fivenines_core.wire.interval import INTERVAL_SECONDS
+from fivenines_core.wire.observation import Connection, OperationClass, Vantage
+from fivenines_core.wire.series import Series
+
+Counts = NDArray[np.int64]
+HOST = "sample"
+STORE_OPERATIONS = (OperationClass.STRONG_READ, OperationClass.WRITE)
+COUNTING_VANTAGES = (Vantage.SERVER, Vantage.CUSTOMER)
+BACKGROUND_SHARE = 0.000002
+"""The share of requests that the network loses outside outages."""
+FAILOVER_SHARE = 0.05
+"""The share of a table's requests that fail during the loss of a zone, until other replicas have taken over."""
+
+
+class SampleCounts:
+    """``attempts`` has each series' attempts in one interval. ``failed`` has a row like it for each of ``starts``."""
+
+    def __init__(self, config: Config, until: int) -> None:
+        rates = dict(_store_rates(config)) | dict(_shop_rates(config))
+        self.series = list(rates)
+        self.starts = range(until - SAMPLE_SECONDS, until, INTERVAL_SECONDS)
+        self.outages = sample_outages(config, until)
+        self.attempts: Counts = np.array([round(rate * INTERVAL_SECONDS) for rate in rates.values()])
+        failed = self._background_errors() + sum(map(self.failed_in, self.outages))
+        self.failed: Counts = np.minimum(failed, self.attempts)
+
+    def failed_in(self, outage: SampleOutage) -> Counts:
+        """Return the part of ``failed`` that is due to one outage."""
+        starts = np.array(self.starts)
+        seconds = np.minimum(starts + INTERVAL_SECONDS, outage.end) - np.maximum(starts, outage.start)
+        shares = np.array([_failed_share(outage, series) for series in self.series])
+        failed = np.outer(seconds.clip(min=0) / INTERVAL_SECONDS, self.attempts * shares)
+        return failed.round().astype(np.int64)
+
+    def _background_errors(self) -> Counts:
+        # Servers never see a lost request. A failed check of the shop would be a blip, with a record of its own.
+        is_affected = np.array([each.vantage is not Vantage.SERVER and each.table != SERVICE for each in self.series])
+        expected = np.where(is_affected, BACKGROUND_SHARE * self.attempts, 0)
+        return np.random.default_rng(0).poisson(expected, (len(self.starts), len(self.series)))
+
+
+def _store_rates(config: Config) -> Iterator[tuple[Series, float]]:
+    """Yield each series of the store with its attempts per second."""
+    cells = list(product(config.canary.zones, config.cluster.endpoints, STORE_OPERATIONS))
+    for zone, endpoint, operation in cells:
+        rate = config.cfa.inventory.store_probes_per_second / len(cells)
+        yield _probes(config.canary.table, zone, endpoint, operation), rate
+    uses = list(product(config.traffic.tables, STORE_OPERATIONS))
+    for vantage, (table, operation) in product(COUNTING_VANTAGES, uses):
+        yield _requests(table, vantage, operation), config.traffic.requests_per_second / len(uses)
+
+
+def _shop_rates(config: Config) -> Iterator[tuple[Series, float]]:
+    """Yield each series of the shop with its attempts per second."""
+    shop = config.cfa.inventory.services[SERVICE]
+    (check,) = shop.checks
+    for zone in config.canary.zones:
+        yield _probes(SERVICE, zone, check, OperationClass.CHECK), shop.probes_per_second / len(config.canary.zones)
+    for vantage, tenant in product(COUNTING_VANTAGES, TENANTS):
+        yield _requests(f"{SERVICE}/{tenant}", vantage, OperationClass.CHECK), TENANTS[tenant]
+
+
+def _probes(table: str, zone: str, endpoint: str, operation: OperationClass) -> Series:
+    return Series(
+        vantage=Vantage.CANARY,
+        host=f"{zone}-{HOST}",
+        zone=zone,
+        operation=operation,
+        table=table,
+        endpoint=endpoint,
+        connection=Connection.FRESH,
+    )
+
+
+def _requests(table: str, vantage: Vantage, operation: OperationClass) -> Series:
+    return Series(vantage=vantage, host=HOST, zone="", operation=operation, table=table)
+
+
+def _failed_share(outage: SampleOutage, series: Series) -> float:
+    """Return the share of a series' attempts that fail during an outage."""
+    is_shop = owner_of(series.table) == SERVICE
+    is_probe = series.vantage is Vantage.CANARY
+    match outage.kind:
+        case "zone" if not is_shop and series.zone == outage.zone:
+            return 1.0
+        case "zone" if not is_shop and not is_probe:
+            return FAILOVER_SHARE
+        case "tenant" if series.table == f"{SERVICE}/{BROKEN_TENANT}":
+            return 1.0
+        case "balancer" if is_shop and series.vantage is Vantage.CUSTOMER:
+            return 1 / DROPPED_ONE_IN
+        case "deployment" if is_shop and is_probe:
+            return 1.0
+    return 0.0

@@ -1,0 +1,69 @@
+"""Write the counts of the sample history into a new ledger (shell)."""
+
+import contextlib
+import functools
+import tempfile
+from pathlib import Path
+
+from collector.ledger import columns
+from collector.ledger.file import database_path
+from collector.ledger.ledger import Ledger
+from collector.ledger.sealing import FIRST
+from fivenines.config import Config
+from fivenines.practice.demo.sample.counts import SampleCounts
+from fivenines_core.model.subject import is_check
+from fivenines_core.wire.counts import OUTCOMES, CountVector
+from fivenines_core.wire.interval import INTERVAL_SECONDS
+from fivenines_core.wire.observation import Outcome, Vantage
+from fivenines_core.wire.series import LATENCY_BOUNDS_MS, Series
+
+NO_FLAGS = 0
+STORE_LATENCIES = {2: 0.3, 5: 0.55, 10: 0.13, 20: 0.02}
+LOGIN_LATENCIES = {10: 0.3, 20: 0.6, 50: 0.1}
+"""The share of the successful probes in each latency bucket, by its upper bound in milliseconds."""
+
+
+def write_sample_ledger(config: Config) -> None:
+    """Write the ledger, if this demo has sample history and no ledger yet. An interrupted attempt leaves none."""
+    until = config.collector.sample_until
+    path = database_path(config.collector.data_dir)
+    if until is None or path.exists():
+        return
+    with tempfile.TemporaryDirectory(dir=path.parent) as draft:
+        with contextlib.closing(Ledger(Path(draft))) as ledger:
+            _seal_intervals(ledger, SampleCounts(config, until))
+        database_path(Path(draft)).rename(path)
+
+
+def _seal_intervals(ledger: Ledger, counts: SampleCounts) -> None:
+    registry = ledger.series_registry
+
+    @functools.cache  # packing is slow, and most intervals are alike
+    def summary_and_body(failed: tuple[int, ...]) -> tuple[bytes, bytes]:
+        rows = {}
+        for series, attempts, bad in zip(counts.series, counts.attempts.tolist(), failed, strict=True):
+            rows[registry.intern(series), NO_FLAGS] = _count_vector(series, attempts - bad, bad)
+        table = columns.rows_to_table(rows)
+        summary = columns.regroup(table, registry.map_to_summary_ids())
+        return columns.pack_table(summary), columns.pack_table(table)
+
+    with ledger.transaction() as database:
+        for start, failed in zip(counts.starts, counts.failed.tolist(), strict=True):
+            row = (start, start + INTERVAL_SECONDS, *summary_and_body(tuple(failed)), FIRST)
+            database.execute("INSERT INTO sealed VALUES (?, 1, ?, ?, ?, ?)", row)
+
+
+def _count_vector(series: Series, good: int, bad: int) -> CountVector:
+    outcomes = {Outcome.SUCCESS: good, Outcome.SERVER_FAULT: bad}
+    return (*(outcomes.get(outcome, 0) for outcome in OUTCOMES), *_latency_buckets(series, good))
+
+
+def _latency_buckets(series: Series, good: int) -> list[int]:
+    buckets = [0] * (len(LATENCY_BOUNDS_MS) + 1)
+    if series.vantage is not Vantage.CANARY:
+        return buckets
+    shares = LOGIN_LATENCIES if is_check(series.operation) else STORE_LATENCIES
+    for bound, share in shares.items():
+        buckets[LATENCY_BOUNDS_MS.index(bound)] = int(good * share)
+    buckets[buckets.index(max(buckets))] += good - sum(buckets)  # what rounding has left over
+    return buckets

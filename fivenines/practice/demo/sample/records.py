@@ -1,0 +1,215 @@
+"""Make up what the alarm engine would have recorded of a sample outage: its downtime and its incident (pure)."""
+
+from dataclasses import replace
+
+import numpy as np
+
+from cfa.incidents.incident import Incident
+from cfa.incidents.lifecycle import incident_id
+from cfa.incidents.recovery_reasons import RECOVERED
+from cfa.incidents.source import DetectorKind
+from cfa.services.budget import full_budgets
+from cfa.uptime.record import FailedRequests, RecordedOutage
+from fivenines.config import Config
+from fivenines.practice.demo.sample.counts import SampleCounts
+from fivenines.practice.demo.sample.story import SampleOutage
+from fivenines.practice.demo.shop_config import SERVICE
+from fivenines.practice.demo.shop_customers import TENANTS
+from fivenines.practice.demo.shop_faults import BROKEN_TENANT, DROPPED_ONE_IN
+from fivenines_core.model.inventory import BUDGET_SECONDS
+from fivenines_core.model.spans import Stretch
+from fivenines_core.model.subject import WHOLE_STORE
+from fivenines_core.wire.incident import AffectedService, IncidentEvidence, RecoveryEvidence, TimelineEntry
+from fivenines_core.wire.interval import INTERVAL_SECONDS
+from fivenines_core.wire.observation import Vantage
+from fivenines_core.wire.traffic import ALL_SOURCES, EvidenceSource, FailedShare, FailingTraffic
+
+VANTAGES = {"checks": Vantage.CANARY, "servers": Vantage.SERVER, "clients": Vantage.CUSTOMER}
+SEEN_BY: dict[str, tuple[EvidenceSource, ...]] = {
+    "zone": ("checks",),
+    "tenant": ("servers", "clients"),
+    "balancer": ("clients",),
+    "deployment": ("checks",),
+}
+SUMMARIES = {
+    "zone": "the zone fails reads and writes",
+    "tenant": f"tenant {BROKEN_TENANT} is down",
+    "balancer": "33 % of requests fail",
+    "deployment": "HTTP 500 on POST /login",
+}
+SHARES_DOWN = {
+    "zone": 1.0,
+    "tenant": TENANTS[BROKEN_TENANT] / sum(TENANTS.values()),
+    "balancer": 1 / DROPPED_ONE_IN,
+    "deployment": 1.0,
+}
+"""The share of the zone, or of the shop, that is down."""
+SECONDS_TO_PAGE = {"zone": 3, "tenant": 35, "balancer": 40, "deployment": 16}
+SECONDS_TO_CLOSE = 30
+
+
+class SampleRecords:
+    """The records of one outage. Their numbers of failures are those in the ledger."""
+
+    def __init__(self, outage: SampleOutage, counts: SampleCounts, config: Config) -> None:
+        self._outage = outage
+        self._counts = counts
+        self._cfa = config.cfa
+        self._sources = SEEN_BY[outage.kind]
+        self._share = SHARES_DOWN[outage.kind]
+        self._failures = round(sum(each.requests for each in self._failed_requests(self._sources[0])))
+        self._attempts = round(self._failures / self._share)
+        self._scope = _scope_of(outage)
+        self._id = incident_id(outage.start, self._scope)
+
+    def downtime(self) -> list[RecordedOutage]:
+        """Return each source's record of the shop's downtime. The store has none, because it is judged by requests."""
+        if self._outage.kind == "zone":
+            return []
+        return [self._downtime_by(source) for source in self._sources]
+
+    def _downtime_by(self, source: EvidenceSource) -> RecordedOutage:
+        outage = self._outage
+        failed = () if source == "checks" else self._failed_requests(source)
+        tenants = [BROKEN_TENANT] if outage.kind == "tenant" else []
+        return RecordedOutage(
+            id=f"{self._id} {source}",
+            service=SERVICE,
+            started_at=outage.start,
+            stretches=(Stretch(outage.start, outage.end, self._share),),
+            incident=self._id,
+            summary=SUMMARIES[outage.kind],
+            scope=self._scope,
+            source=source,
+            failed=failed,
+            parts=dict.fromkeys(tenants, (Stretch(outage.start, outage.end),)),
+            failed_by_part=dict.fromkeys(tenants, failed),
+            is_limited_to_parts=bool(tenants),
+        )
+
+    def _failed_requests(self, source: EvidenceSource) -> tuple[FailedRequests, ...]:
+        counts = self._counts
+        is_of_source = [series.vantage is VANTAGES[source] for series in counts.series]
+        by_interval = counts.failed_in(self._outage)[:, is_of_source].sum(axis=1)
+        return tuple(
+            FailedRequests(counts.starts[index], counts.starts[index] + INTERVAL_SECONDS, int(by_interval[index]))
+            for index in np.flatnonzero(by_interval).tolist()
+        )
+
+    def incident(self) -> Incident:
+        """Return the closed incident."""
+        outage = self._outage
+        paged_at = outage.start + SECONDS_TO_PAGE[outage.kind]
+        acknowledged_at = paged_at + outage.seconds // 4
+        closed_at = outage.end + SECONDS_TO_CLOSE
+        paged = TimelineEntry(at=paged_at, event="paged", severity="page", reason="")
+        timeline = (
+            paged,
+            replace(paged, at=acknowledged_at, event="acknowledged", by="demo"),
+            replace(paged, at=outage.end, event="noted", by="demo", note=f"Sample: {outage.note}"),
+            replace(paged, at=closed_at, event="closed", reason=RECOVERED),
+        )
+        successes = self._attempts * SECONDS_TO_CLOSE // outage.seconds
+        incident = Incident(
+            id=self._id,
+            source=DetectorKind.TABLE_PROBES,
+            state="closed",
+            severity="page",
+            scope=self._scope,
+            finding="outage",
+            operations=("read", "write"),
+            side="both",
+            first_failure_at=outage.start,
+            opened_at=paged_at,
+            paged_at=paged_at,
+            acknowledged_at=acknowledged_at,
+            acknowledged_by="demo",
+            closed_at=closed_at,
+            closed_reason=RECOVERED,
+            reason=RECOVERED,
+            summary=f"Sample: {SUMMARIES[outage.kind]}",
+            evidence=self._evidence(),
+            recovery=RecoveryEvidence(last_failure_at=outage.end, quiet_seconds=SECONDS_TO_CLOSE, successes=successes),
+            timeline=timeline,
+        )
+        if outage.kind == "zone":
+            return incident
+        shop = self._affected_shop()
+        return replace(
+            incident,
+            source=DetectorKind.CHECKS,
+            operations=("check",),
+            services=(SERVICE,),
+            checks=shop.checks,
+            affected=(shop,),
+        )
+
+    def _evidence(self) -> IncidentEvidence:
+        return IncidentEvidence(
+            failures=self._failures,
+            attempts=self._attempts,
+            share=self._share,
+            share_low=self._share,
+            share_high=self._share,
+            budget_burned=self._budget_burned(),
+        )
+
+    def _budget_burned(self) -> float:
+        inventory = self._cfa.inventory
+        if self._outage.kind == "zone":
+            return self._failures / full_budgets(inventory, self._cfa.objectives.default)[WHOLE_STORE]
+        allowed_seconds = (1 - inventory.services[SERVICE].objective) * BUDGET_SECONDS
+        return self._outage.seconds * self._share / allowed_seconds
+
+    def _affected_shop(self) -> AffectedService:
+        outage = self._outage
+        shop = AffectedService(
+            service=SERVICE,
+            state="recovered",
+            scope=self._scope,
+            summary=SUMMARIES[outage.kind],
+            since=outage.start,
+            until=outage.end,
+            downtime_seconds=outage.seconds * self._share,
+            budget_burned=self._budget_burned(),
+        )
+        if outage.kind != "deployment":
+            return replace(shop, traffic=self._traffic())
+        return replace(
+            shop,
+            checks=tuple(self._cfa.inventory.services[SERVICE].checks),
+            locations=self._cfa.inventory.locations,
+            reason="unexpected_status",
+            status=500,
+            down_since=outage.start,
+            failures=self._failures,
+            attempts=self._attempts,
+        )
+
+    def _traffic(self) -> FailingTraffic:
+        traffic = FailingTraffic(
+            since=self._outage.start,
+            sources=tuple(FailedShare(source, self._share) for source in self._sources),
+            healthy_sources=tuple(source for source in ALL_SOURCES if source not in self._sources),
+            failures=self._failures,
+            requests=self._attempts,
+            part_label="tenant",
+        )
+        if self._outage.kind != "tenant":
+            return traffic
+        return replace(
+            traffic,
+            worst_parts=(FailedShare(BROKEN_TENANT, 1.0, downtime_seconds=self._outage.seconds),),
+            part_count=1,
+            lowest_part_share=1.0,
+            only_part=BROKEN_TENANT,
+            is_limited_to_parts=True,
+        )
+
+
+def _scope_of(outage: SampleOutage) -> dict[str, str]:
+    if outage.kind == "zone":
+        return {"zone": outage.zone}
+    if outage.kind == "tenant":
+        return {"service": SERVICE, "table": f"{SERVICE}/{BROKEN_TENANT}"}
+    return {"service": SERVICE}

@@ -1,0 +1,59 @@
+"""The time span and the outages of the sample history (pure). They are those that the demo's buttons cause."""
+
+from dataclasses import dataclass
+from typing import Literal
+
+from cfa.reports.model.period import Period
+from fivenines.config import Config
+
+HOUR_SECONDS = 3_600
+DAY_SECONDS = 86_400
+SAMPLE_SECONDS = 35 * DAY_SECONDS
+
+
+@dataclass(frozen=True, slots=True)
+class SampleOutage:
+    """One made-up outage. ``note`` is what the engineer on call wrote, and ``zone`` the zone that lost power."""
+
+    kind: Literal["zone", "tenant", "balancer", "deployment"]
+    start: int
+    seconds: int
+    note: str
+    zone: str = ""
+
+    @property
+    def end(self) -> int:
+        """The time of the recovery."""
+        return self.start + self.seconds
+
+
+def end_of_sample(started_at: float) -> int:
+    """Return the end of the history for a demo's first start.
+
+    It is a whole hour, at least an hour earlier, so that the quick alarms and the graphs of the last hour see only what
+    is really measured.
+    """
+    return int(started_at) // HOUR_SECONDS * HOUR_SECONDS - HOUR_SECONDS
+
+
+def sample_outages(config: Config, until: int) -> list[SampleOutage]:
+    """Return the outages, oldest first.
+
+    The shop misses its objective in the last whole week, but keeps enough of its 30-day budget for each button.
+    """
+    # The demo began within the second hour after ``until``, which may be in the next week already.
+    this_week = Period.containing(until + HOUR_SECONDS, "week", config.cfa.report_zone)
+    last_monday = this_week.start - 7 * DAY_SECONDS
+
+    def at(day: int, hour: int, minute: int) -> int:
+        return last_monday + day * DAY_SECONDS + hour * HOUR_SECONDS + minute * 60
+
+    zones = config.canary.zones
+    return [
+        SampleOutage("deployment", at(-17, 10, 12), 40, "Version 2.11 broke the login, and was rolled back."),
+        SampleOutage("zone", at(-10, 15, 31), 30, "A power supply failed.", zones[0]),
+        SampleOutage("balancer", at(-4, 19, 42), 60, "The balancer kept a server that had been removed."),
+        SampleOutage("tenant", at(1, 14, 6), 480, "A migration locked one tenant's data."),
+        SampleOutage("zone", at(3, 9, 21), 40, "The generator started late.", zones[-1]),
+        SampleOutage("deployment", at(4, 11, 2), 25, "Version 2.14 lacked a setting, and was rolled back."),
+    ]
