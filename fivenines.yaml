@@ -1,4 +1,15 @@
-# Every fivenines setting with its default. In your own file, keep only what you change.
+# A file of your own can be this short (`fivenines watch URL` writes one):
+#
+#   services:
+#     shop:
+#       url: https://shop.example/health
+#       objective: 99.99 %
+#   notify: webhook:https://hooks.example/pages
+#   report: {every: monday 08:00, to: ./reports}
+#
+# This file names no services, so `fivenines up` runs the demo with it.
+#
+# Below is every setting with its default. In your own file, keep only what you change.
 # `fivenines up` fills in addresses, keys and folders that are null or empty here.
 # `fivenines config check` validates a file. The JSON Schema for editors is docs/fivenines.schema.json.
 
