@@ -1,7 +1,10 @@
-# docs/guide/kubernetes.md explains these values.
+# docs/guide/kubernetes.md and docs/reference/kubernetes.md explain these values.
 
 # The text of your fivenines.yaml. Required: use `--set-file config=FILE`, or write `config: |` and indent the text.
 config: ""
+
+# The text of the file that `customers: customers.csv` names in config. Use `--set-file customers=FILE`.
+customers: ""
 
 # One canary for each entry. It runs on a node whose topology.kubernetes.io/zone is its name, unless it has a nodeSelector.
 #   - name: eu-west-1a
@@ -10,7 +13,7 @@ zones: []
 
 imagePullSecrets: []
 
-# The address on which the console, the metrics and the probes listen. Use "::" if pods have IPv6 addresses.
+# The address on which the console, the collector, the metrics and the probes listen. Use "::" if pods have IPv6 addresses.
 listenHost: 0.0.0.0
 
 centre:
@@ -69,6 +72,13 @@ gateway:
     type: ClusterIP
     annotations: {}
 
+# The port to which other pods push access-log lines and clients' metrics. It has a Service once tokenSecret is set.
+collector:
+  tokenSecret: ""         # a Secret of yours with the key `token`, which the senders present
+  service:
+    type: ClusterIP
+    annotations: {}
+
 # An Ingress for the console.
 ingress:
   enabled: false
@@ -102,7 +112,7 @@ existingSecrets:
   tokens: ""              # with a key for each zone
   metrics: ""             # with the key `token`; only for serviceMonitor
 
-# This applies to every pod.
+# This applies to every pod. On OpenShift, set runAsUser, runAsGroup and fsGroup to null.
 podSecurityContext:
   runAsNonRoot: true
   runAsUser: 10001
@@ -111,4 +121,4 @@ podSecurityContext:
   fsGroupChangePolicy: OnRootMismatch   # otherwise each start would open private files to the group
   seccompProfile: {type: RuntimeDefault}
   sysctls:
-    - {name: net.ipv4.ping_group_range, value: "0 2147483647"}   # for ping checks
+    - {name: net.ipv4.ping_group_range, value: "0 65535"}   # for ping checks; a rootless cluster refuses a wider range

@@ -1,4 +1,4 @@
-# Replaces the stopped component's state with its newest backup (docs/guide/kubernetes.md).
+# Replaces the stopped component's state with its newest backup (docs/reference/kubernetes.md).
 # It lies outside deploy/kubernetes, because tools such as Flux apply everything below a folder.
 apiVersion: batch/v1
 kind: Job

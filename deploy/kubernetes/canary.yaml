@@ -32,7 +32,7 @@ spec:
       terminationGracePeriodSeconds: 30
       securityContext:
         {runAsUser: 10001, runAsNonRoot: true, fsGroup: 10001, fsGroupChangePolicy: OnRootMismatch, seccompProfile: {type: RuntimeDefault},
-         sysctls: [{name: net.ipv4.ping_group_range, value: "0 2147483647"}]}   # for ping checks
+         sysctls: [{name: net.ipv4.ping_group_range, value: "0 65535"}]}   # for ping checks
       containers:
         - name: canary
           image: fivenines   # change: the image in your registry, with its tag
@@ -82,7 +82,7 @@ spec:
       terminationGracePeriodSeconds: 30
       securityContext:
         {runAsUser: 10001, runAsNonRoot: true, fsGroup: 10001, fsGroupChangePolicy: OnRootMismatch, seccompProfile: {type: RuntimeDefault},
-         sysctls: [{name: net.ipv4.ping_group_range, value: "0 2147483647"}]}   # for ping checks
+         sysctls: [{name: net.ipv4.ping_group_range, value: "0 65535"}]}   # for ping checks
       containers:
         - name: canary
           image: fivenines   # change: the image in your registry, with its tag
@@ -132,7 +132,7 @@ spec:
       terminationGracePeriodSeconds: 30
       securityContext:
         {runAsUser: 10001, runAsNonRoot: true, fsGroup: 10001, fsGroupChangePolicy: OnRootMismatch, seccompProfile: {type: RuntimeDefault},
-         sysctls: [{name: net.ipv4.ping_group_range, value: "0 2147483647"}]}   # for ping checks
+         sysctls: [{name: net.ipv4.ping_group_range, value: "0 65535"}]}   # for ping checks
       containers:
         - name: canary
           image: fivenines   # change: the image in your registry, with its tag

@@ -1,5 +1,6 @@
 """What the chart renders, and which values it refuses. This needs Helm, but no cluster."""
 
+import base64
 import os
 import re
 import ssl
@@ -21,16 +22,17 @@ from tests.deployed.pod_runner import decoded
 
 pytestmark = pytest.mark.peer("helm")
 CHART = ROOT / "deploy/chart"
+PUSHING = "Push access logs and metrics"
 
 
-def helm_template(chosen: dict[str, Any]) -> subprocess.CompletedProcess[str]:
-    command = [program("helm"), "template", "mon", CHART, "--values", "-", "--kubeconfig", os.devnull]
+def helm_template(chosen: dict[str, Any], *options: str) -> subprocess.CompletedProcess[str]:
+    command = [program("helm"), "template", "mon", CHART, "--values", "-", "--kubeconfig", os.devnull, *options]
     return subprocess.run(command, input=yaml.safe_dump(chosen), capture_output=True, text=True, check=False)
 
 
-def render(chosen: dict[str, Any]) -> dict[str, Object]:
+def render(chosen: dict[str, Any], *options: str) -> dict[str, Object]:
     """The objects, by KIND/NAME."""
-    done = helm_template(chosen)
+    done = helm_template(chosen, *options)
     assert done.returncode == 0, done.stderr
     return {f"{one['kind']}/{one['metadata']['name']}": one for one in yaml.safe_load_all(done.stdout) if one}
 
@@ -42,6 +44,8 @@ def pod_of(workload: Object) -> Object:
 def configuration(objects: dict[str, Object], folder: Path) -> Config:
     for name, text in objects["ConfigMap/mon-config"]["data"].items():
         (folder / name).write_text(text)
+    for name, encoded in objects["ConfigMap/mon-config"].get("binaryData", {}).items():
+        (folder / name).write_bytes(base64.b64decode(encoded))
     return load(folder / "fivenines.yaml", NO_COMPONENT)
 
 
@@ -126,7 +130,7 @@ def test_claims_and_tokens_outlive_the_release() -> None:
 def test_every_optional_value_gives_valid_objects() -> None:
     from kubernetes_validate import validate
 
-    chosen = values("Secrets", "Open the console", "Metrics")
+    chosen = values("Secrets", "Open the console", "Metrics", PUSHING) | {"customers": "name,sla\n"}
     for role in ("centre", "canary"):
         chosen[role] |= {
             "env": [{"name": "EVERY", "value": "30"}],
@@ -160,6 +164,9 @@ def test_every_optional_value_gives_valid_objects() -> None:
         ({"zones": [{"name": "a"}, {"name": "a"}]}, "a is listed twice"),
         ({"zones": [{"name": "local"}]}, "the centre's own location"),
         ({"zones": [{"name": "Zone_A"}]}, "pattern"),
+        ({"config": "customers: customers.csv"}, "--set-file customers=FILE"),
+        ({"config": "customers: mine.csv", "customers": "name,sla"}, "write `customers: customers.csv`"),
+        ({"customers": "customers.csv"}, "not its name"),
         ({"center": {}}, "center"),
         ({"ingress": {"enabled": True}}, "needs ingress.host"),
         ({"existingSecrets": {"tokens": "mine"}}, "set both"),
@@ -186,3 +193,46 @@ def test_the_centre_may_read_the_volume_of_logs() -> None:
     assert {"name": "logs", "mountPath": "/var/log/access", "readOnly": True} in pod["containers"][0]["volumeMounts"]
     assert pod["securityContext"]["supplementalGroups"] == [4]
     assert pod["securityContext"]["runAsNonRoot"]
+
+
+@pytest.mark.parametrize("others", [(), ("Metrics",)])
+def test_senders_reach_the_collector_with_their_token(others: tuple[str, ...], tmp_path: Path) -> None:
+    assert "Service/mon-collector" not in render(values(*others))
+    objects = render(values(PUSHING, *others))
+    collector = configuration(objects, tmp_path).collector
+    pod = pod_of(objects["StatefulSet/mon-centre"])
+    (container,) = pod["containers"]
+    (port,) = objects["Service/mon-collector"]["spec"]["ports"]
+    assert {"name": port["targetPort"], "containerPort": collector.port} in container["ports"]
+    assert collector.host == "0.0.0.0"
+    (volume,) = (each for each in pod["volumes"] if each.get("secret", {}).get("secretName") == "senders")
+    (mount,) = (each for each in container["volumeMounts"] if each["name"] == volume["name"])
+    assert collector.token_file == Path(mount["mountPath"], "token")
+
+
+@pytest.mark.parametrize("encoding", ["utf-8-sig", "cp1252", "utf-16"])
+def test_the_customers_arrive_as_a_spreadsheet_saved_them(encoding: str, tmp_path: Path) -> None:
+    saved = tmp_path / "saved.csv"
+    saved.write_bytes("name,title,sla,services\r\nacme,Café €,basic,shop\r\n".encode(encoding))
+    chosen = values()
+    chosen["config"] += "slas: {basic: {target: 99.5 %}}\ncustomers: customers.csv\n"
+    config = configuration(render(chosen, f"--set-file=customers={saved}"), tmp_path)
+    assert config.customers["acme"].title == "Café €"
+
+
+@pytest.mark.parametrize("customers", ["/etc/fivenines-secrets/customers.csv", "${CUSTOMERS}", "{acme: {sla: basic}}"])
+def test_customers_from_elsewhere_need_no_file(customers: str) -> None:
+    assert "binaryData" not in render({"config": f"customers: {customers}"})["ConfigMap/mon-config"]
+
+
+def test_openshift_may_choose_the_user_and_the_groups() -> None:
+    for one in render(values("OpenShift and pod security") | {"restore": {"enabled": True}}).values():
+        if one["kind"] in ("StatefulSet", "Job"):
+            context = pod_of(one)["securityContext"]
+            assert context.keys().isdisjoint({"runAsUser", "runAsGroup", "fsGroup"})
+            assert context["runAsNonRoot"]
+
+
+def test_every_pods_ping_range_fits_into_a_user_namespace() -> None:
+    texts = "".join(file.read_text() for file in (ROOT / "deploy").rglob("*.yaml") if file.is_file())
+    assert set(re.findall(r'ping_group_range, value: "(.*?)"', texts)) == {"0 65535"}

@@ -1,4 +1,4 @@
-"""The pods of the chart and the manifests run as containers, under the commands of docs/guide/kubernetes.md."""
+"""The pods of the chart and the manifests run as containers, under the commands of the manual."""
 
 import json
 import shutil

@@ -11,6 +11,9 @@ volumeMounts:
   - {name: config, mountPath: /etc/fivenines, readOnly: true}
   - {name: certificate, mountPath: /etc/fivenines-certificate, readOnly: true}
   - {name: tokens, mountPath: /etc/fivenines-tokens, readOnly: true}
+  {{- if include "fivenines.collectorSecret" . }}
+  - {name: collector, mountPath: /etc/fivenines-collector, readOnly: true}
+  {{- end }}
   {{- if .Values.centre.logVolume }}
   - {name: logs, mountPath: /var/log/access, readOnly: true}
   {{- end }}
@@ -35,6 +38,10 @@ volumes:
     secret: {secretName: {{ include "fivenines.certificateSecret" . | quote }}, defaultMode: 0440}
   - name: tokens
     secret: {secretName: {{ include "fivenines.tokensSecret" . | quote }}, defaultMode: 0440}
+  {{- with include "fivenines.collectorSecret" . }}
+  - name: collector
+    secret: {secretName: {{ quote . }}, defaultMode: 0440}
+  {{- end }}
   {{- with .Values.centre.logVolume }}
   - name: logs
     {{- toYaml . | nindent 4 }}

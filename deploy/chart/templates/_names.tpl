@@ -45,3 +45,13 @@ https://{{ .Values.ingress.host }}
 {{- define "fivenines.hasBackupVolume" -}}
 {{- if and .Values.backup.enabled (not .Values.backup.bucket) }}true{{ end }}
 {{- end }}
+
+{{/* The Secret with the senders' token, if any. After `--reuse-values`, an older release has no section `collector`. */}}
+{{- define "fivenines.collectorSecret" -}}
+{{ (.Values.collector).tokenSecret | default "" }}
+{{- end }}
+
+{{/* Not empty if other pods can reach the collector. */}}
+{{- define "fivenines.isCollectorOpen" -}}
+{{- if or (include "fivenines.collectorSecret" .) .Values.serviceMonitor.enabled }}true{{ end }}
+{{- end }}

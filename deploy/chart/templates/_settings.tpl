@@ -24,12 +24,18 @@ cfa:
   read_token_file: /etc/fivenines-metrics/token
   {{- end }}
 {{- end }}
-{{- if .Values.serviceMonitor.enabled }}
+{{- if include "fivenines.isCollectorOpen" . }}
 collector:
   host: {{ quote .Values.listenHost }}
   port: 8081
+  {{- if include "fivenines.collectorSecret" . }}
+  token_file: /etc/fivenines-collector/token
+  {{- else }}
   token_file: /var/lib/fivenines/secrets/collector_token   # `up` generates it, but a read token needs it named
+  {{- end }}
+  {{- if .Values.serviceMonitor.enabled }}
   read_token_file: /etc/fivenines-metrics/token
+  {{- end }}
 {{- end }}
 {{- if .Values.backup.enabled }}
 backup:

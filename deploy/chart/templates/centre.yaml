@@ -27,8 +27,10 @@ spec:
           ports:
             - {name: console, containerPort: 8080}
             - {name: gateway, containerPort: 8443}
-            {{- if .Values.serviceMonitor.enabled }}
+            {{- if include "fivenines.isCollectorOpen" . }}
             - {name: collector, containerPort: 8081}
+            {{- end }}
+            {{- if .Values.serviceMonitor.enabled }}
             - {name: cfa, containerPort: 8082}
             {{- end }}
           {{- include "fivenines.probes" "console" | nindent 10 }}

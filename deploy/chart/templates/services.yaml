@@ -1,5 +1,9 @@
-{{- /* There are two Services, so that opening one port to the outside does not open the other. */}}
-{{- range $name, $port := dict "console" 8080 "gateway" 8443 }}
+{{- /* Each port has its own Service, so that opening one to the outside does not open the others. */}}
+{{- $ports := dict "console" 8080 "gateway" 8443 }}
+{{- if include "fivenines.collectorSecret" . }}
+  {{- $_ := set $ports "collector" 8081 }}
+{{- end }}
+{{- range $name, $port := $ports }}
 {{- $service := (get $.Values $name).service }}
 ---
 apiVersion: v1

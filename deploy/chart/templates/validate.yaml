@@ -22,6 +22,17 @@
   {{- end }}
 {{- end }}
 
+{{- /* The centre could not start without its customers. A path or a variable may lead to a mounted Secret. */}}
+{{- $customers := get $yours "customers" }}
+{{- if and (kindIs "string" $customers) (not (regexMatch "^$|^/|[$]" $customers)) }}
+  {{- if or (ne (clean $customers) "customers.csv") (not .Values.customers) }}
+    {{- fail "write `customers: customers.csv` in config, and pass the file with --set-file customers=FILE" }}
+  {{- end }}
+{{- end }}
+{{- if and .Values.customers (regexMatch `^\S+\.csv$` .Values.customers) }}
+  {{- fail "customers takes the text of the file, not its name; use --set-file customers=FILE" }}
+{{- end }}
+
 {{- $names := list }}
 {{- range .Values.zones }}
   {{- if eq .name "local" }}

@@ -26,7 +26,7 @@ spec:
       enableServiceLinks: false
       securityContext:
         {runAsUser: 10001, runAsNonRoot: true, fsGroup: 10001, fsGroupChangePolicy: OnRootMismatch, seccompProfile: {type: RuntimeDefault},
-         sysctls: [{name: net.ipv4.ping_group_range, value: "0 2147483647"}]}   # for ping checks
+         sysctls: [{name: net.ipv4.ping_group_range, value: "0 65535"}]}   # for ping checks
       containers:
         - name: canary
           image: fivenines
@@ -72,7 +72,7 @@ spec:
       enableServiceLinks: false
       securityContext:
         {runAsUser: 10001, runAsNonRoot: true, fsGroup: 10001, fsGroupChangePolicy: OnRootMismatch, seccompProfile: {type: RuntimeDefault},
-         sysctls: [{name: net.ipv4.ping_group_range, value: "0 2147483647"}]}   # for ping checks
+         sysctls: [{name: net.ipv4.ping_group_range, value: "0 65535"}]}   # for ping checks
       containers:
         - name: canary
           image: fivenines
@@ -118,7 +118,7 @@ spec:
       enableServiceLinks: false
       securityContext:
         {runAsUser: 10001, runAsNonRoot: true, fsGroup: 10001, fsGroupChangePolicy: OnRootMismatch, seccompProfile: {type: RuntimeDefault},
-         sysctls: [{name: net.ipv4.ping_group_range, value: "0 2147483647"}]}   # for ping checks
+         sysctls: [{name: net.ipv4.ping_group_range, value: "0 65535"}]}   # for ping checks
       containers:
         - name: canary
           image: fivenines

@@ -29,7 +29,7 @@ spec:
       enableServiceLinks: false
       securityContext:
         {runAsUser: 10001, runAsNonRoot: true, fsGroup: 10001, fsGroupChangePolicy: OnRootMismatch, seccompProfile: {type: RuntimeDefault},
-         sysctls: [{name: net.ipv4.ping_group_range, value: "0 2147483647"}]}   # for ping checks
+         sysctls: [{name: net.ipv4.ping_group_range, value: "0 65535"}]}   # for ping checks
       containers:
         - name: centre
           image: fivenines

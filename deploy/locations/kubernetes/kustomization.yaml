@@ -1,4 +1,4 @@
-# A centre, and a joined canary in each zone. docs/guide/kubernetes.md has the commands.
+# A centre, and a joined canary in each zone. docs/reference/kubernetes.md has the commands.
 # The Namespace is not among the resources, because deleting it would delete every volume.
 # Earlier versions included it. If your tool prunes (Flux, Argo CD, `apply --prune`), read docs/reference/upgrade.md first.
 apiVersion: kustomize.config.k8s.io/v1beta1

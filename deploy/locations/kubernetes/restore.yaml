@@ -1,4 +1,4 @@
-# Replaces the stopped centre's state with its newest backup (docs/guide/kubernetes.md). It is no part of the kustomization.
+# Replaces the stopped centre's state with its newest backup (docs/reference/kubernetes.md). It is no part of the kustomization.
 apiVersion: batch/v1
 kind: Job
 metadata: {name: restore-centre, namespace: fivenines}
