@@ -106,12 +106,13 @@ def _health_checks(own: Engine) -> Iterator[None]:
         thread.join()
 
 
-def write_override(folder: Path, image: str, **services: dict[str, Any]) -> None:
+def write_override(folder: Path, image: str) -> None:
     """Add the world to the folder's example, and run this machine's Prometheus in ``image``, so that none is pulled."""
     helper = {"image": image, "pull_policy": "never", "user": "0", "healthcheck": {"test": ["CMD", "true"]}}
     (folder / "world").mkdir(exist_ok=True)
     (folder / "world/messages").touch()
     (folder / "world/serve.py").write_text(WORLD)
+    services: dict[str, dict[str, Any]] = {}
     services["world"] = helper | {
         "entrypoint": ["tini", "--", "python", "/world/serve.py"],
         "volumes": ["./world:/world"],

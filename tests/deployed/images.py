@@ -19,7 +19,7 @@ from tests.deployed.engine import Engine, builder, has_docker, own_limits
 
 ROOT = Path(__file__).parents[2]
 OFFICIAL_BASE = "python:3.13-slim"
-LAST_RELEASE = "85ce5e7f"
+LAST_RELEASE = "86820ba9"
 BUILD_SECONDS = 1800
 
 BUILD_FULL = "docker build --file deploy/Dockerfile --tag {tag} ."
@@ -66,12 +66,20 @@ def canary_image() -> str:
 
 
 def released_image() -> str:
-    """The image of the last release, from that release's own Dockerfile."""
+    return _released("released", BUILD_FULL)
+
+
+def released_canary_image() -> str:
+    return _released("released-canary", BUILD_CANARY)
+
+
+def _released(name: str, command: str) -> str:
+    """An image of the last release, from that release's own Dockerfile."""
     with _empty_context() as machine:
         if machine.call("git", "-C", ROOT, "cat-file", "-e", LAST_RELEASE).returncode != 0:
             pytest.skip(f"needs a clone that has commit {LAST_RELEASE}")
         machine.run(f"git -C '{ROOT}' archive {LAST_RELEASE} | tar --extract")
-        return _image(machine, "released", BUILD_FULL)
+        return _image(machine, name, command)
 
 
 @contextmanager

@@ -9,8 +9,8 @@ from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
 from tests.dashboards.peers import missing, program
-from tests.deployed.systemd_packages import NEW_SHELL, debian_with_dependencies, pack
-from tests.end_to_end.machines import DOMAIN, Machine, blocks, network
+from tests.deployed.systemd_packages import NEW_SHELL, debian_with_dependencies, old_file, pack
+from tests.end_to_end.machines import DOMAIN, Machine, blocks, blocks_in, network
 from tests.end_to_end.reload_support import until
 
 TIMEOUT_SECONDS = 300
@@ -72,6 +72,12 @@ class Host:
         self.check_out("new")
         self.run(WITH_MAKE)
         self.run(INSTALL_UNITS)
+
+    def install_last_release(self) -> None:
+        """Follow the last release's own manual for a checkout."""
+        with_make, _with_pip, install_units = blocks_in(old_file("docs/reference/systemd.md"), "Install")
+        self.check_out("old")
+        self.run(with_make + install_units)
 
     def install_wheel(self) -> None:
         """Follow the manual for pip."""

@@ -8,9 +8,9 @@ from pathlib import Path
 
 from tests.dashboards.peers import missing
 from tests.deployed.debian import CACHE, HOST_AUTHORITIES, debian_folder, locked
+from tests.deployed.images import LAST_RELEASE
 from tests.end_to_end.machines import ROOT
 
-OLD_RELEASE = "85ce5e7f"
 NEW_SHELL = {"PATH": "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "HOME": "/root"}
 LOCK = "requirements/run.txt"
 INSTALL_DEPENDENCIES = f"""
@@ -29,10 +29,10 @@ rm -rf /root/.cache
 def old_file(path: str) -> str:
     """Return the text of a file of the old release."""
     done = subprocess.run(
-        ["git", "show", f"{OLD_RELEASE}:{path}"], cwd=ROOT, capture_output=True, text=True, check=False
+        ["git", "show", f"{LAST_RELEASE}:{path}"], cwd=ROOT, capture_output=True, text=True, check=False
     )
     if done.returncode:
-        missing(f"this checkout lacks the release {OLD_RELEASE}")
+        missing(f"this checkout lacks the release {LAST_RELEASE}")
     return done.stdout
 
 
@@ -58,7 +58,7 @@ def debian_with_dependencies() -> Path:
 
 def pack(folder: Path) -> None:
     """Write old.tar, and this checkout as new.tar and as a wheel."""
-    subprocess.run(["git", "archive", "--output", folder / "old.tar", OLD_RELEASE], cwd=ROOT, check=True)
+    subprocess.run(["git", "archive", "--output", folder / "old.tar", LAST_RELEASE], cwd=ROOT, check=True)
     files = subprocess.check_output(
         ["git", "ls-files", "--cached", "--others", "--exclude-standard", ":!tests"], cwd=ROOT
     )

@@ -10,7 +10,7 @@ import pytest
 
 from tests.deployed.compose import compose_engine, messages, offline, write_override
 from tests.deployed.engine import Engine, wait_for
-from tests.deployed.images import LAST_RELEASE, ROOT, canary_image, full_image, released_image
+from tests.deployed.images import LAST_RELEASE, ROOT, canary_image, full_image, released_canary_image, released_image
 from tests.end_to_end.machines import blocks, copy_deploy
 
 pytestmark = pytest.mark.proof(part="installations")
@@ -103,11 +103,9 @@ def test_the_example_starts_pages_backs_up_and_restores(checkout: Path) -> None:
 
 def test_an_upgrade_keeps_the_released_volumes_and_an_open_incident(checkout: Path) -> None:
     folder = checkout / EXAMPLE
-    images = {"fivenines": released_image(), "fivenines-canary": canary_image()}
-    new_image = full_image()
-    # podman's API breaks the quoting of the released health checks.
-    has_tokens = {"healthcheck": {"test": ["CMD", "test", "-s", "/var/lib/fivenines-tokens/az3"], "start_period": "5m"}}
-    write_override(folder, canary_image(), **dict.fromkeys(["centre", *CANARIES], has_tokens))
+    images = {"fivenines": released_image(), "fivenines-canary": released_canary_image()}
+    new_images = {"fivenines": full_image(), "fivenines-canary": canary_image()}
+    write_override(folder, canary_image())
     read_tokens = "docker compose exec centre sh -c 'cat /var/lib/fivenines-tokens/*'"
     with compose_engine(folder, images) as engine:
         for name in ("compose.yaml", "config/fivenines.yaml"):
@@ -120,8 +118,8 @@ def test_an_upgrade_keeps_the_released_volumes_and_an_open_incident(checkout: Pa
 
         engine.run("docker compose exec centre fivenines backup /var/lib/fivenines/before-upgrade.tar.gz")
         shutil.copy(ROOT / EXAMPLE / "compose.yaml", folder)
-        write_override(folder, canary_image())
-        engine.docker("tag", new_image, "fivenines")
+        for name, image in new_images.items():
+            engine.docker("tag", image, name)
         engine.run(*commands("Upgrade"))
 
         wait_for_locations(engine)

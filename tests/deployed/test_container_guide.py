@@ -17,7 +17,7 @@ from tests.canary.kinds.servers import PASSWORD
 from tests.dashboards.peers import missing, program
 from tests.deployed import images
 from tests.deployed.engine import builder, engine, wait_for
-from tests.end_to_end.machines import WORLD, blocks
+from tests.end_to_end.machines import WORLD, blocks, blocks_in
 
 pytestmark = pytest.mark.proof(part="installations")
 
@@ -159,12 +159,11 @@ def test_a_read_only_container_pages_reloads_and_restores_after_an_edit(site):
 def test_an_upgrade_from_the_last_release_keeps_an_open_incident(tmp_path):
     new_image = images.full_image()
     with site_with(tmp_path, images.released_image()) as site:
-        old_guide = site.host.run(f"git -C '{images.ROOT}' show {images.LAST_RELEASE}:docs/guide/operating.md")
-        site.host.run(re.search(r"## In a container.*?```sh\n(.*?)```", old_guide, re.DOTALL)[1])
+        old_guide = site.host.run(f"git -C '{images.ROOT}' show {images.LAST_RELEASE}:docs/guide/containers.md")
+        site.host.run("".join(blocks_in(old_guide, "Start")))
         incident = re.search(r"i-\d{8}-\d{6}-service-shop", json.dumps(site.break_the_shop()))[0]
         site.fivenines(f"incidents ack {incident} --by marta")
 
-        site.file.with_suffix(".env").touch()
         site.host.docker("tag", new_image, CENTRE)
         site.follow("Upgrade")
         site.start()

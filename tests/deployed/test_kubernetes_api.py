@@ -9,6 +9,7 @@ import pytest
 
 from tests.deployed.control_plane import Cluster, control_plane
 from tests.deployed.engine import Engine, wait_for
+from tests.deployed.images import LAST_RELEASE
 from tests.deployed.kubernetes_guide import ROOT, ZONES, commands, values, write_values
 
 pytestmark = pytest.mark.proof(part="installations")
@@ -86,7 +87,7 @@ def test_the_manifests_apply_over_released_ones_and_leave_their_claims(cluster: 
         kubectl apply --filename deploy/kubernetes
         if [ -d deploy/locations ]; then kubectl apply --kustomize deploy/locations/kubernetes; fi
     """
-    for release in ("bb358b5", "85ce5e7f"):
+    for release in ("bb358b5", LAST_RELEASE):
         if shell.call("git", "-C", ROOT, "cat-file", "-e", release).returncode != 0:
             pytest.skip(f"needs a clone that has commit {release}")
         shell.run(f"mkdir {release}; cd {release}; git -C '{ROOT}' archive {release} deploy | tar --extract\n{apply}")

@@ -27,6 +27,7 @@ VARIABLES = "/etc/fivenines/fivenines.env"
 HOOK = "HOOK=http://hooks.example/pages"
 USE_HOOK = f"sed -i 's,http://hooks.example/pages,${{HOOK}},' {CONFIG}"
 USE_HTTP = r"sed -i -E 's,https://(shop|hooks)\.,http://\1.,' "
+SHOW_PROCESS = "systemctl show --property=MainPID fivenines"
 HAS_SCHEDULED_BACKUP = "ls /var/backups/fivenines/fivenines-*Z.tar.gz"
 
 
@@ -131,16 +132,18 @@ def test_a_centre_and_a_canary_from_the_wheel_recover_from_a_freeze_page_and_res
 
 
 def test_an_upgrade_keeps_an_open_incident(tmp_path: Path) -> None:
-    (install,) = blocks_in(old_file("docs/reference/deploy.md"), "Install for systemd")
-    (start,) = blocks_in(old_file(f"docs/{GUIDE}"), "Start at boot")
+    set_up, start = blocks_in(old_file(f"docs/{GUIDE}"), "Start at boot")
     with hosts(tmp_path, "mon") as (world, [centre]):
-        centre.check_out("old")
-        centre.run(f"{install}{USE_HTTP} deploy/up/fivenines.yaml\n{start}")
+        centre.install_last_release()
+        centre.run(set_up + USE_HTTP + CONFIG)
+        centre.run(start)
         incident = open_an_acknowledged_incident(world, centre)
 
         centre.install_checkout()
+        old_process = centre.run(SHOW_PROCESS)
         centre.run(blocks(GUIDE, "Upgrade")[0])
-        centre.fivenines("health")  # the old release would not respond
+        assert centre.run(SHOW_PROCESS) != old_process
+        centre.fivenines("health")
         assert_it_ends_without_another_page(world, centre, incident)
 
 
@@ -191,10 +194,11 @@ def test_a_pair_reads_its_variables_backs_up_restores_and_recovers_from_a_freeze
 
 
 def test_an_upgrade_of_a_pair_keeps_an_open_incident(tmp_path: Path) -> None:
-    install, names, start, *_ = blocks_in(old_file(f"docs/{PAIR_IN_OLD_RELEASE}"), TWO_MACHINES)
+    set_up, start, *_ = blocks_in(old_file(f"docs/{PAIR_IN_OLD_RELEASE}"), TWO_MACHINES)
     with hosts(tmp_path, "one", "two") as (world, pair):
-        on_each(pair, lambda host: host.check_out("old"))
-        set_up_pair(pair, install + names + start)
+        on_each(pair, Host.install_last_release)
+        set_up_pair(pair, set_up)
+        on_each(pair, lambda host: host.run(start))
         active, standby = active_and_standby(world, pair)
         incident = open_an_acknowledged_incident(world, active)
 
