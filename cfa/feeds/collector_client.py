@@ -25,6 +25,7 @@ from fivenines_core.wire.troubles import TROUBLES_PATH, Trouble, TroubleKind
 RESPONSE_TIMEOUT_SECONDS = 5.0
 """The time allowed for a response beyond the requested long-poll wait."""
 LEDGER_TIMEOUT_SECONDS = 120.0
+CONNECT_SECONDS = 2.0
 MAX_RESPONSE_BYTES = 256 * 1024 * 1024
 
 T = TypeVar("T")
@@ -34,10 +35,17 @@ _decode_troubles = msgspec.json.Decoder(list[Trouble]).decode
 class CollectorClient:
     """An HTTP session with one collector; close it when done."""
 
-    def __init__(self, url: str, token_file: Path | None = None, tls: ssl.SSLContext | None = None) -> None:
+    def __init__(
+        self,
+        url: str,
+        token_file: Path | None = None,
+        tls: ssl.SSLContext | None = None,
+        connect_seconds: float = CONNECT_SECONDS,
+    ) -> None:
         """Open the session. For https, ``tls`` defaults to the system's CAs and no client certificate."""
         self._url = url.rstrip("/")
         self._token_file = token_file
+        self._connect_seconds = connect_seconds
         self._session = http_session(tls, read_bufsize=1 << 20)
 
     async def close(self) -> None:
@@ -93,7 +101,7 @@ class CollectorClient:
     async def _get(self, path: str, query: dict[str, str], deadline_seconds: float) -> bytes:
         try:
             headers = bearer_header(self._token_file) | {BY_PART_HEADER: "1"}
-            timeout = aiohttp.ClientTimeout(total=deadline_seconds, connect=2.0)
+            timeout = aiohttp.ClientTimeout(total=deadline_seconds, connect=self._connect_seconds)
             async with self._session.get(self._url + path, params=query, headers=headers, timeout=timeout) as response:
                 body = await _read_limited(response)
         except TimeoutError as error:

@@ -1,4 +1,4 @@
-"""Compute, publish or copy an availability report, as a low-priority child process of the alarm engine (shell).
+"""Compute, publish or copy an availability report, as a child process of the alarm engine (shell).
 
 :mod:`cfa.reports.generating.job_process` starts this program. It passes the job's name (``as_json``, ``as_html``, ``publish`` or ``copy``) as
 the argument, and the job's parameters pickled on standard input.
@@ -29,13 +29,15 @@ from fivenines_core.io.buckets import connect_to_bucket
 from fivenines_core.io.durable_files import make_folder, replace_durably
 
 NICENESS = 5
+ON_DEMAND = ("as_json", "as_html")
+"""Somebody waits for these jobs, and they run one at a time. At low priority, a busy machine takes three times as long."""
 DETAILED_SERVICES_MAX = 50
 """A page on demand passes through the alarm engine's memory, so only the worst services get details."""
 
 
 async def _load_and_compute(order: Order) -> Report:
     """Fetch the period's request counts from the configured collectors, and compute the report."""
-    counters = await fetch_counters(order.config, order.period.starts_until(order.now))
+    counters = await fetch_counters(order.config, order.period.starts_before(order.now))
     async with open_collectors(order.config) as ledgers:
         return await order.compute(ledgers, counters)
 
@@ -117,11 +119,13 @@ def copy(source: Path, files: list[str], to: Receiver) -> None:
 
 def run_job(jobs: Mapping[str, Callable[..., None]]) -> None:
     """Run the job that this program's argument names, with the pickled arguments from standard input."""
-    os.nice(NICENESS)
+    job = sys.argv[1]
+    if job not in ON_DEMAND:
+        os.nice(NICENESS)
     gc.freeze()
     gc.set_threshold(20_000)  # a report builds many objects that live to its end
     try:
-        jobs[sys.argv[1]](*pickle.load(sys.stdin.buffer))  # noqa: S301 -- a pipe from the parent
+        jobs[job](*pickle.load(sys.stdin.buffer))  # noqa: S301 -- a pipe from the parent
     except FeedUnavailable as error:
         sys.exit(f"the collector's ledger: {error}")
     except (OSError, ValueError) as error:

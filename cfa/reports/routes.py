@@ -28,6 +28,8 @@ from fivenines_core.wire.traffic import OTHER
 
 # The number of requests that may read incidents or outages from the database at once.
 MAX_LISTINGS = 2
+MAX_WAITING = 32
+"""Requests that wait for their turn may take only half of the API's places, so that a page can still be acknowledged."""
 
 
 class ReportsApi:
@@ -37,8 +39,9 @@ class ReportsApi:
         self, config: CfaConfig, database: EngineDatabase, uptime: LiveUptime, clock: Callable[[], float]
     ) -> None:
         self._config, self._database, self._uptime, self._clock = config, database, uptime, clock
-        self._computing = asyncio.Lock()
+        self._computing = asyncio.Semaphore(1)
         self._listing = asyncio.Semaphore(MAX_LISTINGS)
+        self._waiting = asyncio.Semaphore(MAX_WAITING)
 
     async def compute_report(self, request: web.Request) -> web.Response:
         """Serve ``GET /v1/report?week=&service=&public=`` and ``GET /v1/report/scheduled/{id}?week=``."""
@@ -49,7 +52,7 @@ class ReportsApi:
         except ValueError as error:
             raise web.HTTPBadRequest(text=str(error)) from error
         database = self._database
-        async with self._ordering(report, period) as order:
+        async with self._ordering(request, report, period) as order:
             extra = {"time_to_page": summary(await database.run(database.times_to_page, period.start, period.end))}
             # ``content`` is set if the report is public or limited. It must not show all services' times to page.
             body = await run_in_child("as_json", order, {} if report.content else extra)
@@ -91,24 +94,32 @@ class ReportsApi:
                 raise web.HTTPBadRequest(text="that team is unknown or owns no service; /v1/reports lists the teams")
             services = tuple(self._config.inventory.services_of(team))
             report = report.model_copy(update={"title": teams[team], "only": services})
-        async with self._ordering(report, Period.week_of(self._clock(), report.time_zone)) as order:
+        async with self._ordering(request, report, Period.week_of(self._clock(), report.time_zone)) as order:
             body = await run_in_child("as_html", order)
         return web.Response(body=body, content_type="text/html", charset="utf-8")
 
     @asynccontextmanager
-    async def _ordering(self, report: ReportConfig, period: Period) -> AsyncIterator[Order]:
+    async def _ordering(self, request: web.Request, report: ReportConfig, period: Period) -> AsyncIterator[Order]:
         """Yield the order, which holds what a child process needs to compute a report.
 
         Only one report is computed at a time, because each reads weeks of stored counts.
         """
-        if self._computing.locked():
-            raise web.HTTPServiceUnavailable(text="another report is being computed; try again in a minute")
-        async with self._computing:
+        async with self._turn(request, self._computing):
             order = Order(self._config, report, period, self._clock())
             try:
                 yield await with_engine_state(order, self._database, self._uptime.record)
             except ReportFailed as error:
                 raise web.HTTPBadGateway(text=str(error)) from error
+
+    @asynccontextmanager
+    async def _turn(self, request: web.Request, places: asyncio.Semaphore) -> AsyncIterator[None]:
+        """Wait for one of the places, and hold it. Nothing is computed for a caller who has left meanwhile."""
+        if self._waiting.locked():
+            raise web.HTTPServiceUnavailable(text=f"{MAX_WAITING} reports are already waiting; try again in a minute")
+        async with self._waiting, places:
+            if request.transport is None:
+                raise web.HTTPRequestTimeout(text="the caller has left")
+            yield
 
     def _teams_with_services(self) -> dict[str, str]:
         inventory = self._config.inventory
@@ -117,16 +128,14 @@ class ReportsApi:
     async def list_incidents(self, request: web.Request) -> web.Response:
         """Serve ``GET /v1/report/incidents?since=&until=``: all incidents of a span, in the report's form."""
         since, until = parse_timestamp(request, "since", 0.0), parse_timestamp(request, "until", inf)
-        if self._listing.locked():
-            raise web.HTTPServiceUnavailable(text="the incidents are being read; try again in a moment")
-        async with self._listing:
+        async with self._turn(request, self._listing):
             return json_response(
                 {"incidents": await load_incidents(self._database, self._config.inventory, since, until)}
             )
 
     async def get_record(self, request: web.Request) -> web.Response:
         """Serve ``GET /v1/report/outages?since=``: the outages, watched time and planned work behind every uptime."""
-        async with self._listing:
+        async with self._turn(request, self._listing):
             return json_response(await self._uptime.record(parse_timestamp(request, "since", 0.0)))
 
     async def list_reports(self, _: web.Request) -> web.Response:

@@ -35,6 +35,14 @@ class SameOutage:
         sources = {record.source for record in self.records}
         return tuple(source for source in ALL_SOURCES if source in sources)
 
+    @property
+    def parts(self) -> tuple[str, ...]:
+        """The tenants or routes to which it was limited. There are none if it has hit the service as a whole."""
+        records = [record for record in self.records if record.knows_parts]
+        if not all(record.is_limited_to_parts for record in records):
+            return ()
+        return tuple(sorted({part for record in records for part in record.parts}))
+
     def includes(self, later: RecordedOutage) -> bool:
         """Return whether a record that began no earlier than the others belongs to this outage."""
         if self.incident and later.incident and self.incident != later.incident:

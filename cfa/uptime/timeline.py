@@ -55,7 +55,7 @@ class DowntimeRow:
 
     The kind ``counted`` is a run of five-minute intervals with scattered failed requests. ``estimated`` comes from such
     intervals too: from failed probes, unless its ``summary`` says otherwise. The other kinds are recorded, and have the
-    sources that they were ``seen_by``.
+    sources that they were ``seen_by``. ``parts`` are the tenants or routes that it hit, if it spared the others.
     """
 
     service: str
@@ -69,6 +69,7 @@ class DowntimeRow:
     summary: str = ""
     is_ongoing: bool = False
     seen_by: tuple[EvidenceSource, ...] = ()
+    parts: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -289,6 +290,7 @@ class Timeline:
             summary=self._summary(outage, dated),
             is_ongoing=any(record.is_ongoing for record in outage.records),
             seen_by=outage.seen_by,
+            parts=outage.parts,
         )
 
     def _summary(self, outage: SameOutage, pieces: Sequence[Piece]) -> str:

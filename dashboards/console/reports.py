@@ -4,7 +4,7 @@ from urllib.parse import urlencode
 
 from aiohttp import web
 
-from dashboards.console.engine_client import AlarmEngineClient, NotFound, Unavailable
+from dashboards.console.engine_client import LONG_TIMEOUT_SECONDS, AlarmEngineClient, NotFound, Unavailable
 from dashboards.console.rendering import Renderer, View, error_view, root_of, segment
 from fivenines_core.wire.api_reports import Reports
 
@@ -28,11 +28,17 @@ class ReportPages:
         router.add_get("/reports/{period}", self._file, allow_head=False)
         router.add_get("/reports/{period}/{name}", self._file, allow_head=False)
 
+    async def _listed(self) -> Reports:
+        return await self._engine.read("/v1/reports", Reports, LONG_TIMEOUT_SECONDS)
+
     async def _list(self, _request: web.Request) -> View:
-        return View("reports.html", {"found": await self._engine.read("/v1/reports", Reports)})
+        return View("reports.html", {"found": await self._listed()})
 
     async def _this_week(self, request: web.Request) -> web.Response:
         """Have the running week's report computed. Readers who ask for it at the same time share one computation."""
+        is_browser = "text/html" in request.headers.get("Accept", "")
+        if is_browser and "wait" not in request.query:
+            return self._preparing(request)
         try:
             path = await self._this_week_path(request.query.get("team"))
         except Unavailable as error:
@@ -45,9 +51,16 @@ class ReportPages:
         headers = {"Content-Security-Policy": POLICY}
         return web.Response(body=response.body, content_type="text/html", charset="utf-8", headers=headers)
 
+    def _preparing(self, request: web.Request) -> web.Response:
+        """Return a page that leads on to the report. The browser keeps showing it until the report has arrived."""
+        address = "?" + urlencode({**request.query, "wait": "1"})
+        response = self._renderer.respond(View("report_preparing.html", {"address": address}), request)
+        response.headers["Refresh"] = f"0; url={address}"
+        return response
+
     async def _this_week_path(self, team: str | None) -> str:
         """Return the engine's path for the running week. Raises :class:`Unavailable`, also at a standby."""
-        listed = await self._engine.read("/v1/reports", Reports)
+        listed = await self._listed()
         if not team:
             return "/v1/report/this-week"
         if team not in listed.teams:
@@ -77,7 +90,7 @@ class ReportPages:
 
     async def _resolve_path(self, period: str, name: str | None) -> str:
         """Return the path of a listed report file, by default the report's HTML page. Raises :class:`NotFound`."""
-        listed = await self._engine.read("/v1/reports", Reports)
+        listed = await self._listed()
         files = [file for report in listed.reports if report.period == period for file in report.files]
         name = name or min(files, key=lambda file: (not file.endswith(".html"), len(file)), default="")
         if name not in files:

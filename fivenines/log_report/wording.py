@@ -8,7 +8,7 @@ from collections.abc import Iterator, Sequence
 from itertools import pairwise
 
 from cfa.reports.model.report import Downtime, Report
-from fivenines_core.model.formatting import duration, failed_percent, percent
+from fivenines_core.model.formatting import duration, failed_percent, uptime_percent
 from fivenines_core.model.spans import Span, clip, length
 from fivenines_core.wire.traffic import OTHER
 
@@ -25,9 +25,14 @@ ACCOUNTING = (
         "responses count neither way."
     ),
     (
-        "Each five minutes cost their failed share as downtime, and are taken to have had at least 30 requests. In "
-        "an outage of the whole service, a quiet tenant gets its real share, up to that of the service. A "
-        "tenant of which ten requests in a row fail, at most 15 minutes apart, is down for all that time."
+        "Downtime is counted in steps of five minutes. If 20 % of the requests in a step fail, then 20 % of the step "
+        "is downtime, which is one minute."
+    ),
+    ("A step with fewer than 30 requests is counted as if it had 30, so one failed request adds at most 10 seconds."),
+    (
+        "There are two exceptions for a tenant with so few requests. During an outage of the whole service, the share "
+        "of its requests that really failed is used, up to the share for the whole service. And if ten of its requests "
+        "fail in a row, at most 15 minutes apart, it is down from the first to the last."
     ),
     (
         "Uptime is 1 − downtime ÷ watched time. Five minutes without a request are not watched, since a dead server "
@@ -77,7 +82,7 @@ def worst_parts(report: Report) -> list[tuple[str, ...]]:
     rows: list[tuple[str, ...]] = [
         (
             line.part,
-            percent(line.uptime),
+            uptime_percent(line.uptime),
             duration(line.downtime_seconds),
             f"{line.failed_requests:,} of {line.requests:,}",
         )

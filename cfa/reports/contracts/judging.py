@@ -27,7 +27,6 @@ MIN_SCATTERED_SECONDS = 0.001
 def empty_report(contract: ContractPeriod, supplier: str, now: float) -> Report:
     """Return a customer's report without any figures."""
     period = contract.period
-    starts = period.starts_until(now)
     return Report(
         public=True,
         supplier=supplier,
@@ -36,9 +35,9 @@ def empty_report(contract: ContractPeriod, supplier: str, now: float) -> Report:
         period=period.name,
         start=period.start,
         end=period.end,
-        until=starts.stop,
+        until=period.elapsed_until(now),
         time_zone=period.zone,
-        intervals=len(starts),
+        intervals=len(period.starts_before(now)),
         computed_at=now,
         provisional=True,
         accounting=(),

@@ -44,6 +44,7 @@ class IntervalAggregator:
     nodes count the same requests again. Arrays have an entry for each of ``starts``.
 
     * ``starts``, ``excluded``: the report's intervals, and those to leave out entirely.
+    * ``running``: the interval that has not ended, if any.
     * ``scopes``: the main result, the counts by scope and interval.
     * ``cells``: the intervals in which canaries probed, by (zone, endpoint) and operation.
     * ``operations``: all operations probed on each endpoint.
@@ -51,9 +52,10 @@ class IntervalAggregator:
     * ``left_out``: by scope kind, the number of names that :meth:`select_worst_names` did not select.
     """
 
-    def __init__(self, starts: range, excluded: frozenset[int] = frozenset()) -> None:
+    def __init__(self, starts: range, now: float, excluded: frozenset[int] = frozenset()) -> None:
         self.starts = starts
         self.excluded: Mask = np.isin(starts, list(excluded))
+        self.running: Mask = np.array(starts) + starts.step > now
         no_intervals = partial(self.any_of, ())
         self.scopes: dict[ScopeKey, ScopeCounts] = defaultdict(partial(ScopeCounts, len(starts)))
         self.cells: dict[tuple[str, str], dict[str, Mask]] = defaultdict(partial(defaultdict, no_intervals))
@@ -156,6 +158,10 @@ class IntervalAggregator:
         if key not in self.exclusion_starts:
             return self.excluded
         return self.excluded | (self.exclusion_starts[key] & ~self.scopes[key].has_data)
+
+    def due(self, has_data: Mask) -> Mask:
+        """Return all intervals but a running one without data. That is no gap, as its first result may yet come."""
+        return has_data | ~self.running
 
     def any_of(self, masks: Iterable[Mask]) -> Mask:
         """Return the intervals that any of the masks marks."""

@@ -1,13 +1,13 @@
 """Sum the report's probes by service and location, and find the time that each location did not observe (pure)."""
 
 from collections import defaultdict
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from math import ceil
 
 import numpy as np
-from numpy.typing import NDArray
 
 from cfa.config.slow import SlowObjective
+from cfa.reports.figures.interval_counts import Mask
 from cfa.reports.model.report import LocationLine
 from cfa.statistics.by_location import figures_by_location
 from fivenines_core.model.inventory import Inventory
@@ -23,7 +23,7 @@ class LocationSums:
     def __init__(self, starts: range) -> None:
         self._starts = starts
         self._counts: dict[str, dict[str, Ints]] = defaultdict(lambda: defaultdict(lambda: np.zeros(WIDTH, np.int64)))
-        self._has_results: dict[tuple[str, str], NDArray[np.bool_]] = defaultdict(lambda: np.zeros(len(starts), bool))
+        self._has_results: dict[tuple[str, str], Mask] = defaultdict(lambda: np.zeros(len(starts), bool))
 
     def add(self, totals: Totals) -> None:
         """Add a chunk of totals of the kind ``locations``."""
@@ -43,14 +43,20 @@ class LocationSums:
                     self._counts[service][line[1]] += sums
                     self._has_results[service, line[1]][own] = True
 
-    def lines(self, inventory: Inventory, slow: Mapping[str, SlowObjective]) -> Iterator[LocationLine]:
-        """Yield the lines of all services together, then those of each, for the locations that probed or were to."""
+    def lines(
+        self, inventory: Inventory, slow: Mapping[str, SlowObjective], due: Callable[[Mask], Mask]
+    ) -> Iterator[LocationLine]:
+        """Yield the lines of all services together, then those of each, for the locations that probed or were to.
+
+        Given the intervals that have results, ``due`` returns those that should have some by now.
+        """
         for service, counts in sorted(self._counts.items()):
             limit_ms = slow[service].limit_ms if service in slow else None
             for row in figures_by_location(counts, inventory, service or None, limit_ms):
                 if row.assigned or row.availability is not None:
                     reach = ceil(_shortest_interval(inventory, service, row.location) / INTERVAL_SECONDS)
-                    unobserved = _count_unobserved(self._has_results[service, row.location], reach)
+                    has_results = self._has_results[service, row.location]
+                    unobserved = _count_unobserved(has_results[due(has_results)], reach)
                     yield LocationLine(
                         scope_kind="service" if service else "all",
                         scope=service,
@@ -74,7 +80,7 @@ def _shortest_interval(inventory: Inventory, service: str, location: str) -> flo
     )
 
 
-def _count_unobserved(has_results: NDArray[np.bool_], reach: int) -> int:
+def _count_unobserved(has_results: Mask, reach: int) -> int:
     """Count the intervals without a result. A result holds for ``reach`` intervals, until the next probe is due."""
     observed = np.flatnonzero(has_results)
     if not observed.size:

@@ -72,7 +72,7 @@ def own_rows(name: str, rows: Sequence[DowntimeRow], incidents: Mapping[str, Rep
         if incident and incident.folded_into:
             incident = incidents.get(incident.folded_into, incident)
         updates = incident.updates_for(name) if incident else ()
-        yield replace(Downtime(**asdict(row)), service=name, incident=None, updates=updates)
+        yield replace(Downtime(**asdict(row)), service=name, incident=None, parts=(), updates=updates)
 
 
 def part_title(name: str, report: Report, inventory: Inventory) -> str:

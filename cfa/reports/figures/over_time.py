@@ -23,7 +23,8 @@ def daily_lines(aggregator: IntervalAggregator, period: Period) -> Iterable[DayL
         vantage, kind, scope, level = key
         if kind not in ("region", "store", "service"):
             continue
-        counts, is_counted = aggregator.scopes[key].by_interval(), ~aggregator.excluded_intervals_of(key)
+        counts = aggregator.scopes[key].by_interval()
+        is_counted = aggregator.due(counts.has_data) & ~aggregator.excluded_intervals_of(key)
         for day in started_days:
             counted = np.flatnonzero(is_counted & (starts >= day.start) & (starts < day.end))
             good, bad = int(counts.good[counted].sum()), int(counts.bad[counted].sum())

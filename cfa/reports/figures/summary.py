@@ -15,7 +15,7 @@ from cfa.reports.figures.locations import LocationSums
 from cfa.reports.figures.strip import merge_runs
 from cfa.reports.figures.trend_counts import TrendCounts
 from cfa.reports.model.period import Period
-from cfa.reports.model.report import AvailabilityFigure, ScopeSummary, TotalLine, source_name, source_rank
+from cfa.reports.model.report import AvailabilityFigure, IntervalRun, ScopeSummary, TotalLine, source_name, source_rank
 from cfa.reports.model.sla import verdict_from_counts
 from cfa.reports.model.trend_model import DEFAULT_WEEKS
 from cfa.services.budget import full_budget_remaining
@@ -189,7 +189,6 @@ def build_summaries(
         hours = bins.hours.sums.get(key, np.zeros((1, len(_BOUNDS_MS)), dtype=np.int64))
         # The slowest hour has the highest mean latency. Each response counts with the upper bound of its bucket.
         slowest = int(np.argmax(hours @ _BOUNDS_MS / np.maximum(hours.sum(axis=1), 1)))
-        counts = aggregator.scopes[key].by_interval()
         budget = budgets.get(scope) if (key[0], key[3]) == ("canary", "attempt") else None
         bounds = latency_bounds(slow[scope].limit_ms if scope in slow else None)
         yield ScopeSummary(
@@ -200,11 +199,18 @@ def build_summaries(
             budget_left=budget_remaining(*month, allowed) if allowed else None,
             full_budget_left=full_budget_remaining(month[1], budget) if budget else None,
             weeks={name: good / (good + bad) if good + bad else None for name, (good, bad) in weeks.items()},
-            runs=merge_runs(aggregator.starts, counts.good, counts.bad, aggregator.excluded_intervals_of(key)),
+            runs=_runs(aggregator, key),
             slowest_hour=bins.hours.edges[slowest] if hours.any() else None,
             slowest_p99_ms=_p99_ms(hours[slowest], bounds),
             p99_ms=_p99_ms(hours.sum(axis=0), bounds),
         )
+
+
+def _runs(aggregator: IntervalAggregator, key: ScopeKey) -> tuple[IntervalRun, ...]:
+    counts = aggregator.scopes[key].by_interval()
+    due = aggregator.due(counts.has_data)
+    starts = aggregator.starts[: int(due.sum())]
+    return merge_runs(starts, counts.good[due], counts.bad[due], aggregator.excluded_intervals_of(key)[due])
 
 
 def _p99_ms(buckets: Ints, bounds: tuple[float, ...]) -> float | None:

@@ -24,7 +24,7 @@ _WEEK_FIELDS = (*_FIELDS, "uptime_verdict", "downtime_allowed_seconds", "downtim
 def with_uptime(trend: ServiceTrend, book: UptimeBook, weeks: Sequence[Period], until: int) -> ServiceTrend:
     """Add the figures in time. They run up to now, unless ``until`` is the end of a period that is over."""
     timeline, objective = book.timeline(trend.service), trend.objective
-    # In a running period, ``until`` is the start of the current interval. At midnight it is taken as a period's end.
+    # In a running period, ``until`` is an edge of the current interval. A past midnight is taken as a period's end.
     is_current = until > book.at or (until == interval_of(book.at) and weeks[0].local(until).time() != dt.time())
     end, now = (weeks[-1].end, ceil(book.at)) if is_current else (until, until)
     month = timeline.uptime(now - BUDGET_SECONDS, now, objective)

@@ -119,7 +119,7 @@ def build_report(
 ) -> Report:
     """Build the report of a period from ledger rows. Raise ``ValueError`` if ``week`` cannot be parsed."""
     period = week if isinstance(week, Period) else Period.parse(week)
-    aggregator = IntervalAggregator(period.starts_until(now), excluded)
+    aggregator = IntervalAggregator(period.starts_before(now), now, excluded)
     rows = tuple(intervals)
     bins = ReportBins(period, aggregator.starts.stop)
     cells, tables, latency = (sum_rows(kind, rows) for kind in ("cells", "tables", "latency"))
@@ -171,7 +171,7 @@ def _report_of_counts(
     now: float,
 ) -> Report:
     period = bins.period
-    until = period.start + len(aggregator.starts) * INTERVAL_SECONDS
+    until = period.elapsed_until(now)
     lines = tuple(interval_lines(aggregator))
     services = terms.inventory.services
     counted = [name for name in terms.services if name not in services or services[name].is_measured]
@@ -205,10 +205,10 @@ def _report_of_counts(
         time_zone=period.zone,
         summaries=tuple(build_summaries(aggregator, bins, terms.objective_of, budgets, terms.slow)),
         totals=total_lines(bins, terms.objective_of, counted),
-        off_spans=_find_off_spans(aggregator, terms.inventory),
+        off_spans=_find_off_spans(aggregator, terms.inventory, until),
         titles={name: service.title for name, service in services.items() if service.title},
         jobs={name: service.job.description for name, service in services.items() if service.job},
-        locations=tuple(bins.locations.lines(terms.inventory, terms.slow)),
+        locations=tuple(bins.locations.lines(terms.inventory, terms.slow, aggregator.due)),
     )
 
 
@@ -219,7 +219,7 @@ def _services_of(aggregator: IntervalAggregator) -> set[str | None]:
     }
 
 
-def _find_off_spans(aggregator: IntervalAggregator, inventory: Inventory) -> tuple[tuple[int, int], ...]:
+def _find_off_spans(aggregator: IntervalAggregator, inventory: Inventory, until: int) -> tuple[tuple[int, int], ...]:
     """Return the stretches without data from any source that are too long to lie between two probes."""
     has_data = aggregator.any_of(counts.has_data for counts in aggregator.scopes.values())
     watched = list(compress(aggregator.starts, has_data))
@@ -227,9 +227,7 @@ def _find_off_spans(aggregator: IntervalAggregator, inventory: Inventory) -> tup
     min_seconds = max(MIN_OFF_SECONDS, 3 * min(intervals, default=0.0))
     # The outer edges catch gaps at the period's start and end. If only jobs are monitored, no results are expected.
     edges = (
-        (aggregator.starts.start - INTERVAL_SECONDS, *watched, aggregator.starts.stop)
-        if watched and inventory.expects_results
-        else ()
+        (aggregator.starts.start - INTERVAL_SECONDS, *watched, until) if watched and inventory.expects_results else ()
     )
     gaps = ((before + INTERVAL_SECONDS, after) for before, after in pairwise(edges))
     return tuple((start, end) for start, end in gaps if end - start >= min_seconds)
@@ -259,7 +257,8 @@ def _figure_order(key: ScopeKey) -> tuple[int, str, str, str]:
 
 def _sla_figure(key: ScopeKey, aggregator: IntervalAggregator, objective: float, sla: str | None) -> AvailabilityFigure:
     counts = aggregator.scopes[key].by_interval()
-    measured = compute_uptime(counts.processed, counts.errors, aggregator.excluded_intervals_of(key))
+    left_out = aggregator.excluded_intervals_of(key) | ~aggregator.due(counts.has_data)
+    measured = compute_uptime(counts.processed, counts.errors, left_out)
     # By way of text, 0.9999 becomes exactly 9999/10000. Credits apply only if that is the objective of an agreement.
     target = Fraction(str(objective))
     agreement = next((name for name, bound in OBJECTIVES.items() if sla and bound == target), None)
@@ -300,7 +299,7 @@ def _count_based_figure(
     bad = (counts.bad - counts.unanswered if view == "requests" else counts.bad)[rows]
     measured = request_availability(int(counts.good[rows].sum()), int(bad.sum()))
     scope_verdict = verdict(measured, objective)
-    intervals = int((~aggregator.excluded_intervals_of(key)).sum())
+    intervals = int((aggregator.due(counts.has_data) & ~aggregator.excluded_intervals_of(key)).sum())
     return AvailabilityFigure(
         vantage=key[0],
         level=key[3],
@@ -345,15 +344,17 @@ def _coverage_lines(aggregator: IntervalAggregator) -> Iterable[CoverageLine]:
         probed = aggregator.cells.get(zone_and_endpoint, {})
         # An interval counts as observed only if this zone probed every one of the endpoint's operations in it.
         has_all_operations = bool(probed) and probed.keys() >= aggregator.operations[zone_and_endpoint[1]]
-        observed = int(np.logical_and.reduce(list(probed.values())).sum()) if has_all_operations else 0
+        is_observed = np.logical_and.reduce(list(probed.values())) if has_all_operations else aggregator.any_of(())
+        observed = int(is_observed.sum())
+        intervals = int(aggregator.due(is_observed).sum())
         reasons: dict[str, int] = dict(aggregator.unobserved.get(zone_and_endpoint, {}))
         is_clients = not probed and bool(reasons) and reasons.keys() <= CLIENTS_REASONS
         yield CoverageLine(
             zone=zone_and_endpoint[0],
             endpoint=zone_and_endpoint[1],
-            intervals=len(aggregator.starts),
+            intervals=intervals,
             observed_intervals=observed,
-            unobserved_minutes=0 if is_clients else (len(aggregator.starts) - observed) * INTERVAL_SECONDS // 60,
+            unobserved_minutes=0 if is_clients else (intervals - observed) * INTERVAL_SECONDS // 60,
             attempts=aggregator.attempts[zone_and_endpoint],
             unobserved=sum(reasons.values()),
             reasons=reasons,
@@ -363,7 +364,7 @@ def _coverage_lines(aggregator: IntervalAggregator) -> Iterable[CoverageLine]:
 def _count_unwatched_intervals(aggregator: IntervalAggregator) -> int:
     """Count the intervals in which no canary sent any probe."""
     watched = aggregator.any_of(mask for probed in aggregator.cells.values() for mask in probed.values())
-    return int((~watched).sum())
+    return int((aggregator.due(watched) & ~watched).sum())
 
 
 def _build_provenance(aggregator: IntervalAggregator) -> Provenance:

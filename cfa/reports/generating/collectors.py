@@ -5,7 +5,7 @@ from collections.abc import AsyncIterator
 
 from cfa.config import CfaConfig
 from cfa.feeds.collector_client import CollectorClient
-from cfa.reports.generating.files import REPORT_TIMEOUT_SECONDS
+from cfa.reports.generating.files import REPORT_CONNECT_SECONDS, REPORT_TIMEOUT_SECONDS
 from cfa.services.ledgers import CombinedLedgers
 from fivenines_core.io.client_tls import collector_tls
 from fivenines_core.wire.totals import Totals
@@ -29,7 +29,8 @@ async def fetch_counters(config: CfaConfig, starts: range) -> Totals | None:
 
 @contextlib.asynccontextmanager
 async def _connect(config: CfaConfig, url: str) -> AsyncIterator[CollectorClient]:
-    collector = CollectorClient(url, config.collector_token_file, collector_tls(config.collector_tls, url))
+    tls = collector_tls(config.collector_tls, url)
+    collector = CollectorClient(url, config.collector_token_file, tls, REPORT_CONNECT_SECONDS)
     try:
         yield collector
     finally:

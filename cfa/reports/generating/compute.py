@@ -44,13 +44,12 @@ from cfa.reports.model.period import Period
 from cfa.reports.model.report import Report
 from cfa.reports.model.trend_model import DEFAULT_WEEKS
 from cfa.services.ledgers import LedgerSource
-from cfa.services.reading import add_totals, chunk_seconds, read_shares, split
+from cfa.services.reading import add_totals, chunk_seconds, split
 from cfa.uptime.book import UptimeBook, UptimeRecord
 from cfa.uptime.terms import TermsHistory
 from fivenines_core.model.part_detail import PartDetail
 from fivenines_core.model.status_page import is_part
 from fivenines_core.wire.counts import OUTCOMES
-from fivenines_core.wire.interval import INTERVAL_SECONDS
 from fivenines_core.wire.totals import TotalKey, Totals
 
 DAY_SECONDS = 86400
@@ -144,8 +143,8 @@ async def _report_of_services(
 async def _read_period(
     ledger: LedgerSource, period: Period, book: UptimeBook, *, with_latency: bool
 ) -> tuple[IntervalAggregator, ReportBins]:
-    """Sum the period's complete intervals. The book also gets the running one, as uptime is counted up to now."""
-    aggregator = IntervalAggregator(period.starts_until(book.at))
+    """Sum the period's intervals, including the running one, so that the counts reach as far as the outages."""
+    aggregator = IntervalAggregator(period.starts_before(book.at), book.at)
     bins = ReportBins(period, aggregator.starts.stop)
     for start, end in split(period.start, bins.until, chunk_seconds(book.inventory, "locations")):
         cells, tables = [await ledger.totals(kind, start, end, "large") for kind in ("cells", "tables")]
@@ -157,8 +156,6 @@ async def _read_period(
             latency = await _read_latency_and_locations(ledger, bins, start, end)
             aggregator.add_latency(latency)
             bins.add(latency)
-    if bins.until < book.at < period.end:
-        await read_shares(book, ledger, bins.until, bins.until + INTERVAL_SECONDS)
     return aggregator, bins
 
 
@@ -187,7 +184,7 @@ def _latency_of(by_location: Totals) -> Totals:
 
 def incidents_needed_from(period: Period, now: float) -> int:
     """Return the time from which a period's report needs incidents and outages, for itself and for its trends."""
-    trends = TrendCounts(period.starts_until(now).stop, DEFAULT_WEEKS, period.zone)
+    trends = TrendCounts(period.starts_before(now).stop, DEFAULT_WEEKS, period.zone)
     return min(period.start, trends.since)
 
 

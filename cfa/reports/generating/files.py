@@ -20,6 +20,8 @@ from cfa.uptime.book import UptimeRecord
 from fivenines_core.io.http_client import http_session
 
 REPORT_TIMEOUT_SECONDS = 900.0
+REPORT_CONNECT_SECONDS = 30.0
+"""On a busy machine, a process of low priority may not run for seconds."""
 PDF_ROWS = 40
 PUBLIC_PDF_ROWS = 200
 """The most rows of a list in a PDF. A public one has more, because a customer may get no other format."""
@@ -65,7 +67,7 @@ async def fetch_record(cfa_url: str, since: float, headers: dict[str, str]) -> U
 async def _fetch(
     cfa_url: str, path: str, query: Query, headers: dict[str, str] | None, decode: Callable[[bytes], T]
 ) -> T:
-    timeout = aiohttp.ClientTimeout(total=REPORT_TIMEOUT_SECONDS, connect=3.0)
+    timeout = aiohttp.ClientTimeout(total=REPORT_TIMEOUT_SECONDS, connect=REPORT_CONNECT_SECONDS)
     try:
         async with (
             http_session(timeout=timeout, headers=headers) as session,

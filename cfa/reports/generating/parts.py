@@ -8,6 +8,7 @@ from collections.abc import Iterator
 from dataclasses import replace
 
 from cfa.parts.reading import read_part_counts
+from cfa.reports.figures.failing_parts import with_failing_parts
 from cfa.reports.figures.summary import ReportBins, TimeBins
 from cfa.reports.model.report import Report
 from cfa.services.ledgers import LedgerSource
@@ -45,7 +46,8 @@ async def with_parts(report: Report, book: UptimeBook, ledger: LedgerSource) -> 
     without_figures = len(with_totals - {figure.scope for figure in report.figures})
     left_out = report.left_out | {"part": without_figures} if without_figures else report.left_out
     exclusions = (*report.exclusions, *_exclusions_of_parts(book, counts, (report.start, report.end)))
-    return replace(report, parts=parts, left_out=left_out, exclusions=exclusions)
+    downtime = tuple(with_failing_parts(report.downtime, counts))
+    return replace(report, parts=parts, downtime=downtime, left_out=left_out, exclusions=exclusions)
 
 
 def _exclusions_of_parts(book: UptimeBook, counts: PartCounts, period: Span) -> Iterator[ExclusionRow]:

@@ -3,6 +3,7 @@
 import datetime as dt
 import re
 from dataclasses import dataclass
+from math import ceil
 from typing import Literal, Self
 from zoneinfo import ZoneInfo
 
@@ -141,6 +142,14 @@ class Period:
     def starts_until(self, now: float) -> range:
         """Return the start times of the period's intervals that have ended by ``now``. The future is not evaluated."""
         return range(self.start, max(self.start, min(self.end, interval_of(now))), INTERVAL_SECONDS)
+
+    def starts_before(self, now: float) -> range:
+        """Return the start times of the period's intervals that have begun by ``now``, so also of the running one."""
+        return self.starts_until(ceil(now / INTERVAL_SECONDS) * INTERVAL_SECONDS)
+
+    def elapsed_until(self, now: float) -> int:
+        """Return the second up to which the period has passed."""
+        return max(self.start, min(self.end, int(now)))
 
 
 def _midnight(day: dt.date, zone: str) -> int:

@@ -339,7 +339,7 @@ class JobRuns:
 class Report:
     """The availability report of one region for one period.
 
-    * ``until``: the end of the last evaluated interval. If it is before ``end``, the report is provisional.
+    * ``until``: the time up to which everything is counted. If it is before ``end``, the report is provisional.
     * ``timeline``, ``worst``: the region's counts in every interval, and in the intervals that failed most.
     * ``accounting``: the closing notes, which explain how availability is counted.
     * ``sla``: the name of an agreement. If set, the page also shows the ``sla`` view and service credits.

@@ -43,6 +43,12 @@ class WeekTrend:
             return self.uptime_verdict == "missed"
         return self.ratio is not None and self.ratio < (self.former_objective or objective)
 
+    def is_below_so_far(self, objective: float) -> bool:
+        """Return whether the week was watched too little for a verdict, and was below the objective in that time."""
+        if self.uptime_verdict != "not_enough_watched" or self.uptime is None:
+            return False
+        return self.uptime < (self.former_objective or objective)
+
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class FailingHour:

@@ -10,7 +10,7 @@ from cfa.reports.model.incidents import Outage, ReportedIncident
 from cfa.reports.model.report import Downtime, Report, ServiceUptime
 from cfa.reports.model.sources import SourceHistory
 from cfa.reports.rendering import wording
-from cfa.reports.rendering.part_lines import parts_line
+from cfa.reports.rendering.part_lines import parts_line, parts_of_outage
 from fivenines_core.model.formatting import join_names
 
 _WITHOUT_RECORD = {"estimated": "estimated from failed probes", "counted": "requests failed"}
@@ -127,6 +127,8 @@ def _row(row: Downtime, seconds: int, report: Report, incidents: Mapping[str, Re
     why = row.summary or _WITHOUT_RECORD.get(row.kind, "outage")
     if row.caused_by:
         why = f"{join_names(map(report.title_of, row.caused_by))} {'were' if row.caused_by[1:] else 'was'} down"
+    if row.parts:
+        why += f"; it {'hit' if row.is_recorded else 'mainly hit'} {parts_of_outage(row, report)}"
     remarks = []
     if any(source != "checks" for source in row.seen_by):
         remarks.append(f"seen by {join_names(row.seen_by)}")

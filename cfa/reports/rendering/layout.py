@@ -236,8 +236,7 @@ def one_line_summary(report: Report) -> str:
     current = [line for line in report.uptime if not line.removed]
     missed = [report.title_of(line.service) for line in current if line.uptime_verdict == "missed"]
     names = f"missed: {', '.join(missed)}" if current[1:] and 0 < len(missed) <= MAX_NAMED_SERVICES else ""
-    summary = "; ".join(filter(None, dict.fromkeys((verdicts(report), names, jobs_outcome(report)))))
-    return f"{summary}. {note}" if (note := cut_off_note(report)) else summary
+    return "; ".join(filter(None, dict.fromkeys((verdicts(report), names, jobs_outcome(report)))))
 
 
 def counted_until(report: Report) -> str:
@@ -246,30 +245,7 @@ def counted_until(report: Report) -> str:
     It is empty if the incidents are unknown. The report then comes from the long-term history, which ends earlier.
     """
     is_running = report.start <= report.computed_at < report.end and report.incidents_known
-    until = report.until if counts_requests(report) else report.computed_at
-    return f", counted until {report.span.format_time(until)}" if is_running else ""
-
-
-def uncounted_services(report: Report) -> list[str]:
-    """Return the services with an outage that lasts beyond the counts, which lag the incidents by up to five minutes."""
-    up_to_date = with_uptime(report)
-    services = (
-        outage.service
-        for incident in report.incidents
-        if (incident.failures or incident.severity == "page") and not incident.is_job
-        for outage in incident.outages
-        if outage.overlaps(report.until, report.end) and outage.service not in up_to_date
-    )
-    return list(dict.fromkeys(services)) if report.until < report.end else []
-
-
-def cut_off_note(report: Report) -> str:
-    """Say until when a running period is counted, if an outage is missing from the counts; otherwise return ""."""
-    titles = [report.title_of(service) for service in uncounted_services(report)]
-    if not titles:
-        return ""
-    names = join_names(titles) if len(titles) <= MAX_NAMED_SERVICES else wording.counted(len(titles), "service")
-    return f"Later failures of {names} are not counted yet: the figures end at {report.span.format_time(report.until)}."
+    return f", counted until {report.span.format_time(report.until)}" if is_running else ""
 
 
 def describe_failures(page: Headline, report: Report) -> str:
@@ -290,10 +266,6 @@ def describe_failures(page: Headline, report: Report) -> str:
     )
     caveat = f" It was {wording.coverage(page.figure.coverage)}." if page.figure.coverage < MIN_COVERAGE else ""
     requests = wording.describe_failed_requests(page.figure.bad, page.figure.n)
-    uncounted = uncounted_services(report)
-    if page.name in uncounted or (uncounted and page.figure.scope_kind == "region"):
-        until = report.span.format_time(report.until)
-        requests = f"{requests.removesuffix('.')} until {until}; later failures are not counted yet."
     return (incident_sentence if incidents else "") + requests + caveat
 
 

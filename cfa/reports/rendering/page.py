@@ -166,7 +166,6 @@ def _render_template(template: str, report: Report, **values: Any) -> str:
             listings=build_listings(report, values["most"]),
             jobs=job_lines(report),
             counted_until=layout.counted_until(report),
-            cut_off_note=layout.cut_off_note(report),
             lists={kind: lines for kind in ("service", "table") if (lines := layout.ranked_totals(report, kind))},
             **values,
         )
@@ -175,6 +174,6 @@ def _render_template(template: str, report: Report, **values: Any) -> str:
 
 def _render_source_strip(report: Report, source: str) -> str:
     counts = {line.start: (line.good, line.bad) for line in report.timeline if line.source == source}
-    starts = report.span.starts_until(report.until)
+    starts = report.span.starts_before(report.until)
     good, bad = np.array([counts.get(start, (0, 0)) for start in starts], dtype=np.int64).reshape(-1, 2).T
     return strip(merge_runs(starts, good, bad), report.span)

@@ -2,8 +2,10 @@
 
 from collections.abc import Collection, Iterator
 
-from cfa.parts.summary import summary_of
-from cfa.reports.model.report import Report, ServiceUptime
+from cfa.parts.summary import MAX_NAMED, summary_of
+from cfa.reports.model.report import Downtime, Report, ServiceUptime
+from fivenines_core.model.formatting import join_names
+from fivenines_core.model.part_wording import common_label, plural_label
 from fivenines_core.model.subject import part_of
 
 MAX_SERVICES = 3
@@ -13,6 +15,15 @@ def parts_line(report: Report, service: str) -> str:
     """Return a line such as ``1 of 140 tenants missed: elm 97.1 %``; empty if the service has no parts."""
     summary = summary_of([line for line in report.parts if line.service == service])
     return summary.replace(" %", "\N{NO-BREAK SPACE}%")
+
+
+def parts_of_outage(row: Downtime, report: Report) -> str:
+    """Return text such as ``tenant acme`` or ``tenants acme, birch, elm and 2 more``, for a row that has parts."""
+    label = common_label(line.label for line in report.parts if line.service == row.service and line.part in row.parts)
+    names = list(row.parts[:MAX_NAMED])
+    if more := row.parts[MAX_NAMED:]:
+        names.append(f"{len(more):,} more")
+    return f"{label if len(names) == 1 else plural_label(label)} {join_names(names)}"
 
 
 def named_parts_lines(report: Report) -> Iterator[tuple[str, str]]:

@@ -82,8 +82,7 @@ def _notices(report: Report) -> Iterator[Labelled]:
         sentence = f"This is version {contract.version}. It replaces the report of {replaced}."
         yield "Correction", " ".join((sentence, *_replaced_figures(report, contract.replaced_lines)))
     if is_running(report):
-        until = report.until if layout.counts_requests(report) else report.computed_at
-        yield "Provisional", f"The period is not over. It is counted until {_time(until, report)}."
+        yield "Provisional", f"The period is not over. It is counted until {_time(report.until, report)}."
     elif report.provisional:
         yield "Provisional", "The last counts were not final, so the figures may still change."
     if report.missing:

@@ -1,4 +1,4 @@
-"""Draw a service's trends as inline SVG: the failures of each week, and of each hour of the week (pure).
+"""Draw a service's trends as inline SVG: the uptime of each week, and the failures of each hour of the week (pure).
 
 Colours are SVG attributes, as the PDF renderer ignores page CSS in SVG. No user text goes into the charts.
 """
@@ -6,11 +6,11 @@ Colours are SVG attributes, as the PDF renderer ignores page CSS in SVG. No user
 from math import ceil, sqrt
 
 from cfa.reports.figures.strip import SHADES, svg_text
-from cfa.reports.model.trend_model import WEEKDAYS, ServiceTrend
+from cfa.reports.model.trend_model import WEEKDAYS, ServiceTrend, WeekTrend
 from cfa.reports.rendering import trend_wording, wording
 
 _WIDTH, _HEIGHT = 420, 132
-_GOOD, _BAD, _EMPTY = SHADES["good"][0], SHADES["dark"][0], SHADES["none"][0]
+_LABEL_HEIGHT = 12
 _MAX_WEEK_LABELS = 6
 
 
@@ -20,36 +20,55 @@ def heat(bad: int, max_bad: int) -> float:
 
 
 def weeks_chart(trend: ServiceTrend) -> str:
-    """Return a chart with a bar for each week, which hangs down from 100 %, and a line at the objective."""
+    """Return a chart with a bar for each week, which rises to its uptime, and a line at the objective."""
     left, top, bottom = 80, 8, _HEIGHT - 20
-    allowed = 1 - trend.objective
-    scale = max(1.25 * allowed, 1e-9, *(1 - week.headline for week in trend.weeks if week.headline is not None))
-    step, line = (_WIDTH - left) / max(len(trend.weeks), 4), top + (bottom - top) * allowed / scale
+    lowest = min([trend.objective, *(week.headline for week in trend.weeks if week.headline is not None)])
+    # The axis begins a little below the lowest figure, so that the worst week still has a bar.
+    axis_length = min(1.0, max(1.25 * (1 - lowest), 1e-9))
+
+    def y_of(ratio: float) -> float:
+        return min(bottom - 2, top + (bottom - top) * (1 - ratio) / axis_length)
+
+    line = y_of(trend.objective)
     labels = {line: wording.percent(trend.objective)}
-    if line - top >= 12:
-        labels[top] = "100 %"
-    if bottom - line >= 24:
-        labels[bottom] = wording.against(1 - scale, trend.objective)
+    for ratio in (1.0, lowest):
+        if abs(y_of(ratio) - line) >= _LABEL_HEIGHT:
+            labels[y_of(ratio)] = wording.against(ratio, trend.objective)
     elements = [svg_text(left - 6, y + 4, text, "end") for y, text in labels.items()]
+    step = (_WIDTH - left) / max(len(trend.weeks), 4)
     for number, week in enumerate(trend.weeks):
-        x, lost = left + number * step, 1 - (1.0 if week.headline is None else week.headline)
-        colour = _EMPTY if week.headline is None else _BAD if week.has_missed(trend.objective) else _GOOD
-        tooltip = (
-            f"{week.week}: {'no data' if week.headline is None else wording.against(week.headline, trend.objective)}"
-        )
-        if week.downtime_seconds:
-            tooltip += f", down {trend_wording.downtime(week.downtime_seconds)}"
-        tooltip += " (estimated)" * week.uptime_estimated
-        if week.former_objective:
-            tooltip += f"; the objective was {wording.percent(week.former_objective)}"
+        x = left + number * step
+        y = y_of(week.headline or 0.0)
+        colour, _ = SHADES[_shade(week, trend.objective)]
         elements.append(
-            f'<rect x="{x + step * 0.15:.1f}" y="{top}" width="{step * 0.7:.1f}" height="{max(2, (bottom - top) * lost / scale):.1f}"'
-            f' fill="{colour}"><title>{tooltip}</title></rect>'
+            f'<rect x="{x + step * 0.15:.1f}" y="{y:.1f}" width="{step * 0.7:.1f}" height="{bottom - y:.1f}"'
+            f' fill="{colour}"><title>{_tooltip(week, trend.objective)}</title></rect>'
         )
         if (len(trend.weeks) - 1 - number) % ceil(len(trend.weeks) / _MAX_WEEK_LABELS) == 0:
             elements.append(svg_text(x + step / 2, _HEIGHT - 3, week.week[5:], "middle"))
     elements.append(f'<path d="M{left} {line:.1f}H{_WIDTH}" stroke="#7d858e" stroke-dasharray="4 3"/>')
     return _svg("Uptime by week" if trend.has_uptime else "Availability by week", elements)
+
+
+def _shade(week: WeekTrend, objective: float) -> str:
+    if week.headline is None:
+        return "none"
+    if week.has_missed(objective):
+        return "dark"
+    return "light" if week.is_below_so_far(objective) else "good"
+
+
+def _tooltip(week: WeekTrend, objective: float) -> str:
+    tooltip = f"{week.week}: {'no data' if week.headline is None else wording.against(week.headline, objective)}"
+    if week.downtime_seconds:
+        tooltip += f", down {trend_wording.downtime(week.downtime_seconds)}"
+    if week.uptime_estimated:
+        tooltip += " (estimated)"
+    if week.is_below_so_far(objective):
+        tooltip += "; below the objective, but watched too little for a verdict"
+    if week.former_objective:
+        tooltip += f"; the objective was {wording.percent(week.former_objective)}"
+    return tooltip
 
 
 def hours_chart(trend: ServiceTrend) -> str:

@@ -9,7 +9,7 @@ from zoneinfo import ZoneInfo
 from cfa.reports.figures.trend_counts import DAY_SECONDS
 from cfa.reports.model.trend_model import WEEKDAYS, BlipCost, Durations, ResponseTimes, ServiceTrend, Trends
 from cfa.reports.rendering.wording import against, budget, counted
-from fivenines_core.model.formatting import budget_percent, duration, join_names, percent
+from fivenines_core.model.formatting import budget_percent, downtime_left, duration, join_names, percent
 from fivenines_core.model.inventory import BUDGET_SECONDS
 from fivenines_core.model.page_after import SHORT_OUTAGE_SECONDS
 
@@ -55,7 +55,8 @@ def budget_left(trend: ServiceTrend) -> str:
     left = trend.shown_budget.left
     if left is None or not trend.has_uptime:
         return budget(left)
-    return f"{downtime(abs(left) * (1 - trend.objective) * BUDGET_SECONDS)} {'over' if left < 0 else 'left'}"
+    allowed_seconds = (1 - trend.objective) * BUDGET_SECONDS
+    return downtime_left((1 - left) * allowed_seconds, allowed_seconds)
 
 
 def unit(trend: ServiceTrend) -> str:
@@ -158,11 +159,16 @@ def response_times(times: ResponseTimes) -> Iterator[tuple[str, str]]:
             "Time to acknowledge",
             f"{_durations(times.acknowledge)} ({times.acknowledge.count:,} of {pages} acknowledged).",
         )
-    recover = times.recover
-    yield (
-        "Time to recover",
-        f"{_durations(recover)} ({counted(recover.count, 'outage')} that paged)." if recover else "Not resolved yet.",
-    )
+    yield "Time to recover", _recovery(times)
+
+
+def _recovery(times: ResponseTimes) -> str:
+    if times.recover is None:
+        return "Not resolved yet."
+    outages = f"{counted(times.pages, 'outage')} that paged"
+    if unresolved := times.pages - times.recover.count:
+        outages += f", {unresolved:,} of them not resolved yet"
+    return f"{_durations(times.recover)} ({outages})."
 
 
 def _durations(durations: Durations) -> str:

@@ -2,7 +2,7 @@
 
 from collections import Counter
 from collections.abc import Callable, Sequence
-from math import ceil, floor, log10
+from math import floor
 
 from cfa.reports.model.incidents import Outage
 from cfa.reports.model.period import Period
@@ -128,19 +128,16 @@ def share_in_time(line: LatencyLine) -> str:
 
 def percent(ratio: float) -> str:
     """Format an objective as a percentage, without rounding."""
-    return f"{ratio * 100:.10g} %"
+    return formatting.objective_percent(ratio)
 
 
 def against(ratio: float | None, *objectives: float) -> str:
-    """Format an availability with enough decimals to compare it with each objective, and at least two."""
-    return availability(ratio, max(2, *map(_decimals_for, objectives)))
-
-
-def _decimals_for(objective: float) -> int:
-    """Return the decimals that show the whole objective, and one digit after its nines: 3 for 99.99 %."""
-    beyond_the_nines = ceil(round(-log10(max(1 - objective, 1e-6)), 6)) - 1
-    own_decimals = f"{objective * 100:.5f}".rstrip("0").partition(".")[2]
-    return max(beyond_the_nines, len(own_decimals))
+    """Format an availability as the console does, or with more decimals if it would seem to miss an objective it met."""
+    if ratio is None:
+        return "–"
+    usual = formatting.uptime_percent(ratio)
+    shown = round(float(usual.removesuffix(" %")) / 100, 10)
+    return availability(ratio) if any(shown < round(objective, 10) <= ratio for objective in objectives) else usual
 
 
 def goal(report: Report) -> str:
@@ -170,11 +167,7 @@ def describe_failed_requests(bad: int, n: int) -> str:
 
 def budget(left: float | None) -> str:
     """Format the remaining error budget: ``61 % left``, ``12 % over``, ``spent 3.4 times``."""
-    if left is None:
-        return "–"
-    if left <= -1:
-        return f"spent {1 - left:,.1f} times"
-    return f"{availability(left, 0)} left" if left >= 0 else f"{ceil(round(-left * 100, 6))} % over"
+    return "–" if left is None else formatting.budget_left(left)
 
 
 def within(bound_ms: float | None) -> str:
@@ -223,7 +216,7 @@ def describe_locations(lines: Sequence[LocationLine], objective: float) -> str:
 
 
 def impact(outage: Outage, category: str) -> str:
-    """Describe who was affected, such as ``33.3 % of requests failed, in zone az1``. Empty if it is not known.
+    """Describe who was affected, such as ``33 % of requests failed, in zone az1``. Empty if it is not known.
 
     The ratio includes the retries that confirm a failure, so it may differ from the availability, which omits them.
     """
@@ -234,7 +227,7 @@ def impact(outage: Outage, category: str) -> str:
     ]
     if outage.failure_ratio:
         what = "responses were slow" if category == "latency" else "requests failed"
-        phrases.insert(0, f"{formatting.percent(outage.failure_ratio)} of {what}")
+        phrases.insert(0, f"{formatting.failed_percent(outage.failure_ratio)} of {what}")
     text = ", ".join(phrases)
     return text[:1].upper() + text[1:]
 

@@ -109,7 +109,7 @@ def _detail(trend: ServiceTrend, trends: Trends, width: int) -> Iterator[Text]:
         if week.headline is None:
             yield line.append(f"{'no data':>10}", "dim")
             continue
-        style = "red" if week.has_missed(trend.objective) else ""
+        style = _warning_style(week, trend.objective)
         # The bar gets the room that the columns before it leave. Their 56 characters include the gaps.
         bar = "█" * ceil(_burn(week, trend.objective) / max_burn * max(0, min(width, 80) - 56))
         lost = trend_wording.downtime(week.downtime_seconds) if trend.has_uptime else f"{week.bad:,}"
@@ -143,7 +143,13 @@ def _spark(week: WeekTrend, objective: float) -> tuple[str, str]:
     if week.headline is None:
         return " ", ""
     level = sum(_burn(week, objective) > bound for bound in (0, 0.25, 0.5, 1, 2, 5, 10))
-    return BARS[level], "red" if week.has_missed(objective) else "green"
+    return BARS[level], _warning_style(week, objective) or "green"
+
+
+def _warning_style(week: WeekTrend, objective: float) -> str:
+    if week.has_missed(objective):
+        return "red"
+    return "yellow" if week.is_below_so_far(objective) else ""
 
 
 def _burn(week: WeekTrend, objective: float) -> float:

@@ -297,8 +297,7 @@ async def _send(settings: Config, chosen: ReportConfig, content: Report) -> bool
 def _no_results_message(unit: str, last: Period, current: Period) -> str:
     return (
         f"fivenines report: the last complete {unit}, {last}, has no results.\n"
-        f"The running {unit} so far: fivenines report --{unit} {current.name}\n"
-        "(five-minute intervals are in it as soon as they are over, and final 10 to 15 minutes later)"
+        f"The running {unit} so far: fivenines report --{unit} {current.name}"
     )
 
 

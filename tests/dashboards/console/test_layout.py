@@ -9,7 +9,7 @@ from playwright.async_api import Page
 from dashboards.console import rendering
 from fivenines.config import Config
 from fivenines.practice.demo.console import DrillPanel
-from fivenines.practice.demo.shop_config import with_shop
+from fivenines.practice.demo.shop.config import with_shop
 from tests.dashboards import sample_services, sample_traffic
 from tests.dashboards.browser import browser
 from tests.dashboards.conftest import console
@@ -33,7 +33,8 @@ SCREENS = {
     "reports.html": ["/reports"],
     "monitoring.html": ["/monitoring"],
     "scopes.html": ["/scopes"],
-    "report_failed.html": ["/reports/this-week"],
+    "report_failed.html": ["/reports/this-week?wait=1"],
+    "report_preparing.html": [],  # it leads on at once, and has its own test
     "link.html": ["/signin/expired"],
     "problem.html": ["/services/none"],
 }
@@ -72,6 +73,15 @@ async def test_nothing_is_clipped_or_broken_within_a_word() -> None:
         await page.evaluate("document.querySelectorAll('dialog').forEach(each => each.showModal())")
         found += await faults_of(page)
     assert not found, "\n".join(found)
+
+
+async def test_a_page_says_that_the_report_is_being_prepared_and_asks_for_it() -> None:
+    async with console(sample_traffic.few_services()) as running, still_browser() as page:
+        await page.route(lambda url: "wait=1" in url, lambda route: route.fulfill(status=204))  # the page stays
+        async with page.expect_request(f"{running.url}/reports/this-week?team=web&wait=1"):
+            await page.goto(f"{running.url}/reports/this-week?team=web")
+        assert await page.inner_text("h1") == "The report is being prepared"
+        assert not await faults_of(page)
 
 
 async def test_the_screens_fit_beside_the_demos_panel(tmp_path: Path) -> None:

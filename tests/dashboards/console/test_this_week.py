@@ -59,8 +59,25 @@ async def test_pages_go_out_while_a_report_is_computed_and_its_failure_is_explai
         readers = asyncio.gather(*(company.console("GET", THIS_WEEK) for _ in range(3)))
         await asyncio.wait_for(has_begun.wait(), 60)
         await company.page("payments")
-        other = await company.console("GET", f"{THIS_WEEK}?team=web")
         may_end.set()
-        assert other.has_status_and_text(503, "another report is being computed")
         assert all(reply.has_status_and_text(503, "the ledger cannot be read") for reply in await readers)
         routes.run_in_child.assert_awaited_once()
+
+
+async def test_reports_wait_for_their_turn_and_leave_room_for_other_requests(tmp_path, monkeypatch):
+    may_end = asyncio.Event()
+
+    async def compute_slowly(*_):
+        await may_end.wait()
+        return b"{}"
+
+    monkeypatch.setattr(routes, "run_in_child", AsyncMock(side_effect=compute_slowly))
+    async with company_in(tmp_path, SERVICES) as company:
+        requests = (company.engine("GET", "/v1/report?week=2026-W10") for _ in range(routes.MAX_WAITING + 1))
+        replies = asyncio.as_completed(list(requests))
+        assert (await next(replies)).has_status_and_text(503, "already waiting")
+        await company.page("payments")
+        assert (await company.engine("GET", "/v1/incidents")).status == 200
+        assert routes.run_in_child.await_count <= 1
+        may_end.set()
+        assert {(await reply).status for reply in replies} == {200}

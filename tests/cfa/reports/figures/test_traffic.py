@@ -47,7 +47,7 @@ def test_the_sources_stand_side_by_side_except_for_customers():
     report = report_of(rows, [outage("servers", 600, 636), outage("clients", 600, 672)])
     page = render(report)
     for text in (page, *render_mail_body(report, "")):
-        assert "Checks 100 % · servers 99.500 % · clients 99.000 %" in text
+        assert "Checks 100 % · servers 99.5000 % · clients 99.0000 %" in text
     assert "Uptime by source over time" in page
     assert 'id="sources"' not in render(public_report(report))
 

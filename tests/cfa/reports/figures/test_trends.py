@@ -133,7 +133,7 @@ def test_people_see_downtime_and_json_keeps_the_probe_counts() -> None:
     shop, gone = trends.services
     assert (gone.removed, list(trend_wording.warnings(gone, trends))) == (True, [])
     assert (shop.ratio, shop.weeks[-1].uptime_verdict) == (0.5, "missed")
-    assert trend_wording.headline(shop) == "99.76 % uptime, down 23 min 20 s"
+    assert trend_wording.headline(shop) == "99.7685 % uptime, down 23 min 20 s"
     assert shop.downtime_budget.runs_out_at - end == pytest.approx((2592 - 1400) / 200 * DAY)
     assert trend_wording.forecast(shop, trends).startswith("19 min 52 s left of the 43 min 12 s allowed")
     assert (shop.downtime_blips.count, shop.downtime_blips.budget_burned) == (1, pytest.approx(10 / 2592))

@@ -32,7 +32,7 @@ TERMS = ReportTerms(region="local", objective=0.999, tables={}, inventory=INVENT
 SUMMARY = """\
 Week 50: 7 of 8 services met their objective.
 
-Online shop   99.82 %   missed 99.9 %   down 17 min 10 s, 10 min 4 s allowed
+Online shop   99.8296 %   missed 99.9 %   down 17 min 10 s, 10 min 4 s allowed
   Sat 18:05   14 min   Database was down
     “Disk full; alert added. (on-call)”
   Sat 18:40   3 min   HTTP 500 on POST /login

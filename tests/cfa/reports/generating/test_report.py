@@ -20,7 +20,7 @@ from cfa.reports.generating.compute import compute_report
 from cfa.reports.generating.files import ReportUnavailable, fetch_report, render, write_report
 from cfa.reports.model.period import Period
 from cfa.reports.model.report import AvailabilityFigure, Report, ReportedIncident
-from cfa.reports.rendering.wording import availability, duration
+from cfa.reports.rendering.wording import against, availability, duration
 from cfa.services.ledgers import CombinedLedgers
 from cfa.state.database import Commit, EngineDatabase
 from fivenines_core.wire.codec import IntervalRow, UnobservedRow
@@ -137,9 +137,9 @@ def test_the_digest_depends_on_the_rows_and_not_on_their_order() -> None:
 
 
 def test_a_week_in_progress_is_provisional() -> None:
-    """Only intervals that are over count, and unsealed rows make even a past week provisional."""
+    """Only intervals that have begun count, and unsealed rows make even a past week provisional."""
     running_week = build_report(TERMS, WEEK, [row(0, {FAULT: 1}), row(5, {FAULT: 1})], now=WEEK.start + 700)
-    assert (running_week.provisional, running_week.intervals, running_week.until) == (True, 2, WEEK.start + 600)
+    assert (running_week.provisional, running_week.intervals, running_week.until) == (True, 3, WEEK.start + 700)
     assert figure(running_week, "canary", "sla").ratio == 0.5
     assert build_report(TERMS, WEEK, [row(0, {SUCCESS: 1}, version=0)], now=NOW).provisional
     assert not build_report(TERMS, WEEK, [row(0, {SUCCESS: 1})], now=NOW).provisional
@@ -201,7 +201,7 @@ def test_the_page_is_self_contained_and_escapes_its_input() -> None:
     assert "script" not in links.tags
     assert "&lt;script&gt;" in page
     for view in ("sla", "requests", "customer"):
-        assert availability(figure(report, "canary", view).ratio) in page
+        assert against(figure(report, "canary", view).ratio) in page
     assert report.provenance.digest in page
     assert page.count('<svg class="strip"') == 3
     assert len(page) < 400_000
@@ -214,10 +214,9 @@ def test_a_week_without_observations_says_so() -> None:
     assert not re.search(r'class="big"', page)
 
 
-def test_a_report_of_the_first_minutes_says_when_there_will_be_data() -> None:
-    """Only whole intervals count, and having none yet is not a gap in monitoring."""
+def test_a_report_of_the_first_minutes_says_until_when_there_was_no_data() -> None:
     page = render(build_report(TERMS, WEEK, [], now=WEEK.start + 3_599.0))
-    assert re.search(r"Nothing was observed until \S+ 00:55:00 \(UTC", page)
+    assert re.search(r"Nothing was observed until \S+ 00:59:59 \(UTC", page)
     assert "fivenines status" in page
 
 

@@ -11,7 +11,6 @@ import pytest
 
 from cfa.reports.generating.build import ReportTerms, build_report
 from cfa.reports.generating.files import write_report
-from cfa.reports.model.incidents import ReportedIncident
 from cfa.reports.model.report import Report
 from cfa.reports.publishing.edition import KEPT_WEEKS, delete_old_editions
 from cfa.reports.rendering.layout import build_headlines, describe_failures, mail_facts, one_line_summary
@@ -19,7 +18,7 @@ from cfa.reports.rendering.page import render, render_mail_body
 from cfa.reports.rendering.wording import budget
 from fivenines_core.wire.codec import IntervalRow
 from fivenines_core.wire.observation import Outcome
-from tests.cfa.sample_report import INCIDENTS, WEEK, at, sample, table_rows
+from tests.cfa.sample_report import WEEK, sample, table_rows
 from tests.collector.samples import make_series
 from tests.dashboards.peers import program
 
@@ -54,14 +53,14 @@ def test_a_service_has_its_budget_trend_gaps_and_own_incidents() -> None:
     assert describe_failures(replace(shop, outages=((warning, endless),)), report).startswith("1 incident. About")
     assert dict(mail_facts(shop, report)) == {
         "Error budget of 30 days": "73 % left",  # 694 failures of the 2,590.5 allowed
-        "Last four weeks": "99.97 % → 100 % → 99.95 % → 99.95 %",
+        "Last four weeks": "99.9751 % → 100 % → 99.9537 % → 99.9562 %",
         "Slowest hour": "Thu 08:00 (99 % within 2,000 ms)",
         "Without data": "25 min",
     }
     assert [one.notes for one, _ in payments.outages] == [("The provider's gateway was down. (on-call)",)]
     assert "POST /orders\n" in render_mail_body(report, "")[0]
     for text in (render(report), *render_mail_body(report, "")):
-        assert all(phrase in text for phrase in ("Tue 14:40", "33.3 % of requests failed, in zone az1", "rolled back"))
+        assert all(phrase in text for phrase in ("Tue 14:40", "33 % of requests failed, in zone az1", "rolled back"))
 
 
 def test_the_subject_mentions_unobserved_time() -> None:
@@ -69,23 +68,6 @@ def test_the_subject_mentions_unobserved_time() -> None:
     monday = [one for one in table_rows("shop") if 0 <= one.start - WEEK.start < 86400]
     report = build_report(replace(TERMS, services=("shop", "mail")), WEEK, monday, now=WEEK.end)
     assert one_line_summary(report) == "2 services: 1 unobserved, 1 met; watched 14 % of the time"
-
-
-def test_a_running_week_says_that_its_figures_lack_the_latest_outage() -> None:
-    """The outage begins on Tuesday at 14:40, so the counts have it only from 14:45, and all of it from 14:55."""
-    counts = [row for row in table_rows("shop") if at(1, 14) <= row.start < at(1, 15)]
-    incidents = [ReportedIncident.of(INCIDENTS[2])]
-    report = build_report(TERMS, WEEK, counts, (), incidents, now=at(1, 14, 43))
-    (shop,) = build_headlines(report)
-    assert (shop.figure.ratio, len(shop.outages)) == (1.0, 1)
-    assert "failed until Tue 14:40; later failures are not counted yet." in describe_failures(shop, report)
-    for text in (one_line_summary(report), render(report), *render_mail_body(report, "")):
-        assert "Later failures of shop are not counted yet: the figures end at Tue 14:40." in text
-
-    later = build_report(TERMS, WEEK, counts, (), incidents, now=at(1, 15, 1))
-    mail = render_mail_body(later, "")[0]
-    assert "counted until Tue 15:00\n" in mail
-    assert "not counted yet" not in mail + one_line_summary(later)
 
 
 def test_an_overspent_budget_and_an_objective_of_100_percent_are_worded() -> None:

@@ -26,7 +26,7 @@ from tests.cfa.sample_company import Ledger
 CONTRACT = """
 supplier: {name: Northwind Cloud}
 slas:
-  standard: {target: 99.9 %, credits: {99.9 %: 10 %, 99.125 %: 25 %}}
+  standard: {target: 99.9 %, credits: {99.9 %: 10 %, 99.1250 %: 25 %}}
 customers:
   acme: {title: Acme Inc., sla: standard, services: [api/acme, shop], since: SINCE}
 """
@@ -79,7 +79,7 @@ async def test_every_view_has_the_terms_the_outages_and_the_credit_but_nothing_i
     expected = (
         *("Northwind Cloud", "Acme Inc.", "1 Feb 2026 to 28 Feb 2026 (UTC)", "54 min 30 s", "40 min 19 s allowed"),
         *("12 Feb 14:00:00 to 14:04:00", sample.TO_ALL, "Scattered failed requests", EXCLUSION.public_reason),
-        "Below 99.125 % (more than 5 h 52 min 48 s of downtime)",
+        "Below 99.1250 % (more than 5 h 52 min 48 s of downtime)",
     )
     for text in views(report):
         assert [phrase for phrase in expected if phrase not in text] == []
@@ -92,10 +92,10 @@ async def test_every_view_has_the_terms_the_outages_and_the_credit_but_nothing_i
 @pytest.mark.parametrize(
     ("seconds", "uptime", "downtime", "credit"),
     [
-        (2419.2, "99.900 %", "40 min 19.2 s, 40 min 19.2 s allowed", "None"),
-        (2419.201, "99.899 %", "40 min 19.201 s, 40 min 19.2 s allowed", "10 %"),
-        (21_168, "99.125 %", "5 h 52 min 48 s", "10 %"),
-        (21_168.001, "99.124 %", "5 h 52 min 48.001 s", "25 %"),
+        (2419.2, "99.9000 %", "40 min 19.2 s, 40 min 19.2 s allowed", "None"),
+        (2419.201, "99.8999 %", "40 min 19.201 s, 40 min 19.2 s allowed", "10 %"),
+        (21_168, "99.1250 %", "5 h 52 min 48 s", "10 %"),
+        (21_168.001, "99.1249 %", "5 h 52 min 48.001 s", "25 %"),
     ],
 )
 async def test_rounding_agrees_with_the_credit_at_the_edge_of_a_tier(seconds, uptime, downtime, credit):

@@ -63,7 +63,7 @@ def test_each_tenant_has_its_downtime_from_rotated_files_in_any_order():
     }
     assert {(part["service"], part["objective"]) for part in parts} == {("api", 0.999)}
     assert "Read 183 lines from 2 files" in messages
-    assert "acme 40 % 6 min 72 of 120" in messages
+    assert "acme 40.00 % 6 min 72 of 120" in messages
 
 
 def test_it_says_what_became_of_every_line():
@@ -94,6 +94,17 @@ def test_an_outage_is_listed_from_ten_failures_however_old_the_log_is():
     assert (outage["downtime_seconds"], outage["summary"]) == (60, "about 20 % of requests failed within 5 min")
     assert document["uptime"][0]["downtime_seconds"] == 105
     assert "The logs have no request for 55 min" in messages
+
+
+def test_an_outage_names_its_tenant_unless_the_others_failed_too():
+    of_acme = five_minutes(0, total=600, failed=300) + five_minutes(0, host="calm", failed=1)
+    of_all = five_minutes(60, total=600, failed=600) + five_minutes(60, host="calm", failed=60)
+    document, _ = report(of_acme + of_all)
+    assert [row["parts"] for row in document["downtime"]] == [["acme"], []]
+
+    page = Path(run(of_acme, "--part", "host", formats="html").stdout.strip()).read_text()
+    assert re.search(r"it mainly hit \w+ acme", page)
+    assert "alarm engine" not in page
 
 
 def test_five_minutes_without_a_request_that_counts_are_not_watched():
