@@ -16,7 +16,6 @@ from typing import Any
 from zlib import crc32
 
 import msgspec
-from prometheus_client import generate_latest
 from prometheus_client.exposition import CONTENT_TYPE_LATEST
 
 from cluster.api import compression, cors, query_signature
@@ -33,6 +32,7 @@ from cluster.api.signature import Keyring
 from cluster.config import ClusterConfig
 from cluster.contract.admission import Throttled
 from cluster.contract.formats import ZoneBehind
+from cluster.contract.metrics_text import metrics_text
 from cluster.contract.store import ErrorKind, Store, StoreError, Via
 from cluster.model import complaints
 from cluster.model.call import Call
@@ -155,7 +155,7 @@ class Front:
         if self._faults.metrics_muted(self._router):
             return self._response(503, b"metrics are muted\n", Via(), kind="text/plain")
         self.metrics.runs(self._version())
-        return self._response(200, generate_latest(self.metrics.registry), Via(), kind=CONTENT_TYPE_LATEST)
+        return self._response(200, metrics_text(self.metrics.registry), Via(), kind=CONTENT_TYPE_LATEST)
 
     def _seen_page(self, ids: list[str]) -> Response:
         """Report the outcomes of the recent requests with these ids.

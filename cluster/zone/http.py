@@ -11,10 +11,11 @@ from typing import Any, Protocol, cast
 
 from aiohttp import web
 from aiohttp.typedefs import Handler
-from prometheus_client import CONTENT_TYPE_LATEST, CollectorRegistry, generate_latest
+from prometheus_client import CONTENT_TYPE_LATEST, CollectorRegistry
 from pydantic import BaseModel, ConfigDict, Field, ValidationError
 
 from cluster.config.topology import Address
+from cluster.contract.metrics_text import metrics_text
 from cluster.faults.fault import Fault
 
 MAX_BODY_BYTES = 64 * 1024
@@ -107,7 +108,7 @@ def _is_local_program(request: web.Request) -> bool:
 
 def exposition(registry: CollectorRegistry) -> web.Response:
     """Return the metrics in Prometheus's text format."""
-    return web.Response(body=generate_latest(registry), headers={"Content-Type": CONTENT_TYPE_LATEST})
+    return web.Response(body=metrics_text(registry), headers={"Content-Type": CONTENT_TYPE_LATEST})
 
 
 def admin_app(token: str | None, faulty: Faulty) -> web.Application:

@@ -85,7 +85,10 @@ class PartSeries:
         parts = self._places["part"][table[_ID]]
         is_wanted = parts != NO_PART
         if detail == "failing":
-            is_wanted &= np.isin(parts, parts[table[_BAD].any(axis=0)])
+            has_failures = table[_BAD].any(axis=0)
+            if not has_failures.any():  # as in most intervals, which are then several times as quick to read
+                return table[: _OUTCOMES.stop, :0]
+            is_wanted &= np.isin(parts, parts[has_failures])
         return regroup(table[: _OUTCOMES.stop, is_wanted], self._places["part"].astype(np.int64))
 
     def _with_small_parts_together(self, table: Table) -> Table:

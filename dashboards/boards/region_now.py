@@ -27,6 +27,8 @@ def _attempts(results: str, by: str = "zone, endpoint") -> str:
 
 _BY_LOCATION = f"{_attempts('good', 'zone')} / ({_attempts('good|bad', 'zone')} > 0)"
 _LATENCY = q.engine("cfa_matrix_latency_seconds", q.ZONE, 'quantile="0.99"')
+_BUDGET_IN_TIME = q.engine("cfa_service_downtime_budget_remaining_ratio")
+_BUDGET_IN_REQUESTS = q.engine("cfa_service_full_budget_remaining_ratio")
 
 BOARD = board(
     "region-now", "Region now", "Which zones, endpoints and operations fail, as canaries see it.",
@@ -38,8 +40,8 @@ BOARD = board(
             p.AVAILABILITY, f"min({_window('cfa_availability_ratio', 'region', '5m')})",
         ),
         p.single_stat(
-            "Budget left", "The error budget of 30 days, of reads or of writes, whichever is worse.",
-            p.BUDGET, q.budget_left(f"min({_window('cfa_error_budget_remaining_ratio', 'region', '30d')})"),
+            "Budget left", "The error budget of 30 days, of the service that has least left.",
+            p.BUDGET, q.budget_left(f"min({_BUDGET_IN_TIME} or on (service) {_BUDGET_IN_REQUESTS})"),
         ),
         p.single_stat(
             "Cells seen", "The share of the matrix with a result in the last minute.",

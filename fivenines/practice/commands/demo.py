@@ -13,7 +13,7 @@ from fivenines.config import Config
 from fivenines.embedded.preflight import StartupConflict
 from fivenines.embedded.reloading import Reloader
 from fivenines.practice.demo.buttons import GRAFANA_COMMAND
-from fivenines.practice.demo.sample.settings import plan_sample
+from fivenines.practice.demo.sample_settings import plan_sample
 from fivenines.practice.demo.stack import Stack, StackFailed, check_demo_folder
 from fivenines.practice.demo.stack_reload import reloadable_stack
 from fivenines.practice.demo.wiring import resolve

@@ -10,7 +10,7 @@ from typing import NamedTuple
 
 from cluster.faults.fault import Fault
 from fivenines.practice.demo.control import ControlClient
-from fivenines.practice.demo.shop_faults import BROKEN_TENANT, DROPPED_ONE_IN, ShopFault
+from fivenines.practice.demo.shop.faults import BROKEN_TENANT, DROPPED_ONE_IN, ShopFault
 
 GRAFANA_COMMAND = "fivenines dashboards build --out .fivenines/grafana"
 """The command that the console suggests. Its files include tokens, so they go to a folder that git ignores."""

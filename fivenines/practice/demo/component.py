@@ -54,7 +54,7 @@ async def _updated_by_supervisor(canary: Awaitable[None], live: LiveConfig, stat
 
 
 def _traffic(config: Config) -> Awaitable[None]:
-    from fivenines.practice.demo.shop_config import has_shop  # noqa: PLC0415
+    from fivenines.practice.demo.shop.config import has_shop  # noqa: PLC0415
     from fivenines.practice.demo.traffic import run as run_traffic  # noqa: PLC0415
 
     console_url = listener_url(config.console.host, config.console.port)

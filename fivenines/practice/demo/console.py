@@ -23,9 +23,10 @@ from fivenines.config import Config
 from fivenines.practice.demo.buttons import GRAFANA_COMMAND, Drill, shop_drills, store_drills
 from fivenines.practice.demo.control import ControlClient, ControlError, NotRunning
 from fivenines.practice.demo.real_services import has_real_service
-from fivenines.practice.demo.sample.settings import month_with_credit
+from fivenines.practice.demo.sample_settings import month_with_credit
 from fivenines.practice.demo.sent_messages import sent_since
-from fivenines.practice.demo.shop_config import SERVICE, shop_yaml
+from fivenines.practice.demo.shop.config import shop_yaml
+from fivenines.practice.demo.shop.names import SERVICE
 from fivenines_core.io.access import READ_METHODS
 from fivenines_core.io.process_metrics import PROCESS
 from fivenines_core.io.responses import RequestRejected, json_response

@@ -21,7 +21,7 @@ from cluster.faults.fault import Fault
 from fivenines.practice.demo.fault_control import FaultControl
 from fivenines.practice.demo.fault_routing import FaultRefused
 from fivenines.practice.demo.mitigation import MitigationRefused, Mitigations, Order
-from fivenines.practice.demo.shop_faults import ShopFault
+from fivenines.practice.demo.shop.faults import ShopFault
 from fivenines_core.io.http_client import http_session
 
 MAX_SOCKET_PATH = 100

@@ -18,7 +18,7 @@ from cluster.config.topology import Topology
 from cluster.faults.fault import Fault
 from fivenines.config import Config
 from fivenines.practice.demo.fault_routing import FaultPlan, FaultRefused, plan_fault
-from fivenines.practice.demo.shop_faults import ShopFault
+from fivenines.practice.demo.shop.faults import ShopFault
 from fivenines.practice.demo.supervisor import Supervisor
 from fivenines_core.io.http_client import http_session
 from fivenines_core.model.listening import listener_url

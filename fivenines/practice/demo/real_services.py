@@ -2,7 +2,8 @@
 
 from cluster.config.topology import build
 from fivenines.config import Config
-from fivenines.practice.demo.shop_config import SERVICE, has_shop
+from fivenines.practice.demo.shop.config import has_shop
+from fivenines.practice.demo.shop.names import SERVICE
 
 
 def has_real_service(resolved: Config) -> bool:

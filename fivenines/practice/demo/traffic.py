@@ -3,7 +3,7 @@
 Two sample applications play the store's customers. They retry like an AWS SDK: up to three attempts, each at the next
 router (a front-end server of the store). They report their results through :mod:`fivenines.practice.demo.sdk_events`. The
 ``load`` fault is a flood of writes to a single key. One application is also a web shop
-(:mod:`fivenines.practice.demo.shop`), which shares the admin API's port.
+(:mod:`fivenines.practice.demo.shop.server`), which shares the admin API's port.
 """
 
 import asyncio
@@ -25,9 +25,9 @@ from collector.clients.vocabulary import outcome_of
 from fivenines.config import TrafficConfig
 from fivenines.embedded import secrets
 from fivenines.practice.demo.sdk_events import EventSink, HookMonitor, SdkMonitor, SdkRequest, set_latency
-from fivenines.practice.demo.shop import CUSTOMER_PATHS, Shop
-from fivenines.practice.demo.shop_config import JOB_TOKEN, TABLE
-from fivenines.practice.demo.shop_customers import Customers
+from fivenines.practice.demo.shop.config import JOB_TOKEN, TABLE
+from fivenines.practice.demo.shop.customers import Customers
+from fivenines.practice.demo.shop.server import CUSTOMER_PATHS, Shop
 from fivenines_core.io.access import AccessPolicy, Token
 from fivenines_core.io.http_client import http_session, tcp_connector
 from fivenines_core.io.listener import listening

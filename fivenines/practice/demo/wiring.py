@@ -19,8 +19,8 @@ from fivenines.config.regions import CSM_PORT, console_urls, is_witness
 from fivenines.embedded.component_specs import ComponentSpec, monitoring_components
 from fivenines.embedded.wiring import fill_defaults, resolve_monitoring, secrets_dir
 from fivenines.practice.demo import global_canaries
-from fivenines.practice.demo.sample.settings import with_sample
-from fivenines.practice.demo.shop_config import can_run_shop, has_shop, with_shop
+from fivenines.practice.demo.sample_settings import with_sample
+from fivenines.practice.demo.shop.config import can_run_shop, has_shop, with_shop
 from fivenines_core.model.listening import ListenAddress, listener_url
 
 ACCESS_KEY_ID = "fivenines"

@@ -10,7 +10,7 @@ from collections.abc import Callable
 from typing import Any
 
 from fivenines.clients.alarm_engine import EngineUnreachable
-from fivenines.practice.demo.shop_config import SERVICE
+from fivenines.practice.demo.shop.names import SERVICE
 from fivenines.practice.drills.environment import AlarmEngineApi, ZoneAdminApi
 from fivenines.practice.drills.replication_health import find_incomplete_groups
 

@@ -11,9 +11,8 @@ from numpy.typing import NDArray
 
 from fivenines.config import Config
 from fivenines.practice.demo.sample.story import SAMPLE_SECONDS, SampleOutage, sample_outages
-from fivenines.practice.demo.shop_config import SERVICE
-from fivenines.practice.demo.shop_customers import TENANTS
-from fivenines.practice.demo.shop_faults import BROKEN_TENANT, DROPPED_ONE_IN
+from fivenines.practice.demo.shop.faults import BROKEN_TENANT, DROPPED_ONE_IN
+from fivenines.practice.demo.shop.names import SERVICE, TENANTS
 from fivenines_core.model.subject import owner_of
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 from fivenines_core.wire.observation import Connection, OperationClass, Vantage

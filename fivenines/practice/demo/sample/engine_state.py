@@ -17,9 +17,8 @@ from cfa.uptime.terms import TermsHistory
 from fivenines.config import Config
 from fivenines.practice.demo.sample.counts import Counts, SampleCounts
 from fivenines.practice.demo.sample.records import SampleRecords
-from fivenines.practice.demo.sample.settings import engine_database
 from fivenines.practice.demo.sample.story import HOUR_SECONDS
-from fivenines.practice.demo.shop_config import SERVICE
+from fivenines.practice.demo.shop.names import SERVICE
 from fivenines_core.model.spans import Span
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 from fivenines_core.wire.marks import NEVER
@@ -31,7 +30,7 @@ INTERVALS_PER_HOUR = HOUR_SECONDS // INTERVAL_SECONDS
 def write_sample_engine_state(config: Config) -> None:
     """Write the database, if this demo has sample history and no database yet. An interrupted attempt leaves none."""
     until = config.cfa.inventory.sample_until
-    path = engine_database(config)
+    path = config.cfa.data_dir / "cfa.sqlite"
     if until is None or path.exists():
         return
     counts = SampleCounts(config, until)

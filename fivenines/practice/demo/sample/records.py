@@ -13,9 +13,8 @@ from cfa.uptime.record import FailedRequests, RecordedOutage
 from fivenines.config import Config
 from fivenines.practice.demo.sample.counts import SampleCounts
 from fivenines.practice.demo.sample.story import SampleOutage
-from fivenines.practice.demo.shop_config import SERVICE
-from fivenines.practice.demo.shop_customers import TENANTS
-from fivenines.practice.demo.shop_faults import BROKEN_TENANT, DROPPED_ONE_IN
+from fivenines.practice.demo.shop.faults import BROKEN_TENANT, DROPPED_ONE_IN
+from fivenines.practice.demo.shop.names import SERVICE, TENANTS
 from fivenines_core.model.inventory import BUDGET_SECONDS
 from fivenines_core.model.spans import Stretch
 from fivenines_core.model.subject import WHOLE_STORE

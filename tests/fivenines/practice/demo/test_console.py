@@ -19,7 +19,7 @@ from fivenines.practice.demo import console
 from fivenines.practice.demo.control import NotRunning, serve_control_socket
 from fivenines.practice.demo.fault_control import FaultControl
 from fivenines.practice.demo.sent_messages import sent_since
-from fivenines.practice.demo.shop_faults import ShopFault
+from fivenines.practice.demo.shop.faults import ShopFault
 from fivenines_core.io.process_metrics import VERSION
 from tests.cfa.people.company import TOKEN, TOKENS, company_in, cookie
 from tests.cfa.shell_world import serving

@@ -15,10 +15,11 @@ from fivenines.config import load, parse
 from fivenines.config.regions import region_configs
 from fivenines.embedded.resolved import RESOLVED, save
 from fivenines.embedded.used_folder import demo_problem
-from fivenines.practice.demo import shop
-from fivenines.practice.demo.shop_config import SERVICE, shop_yaml
-from fivenines.practice.demo.shop_customers import Customers
-from fivenines.practice.demo.shop_faults import ShopFault
+from fivenines.practice.demo.shop import server as shop
+from fivenines.practice.demo.shop.config import shop_yaml
+from fivenines.practice.demo.shop.customers import Customers
+from fivenines.practice.demo.shop.faults import ShopFault
+from fivenines.practice.demo.shop.names import SERVICE
 from fivenines.practice.demo.traffic import _TrafficAdminApi
 from fivenines.practice.demo.wiring import resolve
 from fivenines_core.io.access import AccessPolicy, Token

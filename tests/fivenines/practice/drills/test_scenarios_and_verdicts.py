@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from fivenines.practice.demo.shop_config import SERVICE
+from fivenines.practice.demo.shop.names import SERVICE
 from fivenines.practice.drills import watch
 from fivenines.practice.drills.run import is_settled
 from fivenines.practice.drills.scenario import Scenario, ScenarioError, parse

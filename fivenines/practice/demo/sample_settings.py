@@ -11,17 +11,13 @@ from fivenines.embedded.sample_folders import MARK_FILE, mark_as_sample, sample_
 from fivenines.embedded.wiring import fill_defaults
 from fivenines.practice.demo.real_services import has_real_service
 from fivenines.practice.demo.sample.story import DAY_SECONDS, SAMPLE_SECONDS, end_of_sample, sample_outages
-from fivenines.practice.demo.shop_config import SERVICE, has_shop
-from fivenines.practice.demo.shop_faults import BROKEN_TENANT
+from fivenines.practice.demo.shop.config import has_shop
+from fivenines.practice.demo.shop.faults import BROKEN_TENANT
+from fivenines.practice.demo.shop.names import SERVICE
 
 CUSTOMER = BROKEN_TENANT
 SLA = "sample"
 CONTRACT = {"target": "99.99 %", "credits": {"99.99 %": "10 %", "99 %": "25 %"}}
-
-
-def engine_database(resolved: Config) -> Path:
-    """Return the path of the alarm engine's database."""
-    return resolved.cfa.data_dir / "cfa.sqlite"
 
 
 def plan_sample(resolved: Config, now: float) -> None:

@@ -5,10 +5,8 @@ import asyncio
 import aiohttp
 from aiohttp import web
 
-from fivenines.practice.demo.shop_counter import RequestCounter
-
-TENANTS = {"acme": 7, "birch": 5, "cedar": 3, "dune": 3, "elm": 2}
-"""Each tenant's requests per second. With fewer, it would take longer to confirm a recovery."""
+from fivenines.practice.demo.shop.counter import RequestCounter
+from fivenines.practice.demo.shop.names import TENANTS
 
 
 class Customers:

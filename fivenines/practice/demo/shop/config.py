@@ -7,11 +7,10 @@ import yaml
 
 from fivenines.config import Config
 from fivenines.config.shorthand import expand_shorthand
+from fivenines.practice.demo.shop.names import SERVICE
 from fivenines_core.model.listening import listener_url
 from fivenines_core.model.ping_token import ping_token_digest
 
-SERVICE = "demo-shop"
-"""An unusual name, because a user's service of the same name would inherit the shop's history."""
 TABLE = "sessions"
 PLACEHOLDER_URL = "http://127.0.0.1:8094"
 """The shop's URL in ``shop.yaml``, which is replaced with the configured address."""

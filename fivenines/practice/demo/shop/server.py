@@ -16,10 +16,10 @@ from urllib.parse import parse_qsl
 import aiohttp
 from aiohttp import web
 
-from fivenines.practice.demo.shop_config import TABLE
-from fivenines.practice.demo.shop_counter import RequestCounter
-from fivenines.practice.demo.shop_customers import TENANTS
-from fivenines.practice.demo.shop_faults import BROKEN_TENANT, DROPPED_ONE_IN, ShopFault
+from fivenines.practice.demo.shop.config import TABLE
+from fivenines.practice.demo.shop.counter import RequestCounter
+from fivenines.practice.demo.shop.faults import BROKEN_TENANT, DROPPED_ONE_IN, ShopFault
+from fivenines.practice.demo.shop.names import TENANTS
 
 # Takes an operation's name and parameters, and returns the body of the store's response, or None if the call fails.
 StoreCall = Callable[[str, dict[str, Any]], Awaitable[bytes | None]]
