@@ -81,6 +81,7 @@ class Features:
         router.add_get("/v1/report", _on_request(lambda: self._reports.compute_report))
         router.add_get("/v1/report/scheduled/{id}", _on_request(lambda: self._reports.compute_report))
         router.add_get("/v1/report/this-week", _on_request(lambda: self._reports.this_week))
+        router.add_get("/v1/report/last-week", _on_request(lambda: self._reports.last_week))
         router.add_get("/v1/report/incidents", _on_request(lambda: self._reports.list_incidents))
         router.add_get("/v1/report/outages", _on_request(lambda: self._reports.get_record))
         router.add_get("/v1/reports", _on_request(lambda: self._reports.list_reports))

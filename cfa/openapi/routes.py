@@ -239,6 +239,13 @@ ROUTES = (
         errors=(502,),
     ),
     Route(
+        "GET /v1/report/last-week",
+        "Compute last week's report, as HTML",
+        "text/html",
+        {"team": str},
+        errors=(502,),
+    ),
+    Route(
         "GET /v1/report/incidents",
         "List incidents and blips with their `outages`",
         AnyObject,

@@ -87,6 +87,15 @@ class ReportsApi:
 
     async def this_week(self, request: web.Request) -> web.Response:
         """Serve ``GET /v1/report/this-week?team=``: the page of the running week, for all services or a team's."""
+        return await self._page(request, Period.week_of(self._clock(), self._config.default_report.time_zone))
+
+    async def last_week(self, request: web.Request) -> web.Response:
+        """Serve ``GET /v1/report/last-week?team=``: the same for the week before."""
+        zone = self._config.default_report.time_zone
+        this_week = Period.week_of(self._clock(), zone)
+        return await self._page(request, Period.week_of(this_week.start - 1, zone))
+
+    async def _page(self, request: web.Request, week: Period) -> web.Response:
         report = self._config.default_report
         if team := request.query.get("team"):
             teams = self._teams_with_services()
@@ -94,7 +103,7 @@ class ReportsApi:
                 raise web.HTTPBadRequest(text="that team is unknown or owns no service; /v1/reports lists the teams")
             services = tuple(self._config.inventory.services_of(team))
             report = report.model_copy(update={"title": teams[team], "only": services})
-        async with self._ordering(request, report, Period.week_of(self._clock(), report.time_zone)) as order:
+        async with self._ordering(request, report, week) as order:
             body = await run_in_child("as_html", order)
         return web.Response(body=body, content_type="text/html", charset="utf-8")
 

@@ -1,5 +1,6 @@
 """The console's report pages: list the availability reports, and stream their files from the alarm engine (shell)."""
 
+from functools import partial
 from urllib.parse import urlencode
 
 from aiohttp import web
@@ -9,6 +10,8 @@ from dashboards.console.rendering import Renderer, View, error_view, root_of, se
 from fivenines_core.wire.api_reports import Reports
 
 DOWNLOAD_SECONDS = 300.0
+WEEKS = {"this-week": "This week so far", "last-week": "Last week"}
+"""The reports that are computed on demand: the end of each one's path, and its title."""
 FILE_HEADERS = ("Content-Type", "Content-Disposition")
 POLICY = "default-src 'none'; style-src 'unsafe-inline'; img-src data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
 """The Content-Security-Policy for a report, which is a single file with inline styles and no scripts."""
@@ -22,9 +25,10 @@ class ReportPages:
         self._renderer = renderer
 
     def add_routes(self, router: web.UrlDispatcher) -> None:
-        """Register the routes for the list, the running week, a report's page and its files."""
+        """Register the routes for the list, this and last week, a report's page and its files."""
         router.add_get("/reports", self._renderer.handler(self._list))
-        router.add_get("/reports/this-week", self._this_week, allow_head=False)
+        for week in WEEKS:
+            router.add_get(f"/reports/{week}", partial(self._week, week), allow_head=False)
         router.add_get("/reports/{period}", self._file, allow_head=False)
         router.add_get("/reports/{period}/{name}", self._file, allow_head=False)
 
@@ -34,13 +38,13 @@ class ReportPages:
     async def _list(self, _request: web.Request) -> View:
         return View("reports.html", {"found": await self._listed()})
 
-    async def _this_week(self, request: web.Request) -> web.Response:
-        """Have the running week's report computed. Readers who ask for it at the same time share one computation."""
+    async def _week(self, week: str, request: web.Request) -> web.Response:
+        """Have a week's report computed. Readers who ask for it at the same time share one computation."""
         is_browser = "text/html" in request.headers.get("Accept", "")
         if is_browser and "wait" not in request.query:
-            return self._preparing(request)
+            return self._preparing(week, request)
         try:
-            path = await self._this_week_path(request.query.get("team"))
+            path = await self._week_path(week, request.query.get("team"))
         except Unavailable as error:
             return self._renderer.respond(error_view(error, request), request)
         response = await self._engine.get(path, DOWNLOAD_SECONDS)
@@ -51,21 +55,22 @@ class ReportPages:
         headers = {"Content-Security-Policy": POLICY}
         return web.Response(body=response.body, content_type="text/html", charset="utf-8", headers=headers)
 
-    def _preparing(self, request: web.Request) -> web.Response:
+    def _preparing(self, week: str, request: web.Request) -> web.Response:
         """Return a page that leads on to the report. The browser keeps showing it until the report has arrived."""
         address = "?" + urlencode({**request.query, "wait": "1"})
-        response = self._renderer.respond(View("report_preparing.html", {"address": address}), request)
+        view = View("report_preparing.html", {"address": address, "week": WEEKS[week]})
+        response = self._renderer.respond(view, request)
         response.headers["Refresh"] = f"0; url={address}"
         return response
 
-    async def _this_week_path(self, team: str | None) -> str:
-        """Return the engine's path for the running week. Raises :class:`Unavailable`, also at a standby."""
+    async def _week_path(self, week: str, team: str | None) -> str:
+        """Return the engine's path for a week. Raises :class:`Unavailable`, also at a standby."""
         listed = await self._listed()
         if not team:
-            return "/v1/report/this-week"
+            return f"/v1/report/{week}"
         if team not in listed.teams:
             raise NotFound(f"No team {team} owns a service")
-        return f"/v1/report/this-week?{urlencode({'team': team})}"
+        return f"/v1/report/{week}?{urlencode({'team': team})}"
 
     async def _file(self, request: web.Request) -> web.StreamResponse:
         response = web.StreamResponse(headers={"Content-Security-Policy": POLICY})

@@ -8,10 +8,10 @@ from tests.end_to_end import demo_visitor
 pytestmark = [pytest.mark.end_to_end, pytest.mark.proof(part="traffic")]
 
 WORDS_OF_PAGES = {
+    "zone": ("of probes in zone az1",),
     "tenant": ("tenant elm is down", "mostly HTTP 500", "Seen by servers and clients; checks see nothing"),
     "balancer": ("Seen by clients; servers and checks see nothing",),
     "shop": ("HTTP 500 on step 1, POST /login", "Seen by: checks"),
-    "zone": ("of probes in zone az1",),
 }
 
 
@@ -27,4 +27,5 @@ def test_each_button_gives_one_page_that_names_the_source(up, tmp_path):
 
     assert "99.999" in demo_visitor.read("/")
     assert "elm" in demo_visitor.read("/reports/this-week")
+    assert "A migration locked" in demo_visitor.read("/reports/last-week")
     assert len(demo_visitor.sent(tmp_path, "PAGE")) == len(WORDS_OF_PAGES)

@@ -86,6 +86,7 @@ def judged_by_contract(
         exclusions=tuple(exclusions),
         totals=tuple(_against(terms.target, total) for total in report.totals),
         missing=missing,
+        sample_until=inventory.sample_until,
         provisional=lines.book.at < report.end + SEALED_SECONDS,
     )
 

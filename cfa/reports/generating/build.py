@@ -184,6 +184,7 @@ def _report_of_counts(
         end=period.end,
         until=until,
         computed_at=now,
+        sample_until=terms.inventory.sample_until,
         # Rows of version 0 are not final yet.
         provisional=until < period.end or aggregator.rows_by_version[0] > 0,
         objective=terms.objective,

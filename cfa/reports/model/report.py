@@ -357,6 +357,7 @@ class Report:
     * ``services``: the services and parts to which the report is limited, if any.
     * ``missing``: notes on the records that do not reach back to the start of the period.
     * ``from_logs``: it was made from access logs alone, and so has no probes or incidents.
+    * ``sample_until``: in the demo, the time before which everything is made up.
     * ``exclusions``: the downtime that operators have taken out afterwards, with their reasons.
     * ``supplier``, ``contract``: who sends a public report, and the terms of the customer whose parts it names.
     * ``customers_at_risk``: those who have missed their target, or have used three quarters of their time.
@@ -404,6 +405,7 @@ class Report:
     services: tuple[str, ...] = ()
     missing: tuple[str, ...] = ()
     from_logs: bool = False
+    sample_until: int | None = None
     exclusions: tuple[ExclusionRow, ...] = ()
     supplier: str = ""
     contract: ContractTerms | None = None

@@ -19,7 +19,7 @@ from cfa.reports.rendering.overview import MAX_CHARS, build_overview
 from cfa.reports.rendering.public_page import public_html, public_text
 from cfa.reports.rendering.source_chart import STROKES, source_chart
 from cfa.reports.rendering.trend_charts import hours_chart, weeks_chart
-from fivenines_core.model.formatting import WHAT_IT_SEES
+from fivenines_core.model.formatting import WHAT_IT_SEES, sample_note
 from fivenines_core.model.plain_text import one_line, shorten
 
 PAGE_ROWS = 1000
@@ -165,6 +165,7 @@ def _render_template(template: str, report: Report, **values: Any) -> str:
             overview=overview,
             listings=build_listings(report, values["most"]),
             jobs=job_lines(report),
+            sample_note=sample_note(report.sample_until, report.time_zone),
             counted_until=layout.counted_until(report),
             lists={kind: lines for kind in ("service", "table") if (lines := layout.ranked_totals(report, kind))},
             **values,

@@ -8,6 +8,7 @@ from cfa.reports.rendering import layout, wording
 from cfa.reports.rendering.heartbeats import job_lines
 from cfa.reports.rendering.public_blocks import Block, is_running, requests_block, uptime_block
 from cfa.reports.rendering.public_durations import Durations
+from fivenines_core.model.formatting import sample_note
 from fivenines_core.wire.api_customers import CustomerLine
 
 Labelled = tuple[str, str]
@@ -81,6 +82,8 @@ def _notices(report: Report) -> Iterator[Labelled]:
         replaced = _time(contract.replaces, report)
         sentence = f"This is version {contract.version}. It replaces the report of {replaced}."
         yield "Correction", " ".join((sentence, *_replaced_figures(report, contract.replaced_lines)))
+    if note := sample_note(report.sample_until, report.time_zone):
+        yield "Demo", note
     if is_running(report):
         yield "Provisional", f"The period is not over. It is counted until {_time(report.until, report)}."
     elif report.provisional:

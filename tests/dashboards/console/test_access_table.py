@@ -14,7 +14,7 @@ everybody  GET       /healthz /api/health /ack/static/{name}
 everybody  POST      /api/session/end
 readers    GET       / /live /services/{name} /incidents /incidents/{id} /live/incidents/{id}
 readers    GET       /locations /maintenance /monitoring /scopes /reports /reports/{period} /reports/{period}/{name}
-readers    GET       /reports/this-week /services/{name}/part /services/{name}/parts
+readers    GET       /reports/this-week /reports/last-week /services/{name}/part /services/{name}/parts
 readers    GET       /api/status /api/incidents /api/pages /api/session /metrics /static/{name} /token
 readers    GET       /publishing /publishing/addressees /publishing/update /publishing/notice /publishing/maintenance
 readers    GET       /publishing/parts /excluding/{id}/choices /excluding/{id}/preview
@@ -44,6 +44,7 @@ readers    GET       /v1/openapi.json
 readers    GET       /v1/silences /v1/maintenance /v1/notices /v1/actions /v1/fire-drills /v1/mitigations
 readers    GET       /v1/history /v1/status-page /v1/reports /v1/reports/{period}/{file}
 readers    GET       /v1/report /v1/report/scheduled/{id} /v1/report/incidents /v1/report/outages /v1/report/this-week
+readers    GET       /v1/report/last-week
 readers    GET       /v1/services/{name}/part /v1/services/{name}/parts
 readers    GET       /v1/status-pages /v1/status-pages/for-update /v1/status-pages/for-notice
 readers    GET       /v1/status-pages/for-maintenance

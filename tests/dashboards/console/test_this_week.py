@@ -33,6 +33,9 @@ async def test_a_viewer_reads_the_week_of_all_services_or_of_one_team(tmp_path):
         assert of_web.has_status_and_text(200, "weblog")
         assert "payments" not in of_web.text
 
+        last_week = await company.console("GET", "/reports/last-week", viewer)
+        assert last_week.has_status_and_text(200, "Nothing was observed in this period")
+
 
 @pytest.mark.slow
 async def test_only_teams_with_services_have_a_report(tmp_path):

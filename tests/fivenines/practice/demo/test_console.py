@@ -26,6 +26,7 @@ from tests.cfa.shell_world import serving
 
 SERVICES = {"db": {"team": "ops", "title": "<i>db"}, "blog": {"team": "web"}}
 ZONE, SHOP = "/demo/drills/zone", "/demo/drills/shop"
+END = "/demo/end"
 OWN = {"Host": "localhost:8080", "Origin": "http://localhost:8080"}
 
 
@@ -77,6 +78,23 @@ async def test_one_drill_runs_at_a_time(tmp_path):
         control.break_shop.assert_awaited_once_with(ShopFault.DEPLOYMENT, 45)
 
 
+@pytest.mark.slow
+async def test_a_button_ends_the_running_outage_and_no_other_fault(tmp_path):
+    async with demo_in(tmp_path) as (demo, control, _):
+        assert "demo/end" not in (await demo.console("GET", "/")).text
+        await demo.console("POST", ZONE, OWN)
+        assert "demo/end" in (await demo.console("GET", "/")).text
+        faults = [{"id": zone, "fault": {"kind": "power_off", "zone": zone}} for zone in ("az1", "az2")]
+        control.faults.side_effect = [faults, []]
+        for _ in range(2):
+            assert (await demo.console("POST", END, OWN)).status == 200
+        control.remove.assert_awaited_once_with("az1")
+
+        assert (await demo.console("POST", SHOP, OWN)).status == 200
+        await demo.console("POST", END, OWN)
+        control.repair_shop.assert_awaited_once_with(ShopFault.DEPLOYMENT)
+
+
 @pytest.mark.parametrize("fault", ShopFault)
 async def test_the_stack_repairs_the_shop_by_itself(tmp_path, fault):
     calls, shop = asyncio.Queue(), web.Application()
@@ -96,6 +114,8 @@ async def test_the_stack_repairs_the_shop_by_itself(tmp_path, fault):
         async with serve_control_socket(tmp_path, faults, None, dict), asyncio.timeout(30):
             await console.ControlClient(tmp_path).break_shop(fault, 0.05)
             assert {await calls.get(), await calls.get()} == {("PUT", "Bearer admin"), ("DELETE", "Bearer admin")}
+            await console.ControlClient(tmp_path).repair_shop(fault)
+            assert calls.get_nowait() == ("DELETE", "Bearer admin")
         await faults.close()
 
 
@@ -111,7 +131,7 @@ async def test_other_sites_proxies_and_viewers_can_neither_press_nor_act(tmp_pat
             OWN | cookie(await demo.sign_in("vera", "viewer")),
             {"Host": "other.example:8080", "Origin": "http://other.example:8080", "Sec-Fetch-Site": "same-origin"},
         ):
-            for path in (ZONE, SHOP, "/api/notices"):
+            for path in (ZONE, SHOP, END, "/api/notices"):
                 assert (await demo.console("POST", path, headers, {"text": "x"})).status in (401, 403), headers
         assert (await demo.console("GET", ZONE, OWN)).status == 405
         control.add.assert_not_called()
