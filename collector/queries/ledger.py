@@ -108,7 +108,8 @@ class LedgerReader:
         self._series: dict[int, Series] = {}
         self._groupings: dict[tuple[str, ...], SeriesGrouping] = {}
         read_interval = partial(self._read_with_exclusions, max_version=None, summary=True)
-        self._part_rollups = PartRollups(self._path.parent, self._series, read_interval)
+        read_small = partial(_read_small_summaries, kind="tables")
+        self._part_rollups = PartRollups(self._path.parent, self._series, read_interval, read_small)
 
     @property
     def has_many_parts(self) -> bool:
@@ -468,7 +469,7 @@ class LedgerReader:
         # The series are read after the versions, so none that those versions refer to is missing.
         self._read_new_series(database)
         grouping.update(self._series)
-        for batch in _read_small_summaries(database, kind, versions):
+        for batch in _read_small_summaries(database, versions, kind):
             batches.append(grouping.sum_intervals(batch))
             remaining.difference_update(start for start, _, _ in batch)
         series_ids = grouping.find_series_ids(where) if where and remaining else None
@@ -551,7 +552,7 @@ def _list_local_starts(database: sqlite3.Connection, first: int, end: float) -> 
 
 
 def _read_small_summaries(
-    database: sqlite3.Connection, kind: str, versions: Mapping[int, int]
+    database: sqlite3.Connection, versions: Mapping[int, int], kind: str
 ) -> Iterator[list[tuple[int, int, Table]]]:
     """Yield the start, version and table of those sealed versions whose summary is small, in batches."""
     query = (

@@ -19,7 +19,7 @@ import numpy as np
 
 from collector.ledger.columns import Table
 from collector.ledger.file import read_ledger_name
-from collector.queries.part_series import START, PartSeries, dated, summed_over_time
+from collector.queries.part_series import START, PartSeries, dated, has_failures, summed_over_time
 from collector.queries.rollup_file import Revision, RollupFile
 from fivenines_core.model.part_detail import PartDetail
 from fivenines_core.wire.interval import INTERVAL_SECONDS
@@ -39,6 +39,10 @@ _SEALED = (
 
 ReadInterval = Callable[[sqlite3.Connection, int], tuple[int, Table]]
 """A function that returns the version and the counts of the interval with this start."""
+Batch = list[tuple[int, int, Table]]
+"""The start, the version and the outcomes of several intervals."""
+ReadSmall = Callable[[sqlite3.Connection, Mapping[int, int]], Iterator[Batch]]
+"""A function that takes versions by start, and yields those that are sealed and small."""
 
 
 class _Hour(NamedTuple):
@@ -62,10 +66,13 @@ def has_parts(database: sqlite3.Connection) -> bool:
 class PartRollups:
     """The reduced counts of one ledger. ``series`` maps ids to series, and the ledger's reader keeps it up to date."""
 
-    def __init__(self, folder: Path, series: Mapping[int, Series], read_interval: ReadInterval) -> None:
+    def __init__(
+        self, folder: Path, series: Mapping[int, Series], read_interval: ReadInterval, read_small: ReadSmall
+    ) -> None:
         self._file = RollupFile(folder)
         self.parts = PartSeries(series)
         self._read_interval = read_interval
+        self._read_small = read_small
         self._cache: dict[tuple[int, int], _Cached] = {}
         """The latest intervals in the detail ``large``, by start and version. One page asks for each several times."""
 
@@ -90,8 +97,15 @@ class PartRollups:
             for own_starts, table in self._read_rollups(database, detail, starts):
                 rolled_up.update(own_starts)
                 yield table
-            for start in sorted(local.keys() - rolled_up):
-                yield self._reduce_interval(database, detail, start, local[start])
+            remaining = {start: local[start] for start in local.keys() - rolled_up}
+            # Small intervals take far longer one by one. ``large`` also needs latencies, which the batches lack.
+            if remaining and detail != "large":
+                for batch in self._read_small(database, dict(remaining)):
+                    yield from self._reduce_batch(batch, detail)
+                    for start, _, _ in batch:
+                        del remaining[start]
+            for start, version in sorted(remaining.items()):
+                yield self._reduce_interval(database, detail, start, version)
 
         tables = [summed_over_time(read_tables(), starts.start)] if detail == "summed" else list(read_tables())
         return frozenset(rolled_up.union(local)), self.parts.totals(kind, tables)
@@ -109,6 +123,15 @@ class PartRollups:
             table = self._file.read(detail, hour, revision)
             if table is not None:
                 yield wanted, table if is_whole else table[:, np.isin(table[START], wanted)]
+
+    def _reduce_batch(self, batch: Batch, detail: PartDetail) -> Iterator[Table]:
+        if detail == "summed":
+            together = np.concatenate([table for _, _, table in batch], axis=1)
+            yield dated(self.parts.reduce(together, detail), start=0, version=0)  # the caller dates the whole sum
+            return
+        for start, version, table in batch:
+            if has_failures(table).any():
+                yield dated(self.parts.reduce(table, detail), start, version)
 
     def _reduce_interval(self, database: sqlite3.Connection, detail: PartDetail, start: int, version: int) -> Table:
         cached = self._cache.get((start, version))

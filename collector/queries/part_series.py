@@ -85,10 +85,7 @@ class PartSeries:
         parts = self._places["part"][table[_ID]]
         is_wanted = parts != NO_PART
         if detail == "failing":
-            has_failures = table[_BAD].any(axis=0)
-            if not has_failures.any():  # as in most intervals, which are then several times as quick to read
-                return table[: _OUTCOMES.stop, :0]
-            is_wanted &= np.isin(parts, parts[has_failures])
+            is_wanted &= np.isin(parts, parts[has_failures(table)])
         return regroup(table[: _OUTCOMES.stop, is_wanted], self._places["part"].astype(np.int64))
 
     def _with_small_parts_together(self, table: Table) -> Table:
@@ -120,6 +117,11 @@ class PartSeries:
         if number < 0 and key.table:
             return replace(key, table=small_parts_of(key.table))
         return key
+
+
+def has_failures(table: Table) -> np.ndarray:
+    """Return for each row whether any of its requests failed."""
+    return np.asarray(table[_BAD].any(axis=0))
 
 
 def dated(table: Table, start: int, version: int) -> Table:

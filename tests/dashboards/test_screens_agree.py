@@ -130,7 +130,7 @@ async def test_an_outage_costs_the_same_on_every_screen(tmp_path):
 
         for words in (["status"], ["status", "shop"]):
             screen = await instance.command(*words, "--once")
-            assert "93.33 % 99.99 % 40 s 3 min 39 s left Figures in the 10 min measured" in screen
+            assert "93.33 % 99.99 % 40 s 3 min 39 s left Results in the 10 min measured" in screen
 
         # Customers are not shown the budget.
         assert not missing(await fetch(f"{instance.console}/status"), "93.33 % uptime since 24 Nov", "down 40 s")

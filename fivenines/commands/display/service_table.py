@@ -88,7 +88,7 @@ def _caption(services: Sequence[Service], time_zone: str) -> str:
     if not with_figures:
         return "No figures yet."
     oldest = min(with_figures, key=lambda service: (service.watched_since or 0.0, -service.watched_seconds))
-    caption = f"Figures {overview.period(oldest, time_zone)}; budget for 30 days."
+    caption = f"Results {overview.period(oldest, time_zone)}; a budget covers 30 days."
     if any(service.uptime_estimated for service in services):
         caption += " ~ means estimated."
     return caption

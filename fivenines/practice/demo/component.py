@@ -24,7 +24,7 @@ from fivenines.embedded.runtime import configure_logging, run, run_until_stopped
 from fivenines_core.io.optional_output import make_output_optional
 from fivenines_core.model.listening import listener_url
 
-KINDS = ("zone", "dns", "canary", "collector", "cfa", "console", "traffic")
+KINDS = ("canary", "collector", "cfa", "console", "traffic")
 RELOAD_REJECTED_FILE = "reload.refused"
 """A file of this name exists in ``state_dir`` as long as the supervisor's latest reload was rejected."""
 COMPONENTS_FOLDER = "parts"

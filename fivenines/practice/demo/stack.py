@@ -29,6 +29,7 @@ from fivenines.embedded.wiring import secrets_dir
 from fivenines.practice.demo import control
 from fivenines.practice.demo.fault_control import FaultControl
 from fivenines.practice.demo.mitigation import Mitigations
+from fivenines.practice.demo.store_component import save_store_settings
 from fivenines.practice.demo.supervisor import Supervisor, http_status
 from fivenines.practice.demo.wiring import resolve, stack_components
 from fivenines_core.model.listening import listener_url
@@ -131,6 +132,7 @@ def prepare(config: Config) -> tuple[Config, Topology]:
     resolved = with_default_hooks(resolve(config, topology, state_dir))
     cluster.api.certificates.ensure(resolved.cluster, topology)
     save(state_dir, config, resolved)
+    save_store_settings(state_dir, resolved.cluster)
     return resolved, topology
 
 

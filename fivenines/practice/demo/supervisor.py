@@ -20,6 +20,7 @@ from pathlib import Path
 import aiohttp
 
 from fivenines.embedded.component_specs import ComponentSpec
+from fivenines.practice.demo import store_component
 from fivenines.practice.demo.log_errors import last_errors
 from fivenines_core.io.http_client import http_session
 
@@ -77,23 +78,11 @@ class Supervisor:
         child = self.children[name]
         if self._stopping or child.running or child.holders:
             return
-        # -P: a collector.py or canary.py in the current folder must not replace our package.
-        arguments = [
-            "-P",
-            "-m",
-            "fivenines.practice.demo.component",
-            child.spec.kind,
-            "--config",
-            str(self._config_file),
-        ]
-        arguments += ["--parent-pipe", str(self._pipe_read)]
-        if child.spec.zone:
-            arguments += ["--zone", child.spec.zone]
         child.ready_at = None
         with self._open_log(name) as log:
             child.process = await asyncio.create_subprocess_exec(
                 sys.executable,
-                *arguments,
+                *self._arguments(child.spec),
                 stdin=asyncio.subprocess.DEVNULL,
                 stdout=log,
                 stderr=log,
@@ -103,6 +92,20 @@ class Supervisor:
         self._spawn_task(self._restart_on_exit(child, child.process))
         self._spawn_task(self._report_ready(child, child.process))
         self._spawn_task(self._limit_log(child, child.process))
+
+    def _arguments(self, spec: ComponentSpec) -> list[str]:
+        if spec.kind in store_component.KINDS:
+            program = store_component.__name__
+            config_file = self._config_file.with_name(store_component.SETTINGS_FILE)
+        else:
+            program = "fivenines.practice.demo.component"
+            config_file = self._config_file
+        # -P: a collector.py or canary.py in the current folder must not replace our package.
+        arguments = ["-P", "-m", program, spec.kind, "--config", str(config_file)]
+        arguments += ["--parent-pipe", str(self._pipe_read)]
+        if spec.zone:
+            arguments += ["--zone", spec.zone]
+        return arguments
 
     async def _limit_log(self, child: ChildProcess, process: asyncio.subprocess.Process) -> None:
         """Rotate the log while the process runs. The process keeps it open, so copy and empty the file."""

@@ -24,7 +24,7 @@ STORE_OPERATIONS = (OperationClass.STRONG_READ, OperationClass.WRITE)
 COUNTING_VANTAGES = (Vantage.SERVER, Vantage.CUSTOMER)
 BACKGROUND_SHARE = 0.000002
 """The share of requests that the network loses outside outages."""
-FAILOVER_SHARE = 0.05
+FAILOVER_SHARE = 0.025
 """The share of a table's requests that fail during the loss of a zone, until other replicas have taken over."""
 
 
@@ -49,8 +49,7 @@ class SampleCounts:
         return failed.round().astype(np.int64)
 
     def _background_errors(self) -> Counts:
-        # Servers never see a lost request. A failed check of the shop would be a blip, with a record of its own.
-        is_affected = np.array([each.vantage is not Vantage.SERVER and each.table != SERVICE for each in self.series])
+        is_affected = np.array([_has_background_errors(series) for series in self.series])
         expected = np.where(is_affected, BACKGROUND_SHARE * self.attempts, 0)
         return np.random.default_rng(0).poisson(expected, (len(self.starts), len(self.series)))
 
@@ -90,6 +89,13 @@ def _probes(table: str, zone: str, endpoint: str, operation: OperationClass) -> 
 
 def _requests(table: str, vantage: Vantage, operation: OperationClass) -> Series:
     return Series(vantage=vantage, host=HOST, zone="", operation=operation, table=table)
+
+
+def _has_background_errors(series: Series) -> bool:
+    """Return True for the shop's clients and the store's probes. A failed check would need the record of a blip."""
+    if owner_of(series.table) == SERVICE:
+        return series.vantage is Vantage.CUSTOMER
+    return series.vantage is Vantage.CANARY
 
 
 def _failed_share(outage: SampleOutage, series: Series) -> float:
