@@ -79,7 +79,7 @@ async def test_every_view_has_the_terms_the_outages_and_the_credit_but_nothing_i
     expected = (
         *("Northwind Cloud", "Acme Inc.", "1 Feb 2026 to 28 Feb 2026 (UTC)", "54 min 30 s", "40 min 19 s allowed"),
         *("12 Feb 14:00:00 to 14:04:00", sample.TO_ALL, "Scattered failed requests", EXCLUSION.public_reason),
-        "Below 99.1250 % (more than 5 h 52 min 48 s of downtime)",
+        "Below 99.125 % (more than 5 h 52 min 48 s of downtime)",
     )
     for text in views(report):
         assert [phrase for phrase in expected if phrase not in text] == []

@@ -11,6 +11,7 @@ from collector.config import CollectorConfig
 from fivenines.config import Config
 from fivenines.practice.demo.log_errors import last_errors
 from fivenines.practice.demo.stack import Stack, StackFailed
+from fivenines.practice.demo.store_component import save_store_settings
 from fivenines.practice.demo.supervisor import Supervisor
 from fivenines.practice.demo.wiring import stack_components
 from tests.ports import free_port
@@ -34,6 +35,7 @@ async def test_a_part_that_cannot_start_ends_the_start_with_its_own_error(
     (tmp_path / in_the_way).parent.mkdir(exist_ok=True)
     (tmp_path / in_the_way).write_text("a file where a folder should be")
     (tmp_path / "config.json").write_text(config.model_dump_json())
+    save_store_settings(tmp_path, config.cluster)
     (tmp_path / "logs").mkdir()
     (tmp_path / "logs" / f"{name}.log").write_text("OSError: of another day\n")
     topology = build(config.cluster, single=False)
