@@ -59,6 +59,7 @@ class ServiceStates:
     ) -> None:
         self._at = at
         self._config = evaluator.config
+        self._configured_count = len(evaluator.config.listed_services)  # that list is built anew for each use
         # ``counts.shown`` holds a service's probes if it has any, and else its requests.
         self._has_counts: list[bool] = counts.shown[LONGEST].any(axis=1).tolist()
         self.jobs = {catalogue.numbers[name]: job.status(at) for name, job in evaluator.jobs.jobs.items()}
@@ -113,7 +114,7 @@ class ServiceStates:
     def is_listed(self, number: int) -> bool:
         """Return whether a service is shown: it is configured, has an open incident, or had results in 30 days."""
         facts = self.facts[number]
-        is_configured = number < len(self._config.listed_services)  # the catalogue numbers these first
+        is_configured = number < self._configured_count  # the catalogue numbers these first
         if is_configured or facts.open_incidents:
             return True
         if facts.is_removed:
