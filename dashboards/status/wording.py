@@ -60,6 +60,14 @@ def short_date(day: date) -> str:
     return f"{day.day} {day:%b}"
 
 
+def incident_period(summary: Summary) -> str:
+    """Name the time that the list of past incidents covers. It is shorter if all the services are new."""
+    starts = [service.watched_since for service in summary.services if service.watched_since]
+    if starts and len(starts) == len(summary.services):
+        return f"since {short_date(min(starts))}"
+    return "in the last 90 days"
+
+
 def period(service: Service) -> str:
     """Name the time that a service's figures cover."""
     return "in the last 30 days" if service.watched_since is None else f"since {short_date(service.watched_since)}"

@@ -140,3 +140,4 @@ async def test_an_outage_costs_the_same_on_every_screen(tmp_path):
     (line,) = json.loads(next(out.glob("*.json")).read_text())["uptime"]
     assert figures_in(line) == pytest.approx(FIGURES)
     assert not missing(next(out.glob("*.html")).read_text(), "shop 93.33 %", "40 s 4 min 19 s")
+    assert not missing(next(out.glob("*.html")).read_text(), "down 40 s in the 10 min measured", "Blips None.")

@@ -25,6 +25,7 @@ from cfa.detectors.diagnosis.server_view import ServersView
 from cfa.detectors.table_probes.scan import ScopeScan
 from cfa.statistics.attempts import FailedAttempt, Rows
 from cfa.statistics.cube import SIDES, Cube
+from fivenines_core.model.inventory import Inventory
 from fivenines_core.wire.incident import Severity
 
 REPORT_DELAY_SECONDS = 2.0
@@ -62,6 +63,7 @@ class EvaluationContext:
     * ``untrusted_hosts``: the canary hosts whose results are ignored.
     * ``silent_zones``: the zones whose canaries have stopped reporting.
     * ``lone_endpoints``: the endpoints that only one of the reporting zones is configured to probe.
+    * ``inventory``: the services, with the rates of their planned probes.
     """
 
     at: float
@@ -84,6 +86,7 @@ class EvaluationContext:
     untrusted_hosts: tuple[str, ...]
     silent_zones: tuple[str, ...]
     lone_endpoints: tuple[str, ...] = ()
+    inventory: Inventory
     blamed: tuple[int, ...]
     """The scopes of the open or closed incidents that had a failure in the last minute.
 

@@ -32,6 +32,7 @@ from cfa.statistics.impact import (
 )
 from cfa.statistics.objective import failure_ratio_upper_bound, jeffreys_interval
 from fivenines_core.model.formatting import join_names, percent, time_of_day
+from fivenines_core.model.subject import service_of
 from fivenines_core.wire.incident import (
     BlastRadius,
     FailureExample,
@@ -72,9 +73,24 @@ def evidence_of(alert: ProbeAlert, context: EvaluationContext) -> IncidentEviden
         log_evidence=log_evidence,
         log_threshold=context.log_threshold,
         hosts=tuple(sorted(counts.bad_hosts)),
-        budget_burned=budget_burned_by(alert, context),
+        budget_burned=_shown_cost(alert, context),
         would_happen_once_in_years=once_in_years(log_evidence - log(context.updates_per_year)),
     )
+
+
+def _shown_cost(alert: ProbeAlert, context: EvaluationContext) -> float:
+    """Return the alert's cost in the budget that the screens show, which is that of all planned probes.
+
+    A budget at the measured rate would shrink while a zone's canaries are off, and make the outage seem dearer.
+    """
+    inventory = context.inventory
+    planned_rate = 0.0
+    for service in {service_of(context.cube.paths[place].table) for place in alert.tally.failed_places}:
+        if service is None:
+            planned_rate += inventory.store_probes_per_second
+        elif service in inventory.services:
+            planned_rate += inventory.services[service].probes_per_second
+    return budget_burned(*alert.tally.planned, context.allowed(alert.node), planned_rate or context.region_rate)
 
 
 def budget_burned_by(alert: ProbeAlert, context: EvaluationContext) -> float:

@@ -188,6 +188,7 @@ class TableProbeDetector:
             untrusted_hosts=tuple(sorted(self.observers.untrusted)),
             silent_zones=silent,
             lone_endpoints=self.config.inventory.lone_endpoints({*self.observers.zones.values()} - {*silent}),
+            inventory=self.config.inventory,
             blamed=tuple(
                 alert.node
                 for alert in (*self.alerts.open, *self.alerts.closed)

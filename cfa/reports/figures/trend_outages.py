@@ -83,7 +83,7 @@ class OutageTrends:
         had_short_outage = (
             any(seconds < SHORT_OUTAGE_SECONDS for _, seconds in pages) or self.blip_cost(service.name).count > 0
         )
-        current, _ = page_after(service, had_short_outage=had_short_outage)
+        current, reason = page_after(service, had_short_outage=had_short_outage)
         longest = max(useless, default=-inf)
         suggested = next(wait for wait in ROUND_WAITS if wait > longest) if longest >= current else None
         return PageAfterAdvice(
@@ -92,6 +92,7 @@ class OutageTrends:
             current_seconds=current,
             suggested_seconds=suggested,
             delay_seconds=(suggested or current) - current,
+            is_raised=reason == "recent_short_outage",
         )
 
 

@@ -110,7 +110,8 @@ class PageAfterAdvice:
     """The pages of the last 30 days, and the ``page_after`` that would have spared the useless ones.
 
     ``suggested_seconds`` is None if none was useless, or if ``current_seconds`` already spares them.
-    ``delay_seconds`` is how much later than now the suggestion would page for a real outage.
+    ``delay_seconds`` is how much later than now the suggestion would page for a real outage. With ``is_raised``,
+    ``current_seconds`` is the longer wait that begins ten minutes after a short outage.
     """
 
     pages: int
@@ -118,6 +119,7 @@ class PageAfterAdvice:
     current_seconds: float
     suggested_seconds: float | None
     delay_seconds: float
+    is_raised: bool = False
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -45,6 +45,20 @@ def headline(trend: ServiceTrend) -> str:
     return f"{figure} uptime{' (estimated)' * trend.uptime_estimated}, {down}"
 
 
+def covered_time(trend: ServiceTrend, trends: Trends) -> str:
+    """Name the time behind the :func:`headline`: ``12 weeks``, or ``the 4 min measured`` for a new service."""
+    if trend.watched_seconds and trend.watched_seconds < BUDGET_SECONDS:
+        return f"the {duration(trend.watched_seconds)} measured"
+    return counted(len(trends.weeks), "week")
+
+
+def _none_lately(trend: ServiceTrend) -> str:
+    """Say that something has not happened, without claiming 30 days for a service that is newer."""
+    if trend.watched_seconds and trend.watched_seconds < BUDGET_SECONDS:
+        return "None."
+    return "None in the last 30 days."
+
+
 def downtime(seconds: float | None) -> str:
     """Format a downtime, which may be unknown."""
     return "–" if seconds is None else "under 1 s" if 0 < seconds < 1 else duration(seconds)
@@ -69,7 +83,7 @@ def facts(trend: ServiceTrend, trends: Trends) -> Iterator[tuple[str, str]]:
     yield "Error budget", forecast(trend, trends)
     yield "When it fails", recurring_hours(trend) or _worst_hour(trend)
     if trend.blips is not None:
-        yield "Blips", _blips(trend.downtime_blips or trend.blips)
+        yield "Blips", _blips(trend.downtime_blips or trend.blips, trend)
     if trend.response is not None:
         yield from response_times(trend.response)
     if text := page_after(trend):
@@ -140,9 +154,9 @@ def _hour(hour: int) -> str:
     return f"{hour:02d}:00–{hour + 1:02d}:00"
 
 
-def _blips(blips: BlipCost) -> str:
+def _blips(blips: BlipCost, trend: ServiceTrend) -> str:
     if not blips.count:
-        return "None in the last 30 days."
+        return _none_lately(trend)
     return f"{blips.count:,} in the last 30 days: {duration(blips.seconds)} down, {budget_percent(blips.budget_burned)} of the error budget."
 
 
@@ -187,11 +201,12 @@ def page_after(trend: ServiceTrend) -> str:
         return ""
     short = f"an outage of under {duration(SHORT_OUTAGE_SECONDS)}"
     if not advice.useless_pages:
-        return "None in the last 30 days."
+        return _none_lately(trend)
     verb, them = ("was", "it") if advice.useless_pages == 1 else ("were", "them")
     finding = f"{advice.useless_pages:,} of {counted(advice.pages, 'page')} in the last 30 days {verb} for {short}."
     if advice.suggested_seconds is None:
-        return f"{finding} page_after is now {duration(advice.current_seconds)}, which would have spared {them}."
+        wait = "Ten minutes after a short outage, page_after rises to" if advice.is_raised else "page_after is now"
+        return f"{finding} {wait} {duration(advice.current_seconds)}, which would have spared {them}."
     return (
         f"{finding} Setting page_after to {advice.suggested_seconds:g}s would have spared {them};"
         f" real outages would page {duration(advice.delay_seconds)} later than now."

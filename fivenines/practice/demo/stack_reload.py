@@ -60,6 +60,16 @@ class _SupervisedComponents(ComponentRunner):
             sections.add("cfa")
         return sections
 
+    def warnings(self, config: Config) -> list[str]:
+        old = self._stack.config
+        new = self.resolve(config)
+        warnings = []
+        if has_real_service(new) and not has_real_service(old):
+            warnings.append("the demo now monitors something of your own, so its console has no outage buttons")
+        if old.collector.sample_until and not new.collector.sample_until:
+            warnings.append(f"the demo's figures have sample history, so they move to {old.state_dir}/*-demo-*")
+        return warnings
+
     def save(self, given: Config, resolved: Config) -> None:
         save(resolved.state_dir, given, resolved)
         self._stack.config = resolved

@@ -4,6 +4,7 @@ The collector and the alarm engine each compute them, and get the same numbers.
 """
 
 from collections.abc import Iterator
+from dataclasses import replace
 from itertools import product
 
 import numpy as np
@@ -59,7 +60,7 @@ def _store_rates(config: Config) -> Iterator[tuple[Series, float]]:
     cells = list(product(config.canary.zones, config.cluster.endpoints, STORE_OPERATIONS))
     for zone, endpoint, operation in cells:
         rate = config.cfa.inventory.store_probes_per_second / len(cells)
-        yield _probes(config.canary.table, zone, endpoint, operation), rate
+        yield replace(_probes(config.canary.table, zone, endpoint, operation), router_zone=zone), rate
     uses = list(product(config.traffic.tables, STORE_OPERATIONS))
     for vantage, (table, operation) in product(COUNTING_VANTAGES, uses):
         yield _requests(table, vantage, operation), config.traffic.requests_per_second / len(uses)

@@ -4,7 +4,8 @@ import datetime as dt
 from collections import Counter
 from zoneinfo import ZoneInfo
 
-import numpy as np
+import numpy as npfrom dataclasses import replace
+
 import pytest
 
 from cfa.reports.figures.budget_forecast import forecast_budget
@@ -149,6 +150,17 @@ def test_the_current_week_runs_up_to_now_and_has_its_whole_allowance(ahead) -> N
 def incidents_of(story):
     """The latest state of each incident, as the engine stores it."""
     return [ReportedIncident.of(one, story.config.cfa.inventory) for one in story.evaluator.incidents()]
+
+
+def test_a_wait_that_has_yet_to_rise_is_not_called_the_present_one() -> None:
+    story = Story({"shop": {}})
+    story.run(5)
+    story.run(8, down("shop"))
+    story.run(34, step=2)
+    outages = OutageTrends(incidents_of(story), START, START + story.second)
+    trends, _ = trends_of(lambda _: 0)
+    shop = replace(trends.services[0], page_after=outages.advise(story.config.cfa.inventory.services["shop"]))
+    assert "Ten minutes after a short outage, page_after rises to 30 s" in trend_wording.page_after(shop)
 
 
 def month(page_after):

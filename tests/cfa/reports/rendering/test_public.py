@@ -26,7 +26,7 @@ from tests.cfa.sample_company import Ledger
 CONTRACT = """
 supplier: {name: Northwind Cloud}
 slas:
-  standard: {target: 99.9 %, credits: {99.9 %: 10 %, 99.1250 %: 25 %}}
+  standard: {target: 99.9 %, credits: {99.9 %: 10 %, 99.125 %: 25 %}}
 customers:
   acme: {title: Acme Inc., sla: standard, services: [api/acme, shop], since: SINCE}
 """
