@@ -2,10 +2,10 @@
 
 import datetime as dt
 from collections import Counter
+from dataclasses import replace
 from zoneinfo import ZoneInfo
 
-import numpy as npfrom dataclasses import replace
-
+import numpy as np
 import pytest
 
 from cfa.reports.figures.budget_forecast import forecast_budget
