@@ -25,6 +25,10 @@ def metrics_text(registry: CollectorRegistry) -> bytes:
     """Return the page of a registry whose samples have no timestamps."""
     lines = []
     for family in registry.collect():
+        # The text format needs a separate family for times of creation. The commands turn those off.
+        if family.samples and family.samples[-1].name == f"{family.name}_created":
+            lines.append(generate_latest(_OneFamily(family)).decode())
+            continue
         lines.append(_help_and_type(family.name, family.documentation, family.type))
         for sample in family.samples:
             series = _name_and_labels(sample.name, tuple(sample.labels.items()))

@@ -191,7 +191,7 @@ def budget(service: Service, now: float) -> str:
     if service.has_uptime:
         allowed = service.downtime_allowed_seconds or 0.0
         rest = downtime_left(service.downtime_seconds or 0.0, allowed)
-        return f"Budget: {rest} (30 days allow {wording.duration(allowed)})"
+        return f"30-day budget of {wording.duration(allowed)}: {rest}"
     text = f"Budget: {budget_left(left)}"
     if service.budget_ends_at is None:
         return text

@@ -72,7 +72,8 @@ def examples() -> Iterator[tuple[str, str]]:
     """Every YAML block of the pages that is a part of ``fivenines.yaml``: it begins with one of its sections."""
     for page in PAGES:
         for number, block in enumerate(re.findall(r"^```yaml\n(.*?)^```", page.read_text(encoding="utf-8"), re.DOTALL | re.MULTILINE)):  # fmt: skip
-            if set(yaml.safe_load(block)) <= set(Config.model_fields):
+            is_for_helm = block.startswith("# values.yaml")  # the chart's own tests render those
+            if not is_for_helm and set(yaml.safe_load(block)) <= set(Config.model_fields):
                 yield f"{name_of(page)} {number}", block
 
 
