@@ -15,13 +15,13 @@ from fivenines.clients.running import RUNNING, Running
 from fivenines.config import Config, load
 from fivenines.config.origin import NO_COMPONENT, Purpose
 from fivenines.config.shorthand import Watched
+from fivenines.embedded.saved_variables import VARIABLES, saved_variables
 from fivenines_core.io.default_paths import DEFAULT_FILES
 from fivenines_core.io.durable_files import replacing
 from fivenines_core.io.variables import escape_variables
-from fivenines_core.model.masking import Secret, register_secrets
 from fivenines_core.model.settings import COMMANDS
 
-RESOLVED, GIVEN, VARIABLES = "resolved.json", "given.json", "variables.json"
+RESOLVED, GIVEN = "resolved.json", "given.json"
 SHORTHAND_SECTIONS = set(Watched.model_fields)
 
 
@@ -71,16 +71,6 @@ def read_resolved(config: Config) -> Config:
     except (FileNotFoundError, PermissionError):  # missing, or owned by another user
         return config
     return load(config.state_dir / RESOLVED, NO_COMPONENT) if same else config
-
-
-def saved_variables(state_dir: Path) -> dict[str, str]:
-    """Return the variables with which ``up`` last ran here, if this user may read them, and mask their secrets."""
-    try:
-        saved = json.loads((state_dir / VARIABLES).read_bytes())
-        register_secrets(Secret(*secret) for secret in saved["secrets"])
-        return dict(saved["values"])
-    except (OSError, ValueError, KeyError, TypeError):
-        return {}
 
 
 FOR_COMMANDS = Purpose((COMMANDS,), saved_variables)

@@ -22,8 +22,9 @@ from fivenines.commands.shared.options import (
 from fivenines.config.origin import Purpose
 from fivenines.embedded.config_files import malformed_settings
 from fivenines.embedded.reloading import Reloader
-from fivenines.embedded.resolved import read_resolved, saved_variables
+from fivenines.embedded.resolved import read_resolved
 from fivenines.embedded.runtime import configure_logging
+from fivenines.embedded.saved_variables import saved_variables
 from fivenines.embedded.sign_in import missing_tokens
 from fivenines.embedded.single import serve
 from fivenines_core.io.optional_output import make_output_optional

@@ -27,7 +27,8 @@ from fivenines.config import Config, ConfigError, default_file, load
 from fivenines.config.backup import BackupConfig, checked_location
 from fivenines.config.origin import Purpose
 from fivenines.embedded.config_files import destination_problems
-from fivenines.embedded.resolved import FOR_COMMANDS, RESOLVED, saved_settings, saved_variables
+from fivenines.embedded.resolved import FOR_COMMANDS, RESOLVED, saved_settings
+from fivenines.embedded.saved_variables import saved_variables
 from fivenines_core.io.default_paths import DEFAULT_FILES, DEFAULT_STATE_DIR
 from fivenines_core.model.listening import ListenAddress
 from fivenines_core.model.masking import without_secrets

@@ -19,8 +19,9 @@ from fivenines.embedded.component_runner import last_reload_gauge
 from fivenines.embedded.config_files import check_problems
 from fivenines.embedded.programs import component_coroutine
 from fivenines.embedded.reload_socket import ReloadOutcome, ReloadRequest, serve_reload_socket
-from fivenines.embedded.resolved import RESOLVED, saved_variables
+from fivenines.embedded.resolved import RESOLVED
 from fivenines.embedded.runtime import configure_logging, run, run_until_stopped, tune_gc
+from fivenines.embedded.saved_variables import saved_variables
 from fivenines_core.io.optional_output import make_output_optional
 from fivenines_core.model.listening import listener_url
 

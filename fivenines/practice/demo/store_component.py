@@ -12,6 +12,7 @@ from prometheus_client import disable_created_metrics
 
 from cluster.config import ClusterConfig
 from fivenines.embedded.runtime import configure_logging, run, run_until_stopped, tune_gc
+from fivenines.embedded.saved_variables import saved_variables
 from fivenines_core.io.durable_files import replacing
 from fivenines_core.io.optional_output import make_output_optional
 
@@ -48,6 +49,7 @@ def main() -> None:
     arguments = parser.parse_args()
     make_output_optional()
     configure_logging()
+    saved_variables(arguments.config.parent)  # so that the log masks those that are secret
     cluster = ClusterConfig.model_validate_json(arguments.config.read_bytes())
     disable_created_metrics()  # type: ignore[no-untyped-call]  # they would double the size of /metrics
     run(run_until_stopped(lambda: _coroutine(arguments.kind, cluster, arguments.zone), arguments.parent_pipe))

@@ -8,7 +8,8 @@ import pytest
 from fivenines.config import Config, ConfigError, load, parse
 from fivenines.config.origin import Purpose
 from fivenines.config.source import MergedFiles
-from fivenines.embedded.resolved import FOR_COMMANDS, RESOLVED, VARIABLES, read_resolved, save
+from fivenines.embedded.resolved import FOR_COMMANDS, RESOLVED, read_resolved, save
+from fivenines.embedded.saved_variables import VARIABLES
 from fivenines.embedded.wiring import resolve_monitoring
 from fivenines_core.io.schema_shape import shape_of
 from fivenines_core.model.masking import forget_secrets, without_secrets
