@@ -7,7 +7,6 @@ import numpy as np
 from numpy.typing import NDArray
 
 from cfa.config.policy import WINDOWS
-from cfa.engine.evaluator import Evaluator
 from cfa.services.catalogue import ServiceCatalogue
 from cfa.statistics.cube import SIDES
 from cfa.statistics.objective import availability
@@ -16,6 +15,7 @@ from fivenines_core.wire.api_status import WindowCounts
 
 if TYPE_CHECKING:
     from cfa.detectors.counters.counter_set import CounterSet
+    from cfa.engine.evaluator import Evaluator
 
 WINDOW_SECONDS = [seconds for _, seconds in WINDOWS]
 SHOWN_WINDOWS = {name: index for index, (name, _) in enumerate(WINDOWS) if name in ("5m", "1h", "1d", "30d")}
@@ -103,7 +103,7 @@ class ServiceCounts(NamedTuple):
     """The services that have only their traffic now, whether or not they once had checks."""
 
 
-def _only_counted(evaluator: Evaluator, catalogue: ServiceCatalogue, probes: Counts) -> set[int]:
+def _only_counted(evaluator: "Evaluator", catalogue: ServiceCatalogue, probes: Counts) -> set[int]:
     services = evaluator.config.inventory.services.values()
     names = [each.name for each in services if each.part_labels and not each.checks and not each.has_tables]
     numbers = [catalogue.numbers[name] for name in names if name in catalogue.numbers]
@@ -111,7 +111,7 @@ def _only_counted(evaluator: Evaluator, catalogue: ServiceCatalogue, probes: Cou
     return {number for number in numbers if not probes[SHORTEST, number].any()}
 
 
-def service_counts(evaluator: Evaluator, catalogue: ServiceCatalogue) -> ServiceCounts:
+def service_counts(evaluator: "Evaluator", catalogue: ServiceCatalogue) -> ServiceCounts:
     """Return the counts of every service in the catalogue."""
     probes = probe_counts(evaluator.statistics.windows.sums, catalogue)
     if evaluator.counters:
