@@ -20,7 +20,7 @@ from cfa.api.parameters import parse_choice, parse_time
 from cfa.api.part_routes import PartsApi
 from cfa.api.service_routes import ServicesApi
 from cfa.engine.engine import Engine
-from cfa.parts.graph import part_graph
+from cfa.parts.graph import part_graph, unread_graph
 from cfa.services import history
 from cfa.services.source_views import source_lines
 from fivenines_core.io.responses import json_response
@@ -78,8 +78,9 @@ class HistoryApi:
             self._cache = {key: cached for key, cached in self._cache.items() if cached.is_fresh}
             last_action = self._engine.evaluator.triage.applied
             cached = self._cache.get((starts, in_detail, last_action)) or _CachedGraphs(starts)
-            await self._load_part_graphs(cached, set(filter(self._parts.is_part, names)) - cached.graphs.keys())
-            if new := set(names) - cached.graphs.keys():
+            parts = set(filter(self._parts.is_part, names))
+            unread = await self._load_part_graphs(cached, parts - cached.graphs.keys())
+            if new := set(names) - parts - cached.graphs.keys():
                 await self._load_graphs(cached, new, in_detail=in_detail)
             for name in set(names if by_location else ()) - cached.locations.keys():
                 cached.locations[name] = await self._read_locations(cached, name)
@@ -87,7 +88,7 @@ class HistoryApi:
             self._cache[starts, in_detail, last_action] = cached
         if len(cached.missing) == len(self._engine.config.ledger_urls):
             raise web.HTTPBadGateway(text=f"the collector's ledger: {'; '.join(cached.missing.values())}")
-        graphs = {name: cached.graphs[name] for name in names}
+        graphs = {name: unread[name] if name in unread else cached.graphs[name] for name in names}
         if by_location:
             graphs = {name: replace(graph, locations=cached.locations[name]) for name, graph in graphs.items()}
         body = History(
@@ -118,12 +119,23 @@ class HistoryApi:
         has_fine_steps = all(catalogue.scopes_of(name) or self._parts.is_part(name) for name in names)
         return None, history.steps_between(start, end, now, is_probed=has_fine_steps)
 
-    async def _load_part_graphs(self, cached: _CachedGraphs, names: set[str]) -> None:
-        """Add the graphs of parts, such as the tenant ``api/acme``, to ``cached``. Other tasks may run after each."""
+    async def _load_part_graphs(self, cached: _CachedGraphs, names: set[str]) -> dict[str, Graph]:
+        """Add the graphs of parts, such as the tenant ``api/acme``, to ``cached``. Other tasks may run after each.
+
+        The graphs of parts whose counts have not been read are returned instead. In the cache they would hide the
+        counts for seconds after those have arrived.
+        """
         books = {service: await self._parts.book(service) for service in set(map(owner_of, names))}
+        unread = {}
         for name in names:
-            cached.graphs[name] = part_graph(books[owner_of(name)], part_of(name), cached.starts)
+            service = owner_of(name)
+            book = books[service]
+            if book is None:
+                unread[name] = unread_graph(is_loading=not self._parts.has_read_failed(service))
+            else:
+                cached.graphs[name] = part_graph(book, part_of(name), cached.starts)
             await asyncio.sleep(0)
+        return unread
 
     async def _load_graphs(self, cached: _CachedGraphs, names: set[str], *, in_detail: bool) -> None:
         """Read the named services' counts from all collectors, and add their graphs to ``cached``."""

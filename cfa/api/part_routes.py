@@ -78,6 +78,10 @@ class PartsApi:
         ranking = await live.ranking()
         return live.book(ranking.counts) if ranking else None
 
+    def has_read_failed(self, service: str) -> bool:
+        """Return whether the latest attempt to read the counts of a service's parts failed."""
+        return self._live_parts(service).problem is not None
+
     def _overflowing(self, service: str) -> list[TrafficSource]:
         """Return the sources of counts, servers or clients, that have too many parts to count each by name."""
         traffic = self._engine.evaluator.traffic

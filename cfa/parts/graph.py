@@ -7,10 +7,15 @@ from cfa.uptime.part_book import PartBook
 from fivenines_core.wire.api_history import OF_PART, Graph
 
 
-def part_graph(book: PartBook | None, part: str, starts: range) -> Graph:
-    """Return a graph with only uptime and downtime. It is empty without a book, and before the book's period."""
+def unread_graph(*, is_loading: bool) -> Graph:
+    """Return the graph of a part whose counts are still being read, or cannot be read. It has no steps."""
+    return Graph(source=OF_PART, loading=is_loading)
+
+
+def part_graph(book: PartBook, part: str, starts: range) -> Graph:
+    """Return a graph with only uptime and downtime. It is empty before the book's period."""
     empty = replace(build_graph(starts, outcomes=(), latencies=()), source=OF_PART)
-    if book is None or not book.has_requests(part):
+    if not book.has_requests(part):
         return empty
     known_from, _ = book.period
     unknown = [None for start in starts if start < known_from]

@@ -119,6 +119,8 @@ class HistoryCache:
         series = {}
         for name in names:
             graph = history.services.get(name, Graph())
+            if graph.loading:
+                continue  # the page says so for a missing series, whereas an empty one means that there were no results
             series[name] = Series(
                 **asdict(graph), start=history.start, step=history.step, is_partial=bool(history.ledgers_missing)
             )

@@ -31,7 +31,8 @@ class Graph(msgspec.Struct, frozen=True, kw_only=True):
     A step without attempts is null. ``uptime`` and ``downtime_seconds`` are null for a service without uptime, and their
     steps if unwatched or over 90 days old. ``interval_seconds`` is the time between its probes. ``locations`` is sent
     only on request, and is null if it is unknown. For a service with real traffic, ``sources`` has the uptime by its
-    ``checks``, ``servers`` and ``clients`` alone, except in the range ``90d``.
+    ``checks``, ``servers`` and ``clients`` alone, except in the range ``90d``. ``loading`` is true while the engine is
+    still reading a part's counts, so that its empty graph says nothing about its requests.
     """
 
     good: list[int | None] = []
@@ -45,6 +46,7 @@ class Graph(msgspec.Struct, frozen=True, kw_only=True):
     incidents: list[IncidentSpan] = []
     source: str | None = None
     interval_seconds: float | None = None
+    loading: bool = False
     locations: list[LocationCounts] | msgspec.UnsetType | None = msgspec.UNSET
 
 

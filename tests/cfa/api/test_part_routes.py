@@ -11,6 +11,7 @@ import pytest
 from jsonschema import Draft202012Validator
 from typer.testing import CliRunner
 
+from cfa.parts.reading import read_part_counts
 from cfa.reports.generating.collectors import open_collectors
 from cfa.reports.generating.compute import compute_report
 from cfa.reports.model.audience import Audience
@@ -75,6 +76,25 @@ async def test_the_api_lists_the_worst_first_with_search_and_pages(config):
             assert (await get(config, f"/v1/services/{path}"))[0] == code
 
 
+async def test_a_tenants_graph_is_loading_until_its_counts_are_read_and_then_has_them_at_once(config, monkeypatch):
+    async def read_slowly(*arguments):
+        await may_read.wait()
+        return await read_part_counts(*arguments)
+
+    async def graph():
+        return (await get(config, "/v1/history?service=shop/t7&range=30d"))[1]["services"]["shop/t7"]
+
+    may_read = asyncio.Event()
+    monkeypatch.setattr("cfa.parts.live.read_part_counts", read_slowly)
+    async with engine(config):
+        early = await graph()
+        may_read.set()
+        await listed(config)
+        late = await graph()
+    assert sum(filter(None, late["downtime_seconds"] or ())) == 150
+    assert (early["loading"], late["loading"]) == (True, False)
+
+
 async def test_a_service_without_checks_says_since_when_it_is_counted(config):
     async with engine(config.model_copy(update={"services": {"shop": 20.0}})):
         await listed(config)
@@ -127,6 +147,8 @@ async def test_without_the_ledger_no_tenant_has_a_figure(tmp_path):
     async with engine(config):
         body = await listed(config)
         assert (body["computed_at"], body["summary"], body["parts"]) == (None, "", [])
+        graph = (await get(config, "/v1/history?service=shop/t7"))[1]["services"]["shop/t7"]
+        assert (graph["loading"], graph["good"], graph["uptime"]) == (False, [], None)
         assert "counts cannot be read" in (await status(config, "shop/t7")).output
 
 
