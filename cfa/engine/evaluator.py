@@ -226,10 +226,7 @@ class Evaluator(EvaluatorState):
         has_ticket = no_canaries.KEY in self.rules.tickets.open
         if not are_silent and not has_ticket:
             return []
-        # The canaries get time to report after a start. ``abs`` is needed because the collector starts first, so its
-        # first entries may be a little older than the engine's start.
-        has_just_started = abs(at - self.started_at) < no_canaries.START_GRACE_SECONDS
-        if are_silent and has_just_started and not is_reporting:
+        if are_silent and not is_reporting and no_canaries.awaits_first_report(at, self.started_at):
             return []
         region = self.config.region
         server_status = self.servers.assess({"region": region}, since=self.canary_at, client_failures=0)

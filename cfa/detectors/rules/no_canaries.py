@@ -14,8 +14,17 @@ from fivenines_core.wire.incident import RecoveryEvidence, ServerAssessment
 KEY, REASON, OVER = "monitoring", "no_canary_heard", "canaries_heard_again"
 TIMER_GRACE_SECONDS = 5.0
 """The extra wait when a timer rather than a feed entry triggers the check, so that in-flight results arrive first."""
-START_GRACE_SECONDS = 5.0
-"""The time that the canaries get for their first report after a start. Scraped counters may arrive before it."""
+COLLECTOR_LEAD_SECONDS = 5.0
+"""The collector starts before the engine, so the first entries of a run may be this much older than its start."""
+
+
+def awaits_first_report(at: float, started_at: float) -> bool:
+    """Return whether it is too soon after the engine's start to call the canaries silent.
+
+    They start last, and scraped counters may arrive long before their first report. They could not report while
+    fivenines was off, so they get as long from the start as they otherwise get from their last report.
+    """
+    return started_at - COLLECTOR_LEAD_SECONDS < at < started_at + BLIND_SECONDS
 
 
 def detect_silence(

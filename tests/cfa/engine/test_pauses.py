@@ -55,7 +55,7 @@ def test_a_reboot_is_no_downtime():
     assert story.outages() == [("shop", 0, 20), ("shop", 200, 220)]
 
 
-@pytest.mark.parametrize(("after_start", "tickets"), [(-1, 0), (1, 0), (6, 1)])
+@pytest.mark.parametrize(("after_start", "tickets"), [(-6, 1), (-1, 0), (1, 0), (8, 0), (15, 1)])
 def test_counters_that_arrive_first_after_a_start_give_the_canaries_a_moment(after_start, tickets):
     story = StatusStory({"shop": {}})
     story.run(20)
@@ -63,3 +63,28 @@ def test_counters_that_arrive_first_after_a_start_give_the_canaries_a_moment(aft
     at = story.evaluator.started_at + after_start
     entry = FeedEntry(cursor=1_000, received_at=at, host="web-1", zone="az1", vantage=Vantage.SERVER, readings=())
     assert len(story.evaluator.step(entry)) == tickets
+
+
+def test_canaries_that_are_slow_to_start_are_not_reported_as_down():
+    story = StatusStory({"shop": {}})
+    story.run(20)
+    pause(story, 40)
+    for second in range(10):
+        assert story.evaluator.tick(story.evaluator.started_at + second) == []
+        assert story.evaluator.is_blind, "the state is unknown until they report"
+    story.second += 10
+    story.run(2)
+    ticket, _all_clear = (sent.incident for sent in story.sent if sent.incident.finding == "monitoring_blind")
+    assert ticket.recovery, "the gap is told in the past tense"
+
+
+def test_canaries_that_do_not_come_back_are_reported_15_seconds_after_the_start():
+    story = StatusStory({"shop": {}})
+    story.run(20)
+    last_report_at = story.evaluator.canary_at
+    pause(story, 40)
+    assert story.evaluator.tick(story.evaluator.started_at + 14) == []
+    (event,) = story.evaluator.tick(story.evaluator.started_at + 15)
+    assert (event.event, event.incident.finding) == ("opened", "monitoring_blind")
+    assert event.incident.first_failure_at == last_report_at
+    assert not event.incident.recovery
