@@ -169,12 +169,15 @@ def value_table(
     labels: tuple[str, ...],
     columns: Mapping[str, tuple[Scale, str]],
     order: tuple[str, ...],
+    *,
+    when_empty: str | None = None,
 ) -> table.Panel:
     """Build a table of current values, with a row for each combination of ``labels``.
 
-    ``order`` names the columns to sort by; a leading ``-`` sorts in descending order.
+    ``order`` names the columns to sort by; a leading ``-`` sorts in descending order. ``when_empty`` is the text of a
+    table without rows.
     """
-    panel = _configure(table.Panel(), title, description, Scale()).no_value("–").min_width(90).height(7)
+    panel = _configure(table.Panel(), title, description, Scale()).no_value(when_empty or "–").min_width(90).height(7)
     panel.align(style.FieldTextAlignment.LEFT)
     names = {label: label.capitalize() for label in labels}
     for index, (heading, (scale, expression)) in enumerate(columns.items()):
@@ -184,6 +187,8 @@ def value_table(
         names[f"Value #{name}" if len(columns) > 1 else "Value"] = heading
         cell = {"type": "color-background", "mode": "basic"} if scale is STATE else {"type": "color-text"}
         shown = {"unit": scale.unit, "decimals": scale.decimals, "mappings": scale.mappings()}
+        if when_empty:
+            shown["noValue"] = "–"  # otherwise Grafana puts the table's text into each empty cell too
         colored = {"thresholds": scale.thresholds().build(), "custom.cellOptions": cell}
         panel.override_by_name(heading, _settings(shown | colored))
     for label in labels:

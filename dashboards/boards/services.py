@@ -5,6 +5,8 @@ from dashboards.boards import queries as q
 from dashboards.boards.board import board
 
 _NO_FORECAST = -2
+_NO_PARTS = "No data. Either no tenants or routes are counted, or their figures have not arrived."
+"""The tables are also empty while the alarm engine is down, so this must not read as good news."""
 
 
 def service_stats(*matchers: str) -> dict[str, tuple[p.Scale, str]]:
@@ -71,11 +73,11 @@ def worst_parts(*matchers: str) -> list[p.Panel]:
     return [
         p.value_table(
             "Worst tenants and routes", "A service's ten with the most downtime in 30 days, if it sets `part`. The console lists all.",
-            ("service", "part"), columns, ("-Downtime", "Uptime", "Part"),
+            ("service", "part"), columns, ("-Downtime", "Uptime", "Part"), when_empty=_NO_PARTS,
         ),
         p.value_table(
             "Tenants and routes that missed", "How many have missed their objective over 30 days, and when both tables were computed.",
-            ("service",), {"Missed": (p.FAULTS, missed), "As of": (p.MOMENT, computed_at)}, ("-Missed", "Service"),
+            ("service",), {"Missed": (p.FAULTS, missed), "As of": (p.MOMENT, computed_at)}, ("-Missed", "Service"), when_empty=_NO_PARTS,
         ),
     ]  # fmt: skip
 

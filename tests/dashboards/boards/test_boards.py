@@ -12,6 +12,7 @@ import yaml
 from dashboards.build import BOARDS, GENERATED, build
 from dashboards.check import check
 from dashboards.lint import lint, lint_expression
+from tests.dashboards.board_reader import panel
 
 ROOT = Path(__file__).resolve().parents[3]
 BOARD = BOARDS["region-now"]
@@ -45,6 +46,17 @@ def test_links_lead_to_boards_and_queries_use_the_boards_variables(name: str) ->
     assert all(set(board["links"][0]["tags"]) <= set(other["tags"]) for other in BOARDS.values())
     assert set(re.findall(r"/d/([\w-]+)", text)) <= {other["uid"] for other in BOARDS.values()}
     assert set(re.findall(r"\$\{?([a-z]+)", text)) == {one["name"] for one in board["templating"]["list"]}
+
+
+@pytest.mark.parametrize("name", ["services", "service"])
+@pytest.mark.parametrize("title", ["Worst tenants and routes", "Tenants and routes that missed"])
+def test_an_empty_table_of_tenants_says_why_and_an_empty_cell_has_a_dash(name: str, title: str) -> None:
+    """Grafana shows the default ``noValue`` in place of a table without rows, and a column's in its empty cells."""
+    table = panel(name, title)
+    settings = table["fieldConfig"]
+    assert settings["defaults"]["noValue"].startswith("No data. Either no tenants or routes are counted, or")
+    for column in settings["overrides"][: len(table["targets"])]:
+        assert {"id": "noValue", "value": "–"} in column["properties"]
 
 
 def broken(**changes: Any) -> dict[str, Any]:
@@ -95,7 +107,7 @@ def test_the_alarm_engines_metrics_are_documented() -> None:
 
 def test_every_rate_has_two_samples_at_one_scrape_a_minute() -> None:
     """Grafana's ``$__rate_interval`` is at least four times the query's own interval."""
-    queries = [query for board in BOARDS.values() for panel in board["panels"] for query in panel.get("targets", [])]
+    queries = [query for board in BOARDS.values() for one in board["panels"] for query in one.get("targets", [])]
     assert min(4 * int(query["interval"].removesuffix("s")) for query in queries if "rate(" in query["expr"]) >= 120
 
 
