@@ -32,7 +32,7 @@ class PartExporter:
             self._refresh.start(self._renew(services))
         for service, live in services.items():
             if ranking := live.latest:
-                yield from part_metrics(service, ranking.lines, ranking.at)
+                yield from part_metrics(service, ranking.lines, ranking.verdicts, ranking.at)
 
     async def close(self) -> None:
         """Cancel a round that is in progress."""

@@ -6,11 +6,13 @@ Thousands of parts take seconds. So the work is done in the background, in small
 import asyncio
 import logging
 import time
+from collections import Counter
 from dataclasses import dataclass
 from math import ceil
 
 from cfa.feeds.port import FeedUnavailable
 from cfa.parts.reading import read_part_counts
+from cfa.parts.summary import count_verdicts
 from cfa.services.live import Exclusions, LiveUptime
 from cfa.services.refresh import BackgroundRefresh
 from cfa.uptime.ledger.part_counts import PartCounts
@@ -37,6 +39,8 @@ class Ranking:
     at: float
     lines: list[PartUptime]
     counts: PartCounts
+    verdicts: Counter[str]
+    """The number of parts with each verdict. It is kept so that a scrape need not go through all lines."""
 
 
 class LiveParts:
@@ -120,4 +124,4 @@ class LiveParts:
                 await asyncio.sleep(STEP_SECONDS)
                 paused_at = time.monotonic()
         _, at = parts.period
-        return Ranking(at, sorted(lines, key=worst_first), counts)
+        return Ranking(at, sorted(lines, key=worst_first), counts, count_verdicts(lines))

@@ -4,11 +4,11 @@ Only a few parts are named, however many there are. They are the worst of 30 day
 is no label. So Prometheus stores new series only when a part first becomes one of them.
 """
 
+from collections import Counter
 from collections.abc import Iterator, Sequence
 
 from prometheus_client.core import Metric
 
-from cfa.parts.summary import count_verdicts
 from cfa.services.metrics import VERDICTS
 from cfa.statistics.metric_families import gauge
 from cfa.uptime.part_book import PartUptime
@@ -16,11 +16,14 @@ from cfa.uptime.part_book import PartUptime
 MAX_EXPORTED_PARTS = 10
 
 
-def part_metrics(service: str, lines: Sequence[PartUptime], computed_at: float) -> Iterator[Metric]:
-    """Yield the metrics of one service's parts. The worst parts must be first."""
+def part_metrics(
+    service: str, lines: Sequence[PartUptime], verdicts: Counter[str], computed_at: float
+) -> Iterator[Metric]:
+    """Yield the metrics of one service's parts. The worst must be first, and ``verdicts`` counts all of them."""
     times = {service: computed_at}
     yield gauge("cfa_service_parts_timestamp_seconds", "Unix time of the figures of the parts", times, "service")
-    missed = {service: count_verdicts(lines)["missed"]}
+    # If no part has been counted, perhaps because its label is misspelt, "0 missed" would look healthy.
+    missed = {service: verdicts["missed"] if verdicts else None}
     yield gauge("cfa_service_parts_missed", "Parts that have missed their objective over 30 days", missed, "service")
 
     labels = ("service", "part")
@@ -29,5 +32,5 @@ def part_metrics(service: str, lines: Sequence[PartUptime], computed_at: float) 
     yield gauge("cfa_worst_part_uptime_ratio", "1 - downtime / watched time over 30 days", ratios, *labels)
     downtimes = {key: line.downtime_seconds for key, line in worst.items()}
     yield gauge("cfa_worst_part_downtime_seconds", "Downtime of 30 days", downtimes, *labels)
-    verdicts = {key: VERDICTS[line.uptime_verdict] for key, line in worst.items()}
-    yield gauge("cfa_worst_part_uptime_verdict", "Over 30 days: 0 met, 1 undecided, 2 missed", verdicts, *labels)
+    codes = {key: VERDICTS[line.uptime_verdict] for key, line in worst.items()}
+    yield gauge("cfa_worst_part_uptime_verdict", "Over 30 days: 0 met, 1 undecided, 2 missed", codes, *labels)
