@@ -10,6 +10,7 @@ from typing import NamedTuple
 from cfa.alerts import extent
 from cfa.alerts.alert import Alert
 from cfa.alerts.monitor import ServiceMonitor
+from cfa.alerts.outage_times import outage_times
 from cfa.detectors.checks.results import StillHealthy
 from cfa.uptime.charged_once import Measurement, downtime_seconds
 from cfa.uptime.recorder import UptimeRecorder
@@ -21,6 +22,8 @@ from fivenines_core.wire.traffic import FailedShare, FailingTraffic
 class AlertFigures(NamedTuple):
     """The fields of an ``AffectedService`` that come from its service's results and from the uptime record."""
 
+    since: float
+    until: float | None
     healthy: StillHealthy
     worsening: Worsening | None
     downtime_seconds: float
@@ -32,7 +35,15 @@ def figures_of(alert: Alert, monitor: ServiceMonitor | None, recorder: UptimeRec
     """Return an alert's figures. A service that has been removed has no ``monitor``."""
     healthy = StillHealthy()
     if alert.kind == "standing":
-        return AlertFigures(healthy, worsening=None, downtime_seconds=0.0, unwatched_seconds=0.0, traffic=alert.traffic)
+        return AlertFigures(
+            since=alert.started_at,
+            until=alert.ended_at,
+            healthy=healthy,
+            worsening=None,
+            downtime_seconds=0.0,
+            unwatched_seconds=0.0,
+            traffic=alert.traffic,
+        )
     worsening = None
     if monitor:
         healthy = monitor.results.still_healthy(alert.targets, alert.started_at, now)
@@ -42,7 +53,10 @@ def figures_of(alert: Alert, monitor: ServiceMonitor | None, recorder: UptimeRec
     if traffic and traffic.part_count:
         parts = [_with_downtime(part, alert, monitor, recorder) for part in traffic.worst_parts]
         traffic = replace(traffic, worst_parts=tuple(parts))
+    since, until = outage_times(alert, recorder)
     return AlertFigures(
+        since=since,
+        until=until,
         healthy=healthy,
         worsening=worsening,
         downtime_seconds=_downtime_seconds(alert, monitor, recorder, now),

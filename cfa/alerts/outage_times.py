@@ -1,0 +1,53 @@
+"""Date an ended outage of real requests by the uptime record, from which the status page takes it too (pure).
+
+A count does not say when its requests failed, so an open alert guesses the middle of its first and its last count. The
+record knows how much of those counts failed. If two-second counts fail entirely from 100 to 140, the guess is 101 to
+139, but the downtime is 40 s. No outage is shorter than its downtime, so the guess is widened to hold it.
+"""
+
+from collections.abc import Sequence
+
+from cfa.alerts.alert import Alert
+from cfa.uptime.record import RecordedOutage
+from cfa.uptime.recorder import UptimeRecorder
+from cfa.uptime.scattered import LATE_SECONDS
+from fivenines_core.model.spans import Span, Stretch, worst_of
+
+
+def outage_times(alert: Alert, recorder: UptimeRecorder) -> tuple[float, float | None]:
+    """Return the start and the end to show for an alert. The end is None while it is open."""
+    if alert.ended_at is None or alert.traffic is None or alert.incident_id is None:
+        return alert.started_at, alert.ended_at
+    guess = (alert.started_at, alert.ended_at)
+    recorded = recorder.outages_in(alert.service, alert.incident_id, since=alert.started_at)
+    parts = [part.name for part in alert.traffic.worst_parts]
+    outages = [outage for outage in recorded if _is_same_outage(outage, guess, parts)]
+
+    of_each_subject = [[stretch for outage in outages for stretch in outage.stretches]]
+    for part in parts:
+        of_each_subject.append([stretch for outage in outages for stretch in outage.parts.get(part, ())])
+    return _widened(guess, max(of_each_subject, key=_downtime_seconds))
+
+
+def _is_same_outage(outage: RecordedOutage, guess: Span, parts: Sequence[str]) -> bool:
+    """Return whether a record has about an alert's times and ``parts``. A muted tenant's may go on after the alert."""
+    if outage.is_limited_to_parts and outage.parts.keys().isdisjoint(parts):
+        return False
+    start, end = guess
+    return start - LATE_SECONDS <= outage.started_at and outage.ended_at <= end + LATE_SECONDS
+
+
+def _downtime_seconds(stretches: Sequence[Stretch]) -> float:
+    return sum(piece.seconds for _, piece in worst_of(stretches))
+
+
+def _widened(guess: Span, stretches: Sequence[Stretch]) -> Span:
+    """Return times that are long enough for this downtime. Each end moves in proportion to what lies beyond it."""
+    start, end = guess
+    missing_seconds = _downtime_seconds(stretches) - (end - start)
+    if not stretches or missing_seconds <= 0:
+        return guess
+    before = max(0.0, start - min(stretch.start for stretch in stretches))
+    after = max(0.0, max(stretch.end for stretch in stretches) - end)
+    fraction = missing_seconds / max(missing_seconds, before + after)
+    return start - fraction * before, end + fraction * after
