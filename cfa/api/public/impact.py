@@ -15,6 +15,7 @@ from cfa.incidents.incident import Incident, outages_in
 from cfa.incidents.maintenance import Window
 from cfa.incidents.silence import ExpandScope
 from cfa.services.open_incidents import is_note
+from cfa.uptime.scattered import LATE_SECONDS
 from cfa.uptime.timeline import DowntimeRow, Timeline
 from fivenines_core.model.spans import Span, clip, insert, subtract, union
 from fivenines_core.model.subject import owner_of
@@ -115,13 +116,17 @@ def impact_of(
         return impact_without_outage(incident, service, is_open=is_open)
     during = [window for window in windows if window.start < outages[-1][1] and outages[0][0] < window.end]
     covered = union([*planned_spans(incident, service, during, expand_scope, at), *followed])
-    unplanned = [failure for span in outages for failure in _failures(incident, span, timeline, covered, at)]
+    unplanned: list[Failure] = []
+    rows: list[DowntimeRow] = []
+    for outage, surroundings in zip(outages, _with_margins(outages), strict=True):
+        recorded = _recorded_rows(incident, outage, surroundings, timeline, at)
+        unplanned += _failures(incident, outage, recorded, timeline, planned=covered, at=at)
+        rows += recorded
     # ``was_due`` is false if this service was not down for long enough to page, although another one was.
     is_outage = incident.severity == "page" and (affected is None or affected.was_due)
     is_planned = is_open and all(failure.end < inf for failure in unplanned)
     if unplanned and unplanned[-1].end < outages[-1][0]:  # planned work does not reopen a disruption that was over
         is_open = False
-    rows = _rows_of(incident, (outages[0][0], outages[-1][1]), timeline, at)
     return Impact(
         service=service,
         is_outage=is_outage,
@@ -170,12 +175,30 @@ def followed_spans(incident: Incident, service: str, window: Window, down: Seque
     return [span for span in down if clip(own, *span) and span[1] <= min(pages, default=inf)]
 
 
+def _with_margins(outages: Sequence[Span]) -> list[Span]:
+    """Return the time in which the record of each of an incident's outages can lie. No two of these overlap.
+
+    An incident begins and ends in the middle of a count of requests, whereas the record has the whole count.
+    """
+    midpoints = [(earlier_end + later_start) / 2 for (_, earlier_end), (later_start, _) in pairwise(outages)]
+    limits = pairwise([-inf, *midpoints, inf])
+    return [
+        (max(earliest, start - LATE_SECONDS), min(latest, end + LATE_SECONDS))
+        for (start, end), (earliest, latest) in zip(outages, limits, strict=True)
+    ]
+
+
 def _failures(
-    incident: Incident, outage: Span, timeline: Timeline, planned: Sequence[Span], at: float
+    incident: Incident,
+    outage: Span,
+    rows: Sequence[DowntimeRow],
+    timeline: Timeline,
+    *,
+    planned: Sequence[Span],
+    at: float,
 ) -> list[Failure]:
-    """Return the unplanned failures in one of an incident's outages: as recorded, or else by the incident's times."""
+    """Return the unplanned failures in one of an incident's outages: as recorded in ``rows``, or else by its times."""
     unplanned = subtract([outage], planned)
-    rows = _rows_of(incident, outage, timeline, at)
     if not rows:
         # The pauses between the times in which the service was watched are not known to be downtime.
         pauses = [(before[1], after[0]) for before, after in pairwise(timeline.watched)] if incident.affected else []
@@ -192,9 +215,22 @@ def _failures(
     return [Failure(since, until, outage_seconds(timeline, since, min(until, at + 1))) for since, until in spans]
 
 
+def _recorded_rows(
+    incident: Incident, outage: Span, surroundings: Span, timeline: Timeline, at: float
+) -> list[DowntimeRow]:
+    """Return the record of one of an incident's outages, which lies within ``surroundings``."""
+    earliest, latest = surroundings
+    rows = _rows_of(incident, surroundings, timeline, at)
+    if not any(row.is_ongoing or row.ended_at >= latest for row in rows):
+        return rows
+    # A muted tenant may share the record, and go on failing after the incident has ended.
+    _, ended_at = outage
+    return _rows_of(incident, (earliest, min(latest, ended_at + 1)), timeline, at)
+
+
 def _rows_of(incident: Incident, span: Span, timeline: Timeline, at: float) -> list[DowntimeRow]:
     start, end = span
-    rows = timeline.outage_rows(start - 1, min(end, at) + 1)  # the record rounds its times
+    rows = timeline.outage_rows(start, min(end, at + 1))  # the record rounds its times
     return [row for row in rows if row.incident == incident.id]
 
 

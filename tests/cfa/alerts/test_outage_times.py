@@ -58,6 +58,28 @@ def test_an_outage_is_not_stretched_over_counts_that_failed_only_in_part():
     assert story.incident.outages() == [pytest.approx((START + 65, START + 105))]
 
 
+@pytest.mark.parametrize(("every", "late", "seconds"), [(2, 1, 40), (10, 5, 40), (10, 8, 41), (30, 10, 100)])
+def test_status_pages_have_all_the_downtime_of_counts_that_failed_only_in_part(every, late, seconds):
+    story = _Story(every)
+    story.play(late)
+    story.play(seconds, failing(1))
+    story.play(150)
+    assert story.incident.duration_seconds == pytest.approx(seconds)
+    for page in story.config.cfa.status_pages:
+        assert [outage.downtime_seconds for outage in story.outages_on(page)] == [seconds]
+
+
+def test_a_status_page_lists_each_of_two_close_outages_once():
+    story = _Story(every=10)
+    story.play(5)
+    story.play(60, failing(1))
+    story.play(30)
+    story.play(40, failing(1))
+    story.play(900)
+    for page in story.config.cfa.status_pages:
+        assert [outage.downtime_seconds for outage in story.outages_on(page)] == [40, 60], "newest first"
+
+
 def test_a_muted_tenant_that_goes_on_failing_does_not_prolong_the_outage_of_another():
     story = _Story()
     story.per_second["acme"] = 200
@@ -67,3 +89,5 @@ def test_a_muted_tenant_that_goes_on_failing_does_not_prolong_the_outage_of_anot
     story.play(60)
     paged = next(incident for incident in story.stored.values() if incident.paged_at)
     assert paged.duration_seconds == pytest.approx(40, abs=2)
+    for page in story.config.cfa.status_pages:
+        assert [outage.duration_seconds for outage in story.outages_on(page)] == [pytest.approx(40, abs=2)]
