@@ -186,7 +186,7 @@ def value_table(
         # Grafana names a value's column after its query only if there are several queries.
         names[f"Value #{name}" if len(columns) > 1 else "Value"] = heading
         cell = {"type": "color-background", "mode": "basic"} if scale is STATE else {"type": "color-text"}
-        shown = {"unit": scale.unit, "decimals": scale.decimals, "mappings": scale.mappings()}
+        shown: dict[str, object] = {"unit": scale.unit, "decimals": scale.decimals, "mappings": scale.mappings()}
         if when_empty:
             shown["noValue"] = "–"  # otherwise Grafana puts the table's text into each empty cell too
         colored = {"thresholds": scale.thresholds().build(), "custom.cellOptions": cell}
