@@ -162,7 +162,9 @@ def _duration_fact(incident: Incident, now: float) -> Fact:
     if incident.is_about_standing_errors and incident.state == "open":
         return Fact("Seen for", duration_of(incident, now), "these errors are no outage, and page nobody")
     if incident.state == "open":
-        first_paged_at = next((each.at for each in incident.timeline if each.event == "paged"), incident.paged_at)
+        # The timeline of a reopened incident also has the pages for its earlier outages.
+        pages = [each.at for each in incident.timeline if each.event == "paged" and each.at >= incident.started_at]
+        first_paged_at = min(pages, default=incident.paged_at)
         paged = first_paged_at and f", paged after {wording.duration(first_paged_at - incident.started_at)}"
         return Fact(
             "Duration",

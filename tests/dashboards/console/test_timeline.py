@@ -30,3 +30,10 @@ def test_an_incident_is_not_opened_and_reopened_in_one_moment():
 def test_a_muted_incident_is_not_listed_as_a_page():
     assert printed(incident_table([incident_with(muted_by=["m-1"], paged_at=None)])).startswith("MUTED")
     assert printed(incident_table([incident_with(muted_by=["s-1"])])).startswith("PAGE")
+
+
+def test_a_reopened_incident_says_how_long_its_latest_outage_took_to_page():
+    earlier = {"at": NOW - 500, "event": "paged", "severity": "page", "reason": "returned"}
+    latest = earlier | {"at": NOW - 10}
+    incident = incident_with(first_failure_at=NOW - 130, paged_at=NOW - 10, timeline=[earlier, latest])
+    assert incident_page.build(incident, {}, [], NOW).facts[0].detail == "so far, paged after 2 min"
