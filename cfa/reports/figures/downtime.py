@@ -16,6 +16,8 @@ from cfa.reports.model.incidents import Outage, ReportedIncident
 from cfa.reports.model.report import Downtime, Report, ServiceUptime
 from cfa.uptime.book import UptimeBook
 from cfa.uptime.timeline import DowntimeRow, ExclusionRow
+from fivenines_core.model.contracts import allowed_seconds
+from fivenines_core.model.inventory import BUDGET_SECONDS
 from fivenines_core.model.spans import clip, union
 
 MIN_EXPLAINED = 0.5
@@ -40,7 +42,10 @@ def add_uptime(
         outages = list[Outage]()
         for name in dict.fromkeys(outage.service for outage in incident.outages):
             own = incident.outages_of(name)
-            outages += join.charge(own, recorded[incident.id, name]) if name in names else own
+            if name in names:
+                charged = list(join.charge(own, recorded[incident.id, name]))
+                own = [_with_budget(outage, charged, objective_of(name)) for outage in charged]
+            outages += own
         incidents.append(replace(incident, outages=tuple(outages)))
     titles = report.titles | {
         name: title for row in rows for name in row.caused_by if (title := book.inventory.title_of(name)) != name
@@ -58,10 +63,29 @@ def add_uptime(
     )
 
 
+def _with_budget(outage: Outage, of_service: Sequence[Outage], objective: float) -> Outage:
+    """Complete an outage's cost. ``of_service`` are all of its service's outages in the incident."""
+    if outage.cost is None:
+        return outage
+    seconds = outage.cost.seconds
+    if seconds is None:
+        seconds = sum(each.recorded_seconds for each in of_service if each.episode == outage.episode)
+    budget_seconds = allowed_seconds(objective, BUDGET_SECONDS)
+    return replace(outage, cost=replace(outage.cost, seconds=seconds, budget_seconds=budget_seconds))
+
+
 def least_budget_first(line: ServiceUptime) -> tuple[bool, float]:
     """Return a key that sorts the worst service first, and removed ones last."""
     left = line.downtime_budget_remaining
     return line.removed, 1.0 if left is None else left
+
+
+def _title_during(incident: ReportedIncident, row: DowntimeRow) -> str:
+    """Return the title that an incident had at the time of a row."""
+    for outage in incident.outages_of(row.service):
+        if outage.overlaps(row.began_at, row.ended_at):
+            return incident.title_during(outage)
+    return incident.title or incident.summary
 
 
 class _Join:
@@ -112,7 +136,7 @@ class _Join:
                 continue
             own = replace(own, caused_by=self._causes(row))
             if incident:
-                summary = row.summary or incident.title or incident.summary
+                summary = row.summary or _title_during(incident, row)
                 own = replace(own, incident=incident.id, summary=summary, updates=incident.updates)
             yield own
 

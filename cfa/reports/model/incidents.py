@@ -8,11 +8,32 @@ from typing import Self
 from cfa.incidents.incident import Incident, outages_in
 from cfa.incidents.public_updates import is_in_report
 from cfa.incidents.recovery_reasons import RECOVERY_REASONS
-from cfa.messages.titles import title_of
+from cfa.messages.description import Situation
+from cfa.messages.titles import describe, title_of
 from cfa.services.catalogue import ServiceCatalogue
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.subject import owner_of
-from fivenines_core.wire.incident import Episode, TimelineEntry
+from fivenines_core.wire.incident import AffectedService, Episode, TimelineEntry
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Cost:
+    """The downtime of a service and of its worst tenant or route in one episode, as on the incident's page.
+
+    Planned and excluded downtime is included. ``seconds`` is None if the incident has no final figure, and the report
+    then takes it from the record of outages. The report also adds ``budget_seconds``, the downtime that 30 days allow,
+    if the service has an uptime.
+    """
+
+    service: str
+    seconds: float | None = None
+    part: str = ""
+    part_seconds: float = 0.0
+    budget_seconds: float | None = None
+
+    def part_stands_out_from(self, other: "Cost") -> bool:
+        """Return whether its part was down for longer than the service of ``other``, by more than rounding explains."""
+        return self.part_seconds > (other.seconds or 0.0) + 1
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -24,7 +45,9 @@ class Outage:
     * ``paged_at``: None if it paged nobody; before ``began_at`` if the service joined an open page.
     * ``recovered``: it ended because the service worked again, not because someone closed the incident. None in
       the rows without an incident.
-    * ``budget_burned``: known once the outage has ended. ``failure_ratio``: known only for the latest episode.
+    * ``budget_burned``, ``failure_ratio``: the detector's figures in probes or requests. The first is known once the
+      outage has ended, and the second only for the latest episode. People see them only if the service has no uptime.
+    * ``cost``: what people see if it has one. Only the service's last outage in an episode has a cost.
     * ``checks``, ``locations``: the checks that failed, and the locations that saw it.
     * ``downtime_seconds``, ``planned_downtime_seconds``: its part of a report's figures, if the service has an uptime.
     * ``downtime_kind``: set only in the rows that a report adds for downtime outside any incident's outage.
@@ -48,6 +71,18 @@ class Outage:
     planned_downtime_seconds: float | None = None
     excluded_downtime_seconds: float | None = None
     downtime_kind: str | None = None
+    cost: Cost | None = None
+
+    @property
+    def has_uptime(self) -> bool:
+        """True if the report measures its service in time, and not in requests."""
+        return self.downtime_seconds is not None
+
+    @property
+    def recorded_seconds(self) -> float:
+        """Its downtime in the report's period, planned and excluded too."""
+        kinds = (self.downtime_seconds, self.planned_downtime_seconds, self.excluded_downtime_seconds)
+        return sum(seconds or 0.0 for seconds in kinds)
 
     def overlaps(self, start: float, end: float) -> bool:
         """Return True if any of it lies in ``[start, end)``."""
@@ -80,6 +115,9 @@ class ReportedIncident:
     folded_into: str | None = None
     notes: tuple[str, ...] = ()
     title: str = ""
+    """The title of the latest episode."""
+    earlier_titles: tuple[str, ...] = ()
+    """The title of each earlier episode, which may have had another cause."""
     blip: bool = False
     """True for an outage that ended before it would have paged."""
     is_job: bool = False
@@ -143,6 +181,7 @@ class ReportedIncident:
             folded_into=incident.folded_into,
             notes=tuple(text for _, text in notes),
             title=title_of(incident, inventory) if titled else "",
+            earlier_titles=tuple(_earlier_title(incident, each, inventory) for each in incident.earlier if titled),
             blip=incident.is_blip,
             is_job=incident.job is not None,
             own_notes=tuple(
@@ -157,6 +196,12 @@ class ReportedIncident:
         """Return True if it was failing or open at any time in ``[start, end)``."""
         spans = self.episodes or ((self.began_at, self.closed_at),)
         return any(began < end and (closed is None or closed >= start) for began, closed in spans)
+
+    def title_during(self, outage: Outage) -> str:
+        """Return the title of the episode to which one of its outages belongs."""
+        if outage.episode < len(self.earlier_titles):
+            return self.earlier_titles[outage.episode]
+        return self.title or self.summary
 
     def updates_for(self, name: str) -> tuple[str, ...]:
         """Return the updates that the customers of a service or part may read."""
@@ -198,7 +243,39 @@ class ReportedIncident:
             duration_seconds=None if ended == inf else ended - began,
             budget_burned=None if ended == inf else max(piece.budget_burned or 0.0 for piece in pieces) or None,
             scope=self.scope,
+            cost=_leading_cost(
+                [piece.cost for piece in pieces if piece.cost and piece.cost.budget_seconds is not None]
+            ),
         )
+
+
+def _leading_cost(costs: list[Cost]) -> Cost | None:
+    """Return the cost that the console shows for several services: the worst part's, or else the longest downtime."""
+    if not costs:
+        return None
+    longest = max(costs, key=lambda cost: cost.seconds or 0.0)
+    of_worst_part = max(costs, key=lambda cost: cost.part_seconds)
+    return of_worst_part if of_worst_part.part_stands_out_from(longest) else longest
+
+
+def _earlier_title(incident: Incident, episode: Episode, inventory: Inventory) -> str:
+    """Return an earlier episode's title. Only its services' entries say how it failed; the rest is the latest's."""
+    if not episode.affected or not all(each.summary for each in episode.affected):
+        subject = describe(Situation(incident, inventory, incident.opened_at)).subject
+        return f"{subject}: an earlier episode, whose details are not kept"
+    scope = episode.affected[0].scope if len(episode.affected) == 1 else incident.scope
+    return title_of(replace(incident, affected=episode.affected, scope=scope, cause=None), inventory)
+
+
+def _cost(service: str, own: AffectedService | None, *, has_ended: bool) -> Cost:
+    """Return the downtime that a service's entry states. An open incident is stored with outdated figures."""
+    if own is None or not has_ended:
+        return Cost(service=service)
+    parts = own.traffic.worst_parts if own.traffic and own.traffic.part_label else ()
+    worst = max(parts, key=lambda part: part.downtime_seconds or 0.0, default=None)
+    if worst is None or not worst.downtime_seconds:
+        return Cost(service=service, seconds=own.downtime_seconds)
+    return Cost(service=service, seconds=own.downtime_seconds, part=worst.name, part_seconds=worst.downtime_seconds)
 
 
 def _outages(incident: Incident, service: str) -> Iterator[Outage]:
@@ -235,6 +312,7 @@ def _outages(incident: Incident, service: str) -> Iterator[Outage]:
                 scope=own.scope if own else incident.scope,
                 checks=own.checks if own else incident.checks,
                 locations=own.locations if own else (),
+                cost=_cost(service, own, has_ended=ended is not None) if is_last else None,
             )
 
 

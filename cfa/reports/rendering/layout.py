@@ -292,7 +292,7 @@ def remarks(account: Account, most: int, report: Report) -> Iterator[tuple[str, 
     """Yield labelled lines on a service's incidents that have no row of downtime."""
     for incident, outage in account.others[:most]:
         when = f"{report.span.format_time(outage.began_at)}, {wording.duration(outage.duration_seconds)}"
-        what = (incident.title or incident.summary).removeprefix(f"{account.title}: ")
+        what = incident.title_during(outage).removeprefix(f"{account.title}: ")
         label = "Page" if incident.severity == "page" else "Ticket"
         yield label, f"{what} ({when})" + "".join(f" “{note}”" for note in incident.notes)
     if rest := account.others[most:]:

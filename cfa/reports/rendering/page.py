@@ -124,7 +124,6 @@ def _environment(report: Report) -> jinja2.Environment:
         "duration",
         "exact",
         "impact",
-        "budget_cost",
         "time_to_page",
         "interval",
         "percent",
@@ -132,6 +131,7 @@ def _environment(report: Report) -> jinja2.Environment:
     )
     filters: dict[str, Any] = {
         "stamp": lambda at: f"{report.span.local(at):%Y-%m-%d %H:%M:%S}",
+        "budget_cost": lambda outage: wording.budget_cost(outage, report.title_of),
         "local": report.span.format_time,
         "day": lambda text: f"{dt.date.fromisoformat(text):%a}",
         "number": lambda value: f"{value:,}",

@@ -4,7 +4,7 @@ from collections import Counter
 from collections.abc import Callable, Sequence
 from math import floor
 
-from cfa.reports.model.incidents import Outage
+from cfa.reports.model.incidents import Cost, Outage
 from cfa.reports.model.period import Period
 from cfa.reports.model.report import AvailabilityFigure, LatencyLine, LocationLine, Report, ServiceUptime, TotalLine
 from cfa.uptime.timeline import MIN_WATCHED
@@ -219,24 +219,54 @@ def impact(outage: Outage, category: str) -> str:
     """Describe who was affected, such as ``33 % of requests failed, in zone az1``. Empty if it is not known.
 
     The ratio includes the retries that confirm a failure, so it may differ from the availability, which omits them.
+    A service with an uptime gets its downtime instead, as in the console: its ratio may count probes, and includes
+    the successes that confirmed the recovery.
     """
     phrases = [
         PLACES.get(key, f"{key.replace('_', ' ')} {{}}").format(value)
         for key, value in outage.scope.items()
-        if key not in ("service", "region")
+        if key not in ("service", "region") and not (key == "table" and outage.has_uptime)
     ]
-    if outage.failure_ratio:
+    if outage.has_uptime and category != "latency":
+        if outage.cost and outage.cost.seconds:
+            phrases.insert(0, _downtime(outage.cost))
+    elif outage.failure_ratio:
         what = "responses were slow" if category == "latency" else "requests failed"
         phrases.insert(0, f"{formatting.failed_percent(outage.failure_ratio)} of {what}")
     text = ", ".join(phrases)
     return text[:1].upper() + text[1:]
 
 
-def budget_cost(outage: Outage) -> str:
-    """Format the part of the 30-day error budget that an outage used."""
+def _downtime(cost: Cost) -> str:
+    seconds = cost.seconds or 0.0
+    of_service = duration(seconds) if seconds >= 1 else "under 1 s"
+    if cost.part_stands_out_from(cost):
+        return f"downtime {duration(cost.part_seconds)} for {cost.part}, {of_service} for the whole service"
+    return f"downtime {of_service}"
+
+
+def budget_cost(outage: Outage, title_of: Callable[[str], str]) -> str:
+    """Format the part of the 30-day error budget that an outage used, such as ``17 % of elm's, 1.7 % of shop's``."""
     if outage.excluded_downtime_seconds:
         return "partly excluded" if outage.downtime_seconds else "excluded"
-    return "–" if outage.budget_burned is None else formatting.budget_percent(outage.budget_burned)
+    cost = outage.cost
+    if cost is None or cost.budget_seconds is None:
+        if outage.has_uptime or outage.budget_burned is None:
+            return "–"
+        return formatting.budget_percent(outage.budget_burned)
+    if not cost.budget_seconds or not (cost.seconds or cost.part_seconds):
+        return "–"
+    text = formatting.budget_percent((cost.seconds or 0.0) / cost.budget_seconds)
+    if cost.part_stands_out_from(cost):
+        of_part = formatting.budget_percent(cost.part_seconds / cost.budget_seconds)
+        text = f"{of_part} of {cost.part}'s, {text} of {title_of(cost.service)}'s"
+    elif cost.service != outage.service:  # the row is about several services
+        text += f" of {title_of(cost.service)}'s"
+    if outage.ended_at is None:
+        text += " so far"
+    if outage.planned_downtime_seconds:
+        text += ", including planned work"
+    return text
 
 
 def time_to_page(outage: Outage) -> str:

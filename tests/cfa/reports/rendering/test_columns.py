@@ -5,7 +5,7 @@ from pathlib import Path
 
 from cfa.reports.rendering.columns import TABLES
 
-ONLY_IN_JSON = {"outages", "planned", "own_notes", "published"}
+ONLY_IN_JSON = {"outages", "planned", "own_notes", "published", "cost", "earlier_titles"}
 
 
 def test_released_columns_keep_their_positions():
