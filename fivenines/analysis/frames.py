@@ -7,7 +7,7 @@ from zoneinfo import ZoneInfo
 import numpy as np
 import pandas as pd
 
-from cfa.reports.model.incidents import ReportedIncident
+from cfa.reports.model.incidents import Outage, ReportedIncident
 from cfa.reports.model.period import Period
 from cfa.reports.model.report import source_name
 from cfa.services.catalogue import ServiceCatalogue
@@ -116,13 +116,19 @@ class CountFrames:
 def outage_frame(incidents: Iterable[ReportedIncident], span: Period) -> pd.DataFrame:
     """Return the outages that overlap ``span``, oldest first."""
     rows = [
-        [getattr(outage if hasattr(outage, name) else incident, name) for name in OUTAGE_COLUMNS]
+        [_outage_value(incident, outage, column) for column in OUTAGE_COLUMNS]
         for incident in incidents
         for outage in incident.outages
         if not incident.folded_into and outage.overlaps(span.start, span.end)
     ]
     frame = typed_frame(rows, OUTAGE_COLUMNS, span.zone)
     return frame.sort_values(["began_at", "incident", "service"], ignore_index=True)
+
+
+def _outage_value(incident: ReportedIncident, outage: Outage, column: str) -> object:
+    if column == "title":  # an earlier episode may have had another cause
+        return incident.title_during(outage)
+    return getattr(outage if hasattr(outage, column) else incident, column)
 
 
 def typed_frame(rows: Sequence[Sequence[object]], columns: dict[str, str], zone: str) -> pd.DataFrame:

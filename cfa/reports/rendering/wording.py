@@ -245,17 +245,20 @@ def _downtime(cost: Cost) -> str:
     return f"downtime {of_service}"
 
 
-def budget_cost(outage: Outage, title_of: Callable[[str], str]) -> str:
-    """Format the part of the 30-day error budget that an outage used, such as ``17 % of elm's, 1.7 % of shop's``."""
+def budget_cost(outage: Outage, title_of: Callable[[str], str]) -> str | None:
+    """Format the part of the 30-day error budget that an outage used, such as ``17 % of elm's, 1.7 % of shop's``.
+
+    Return None if it has used none, or if that is not known.
+    """
     if outage.excluded_downtime_seconds:
         return "partly excluded" if outage.downtime_seconds else "excluded"
     cost = outage.cost
     if cost is None or cost.budget_seconds is None:
         if outage.has_uptime or outage.budget_burned is None:
-            return "–"
+            return None
         return formatting.budget_percent(outage.budget_burned)
     if not cost.budget_seconds or not (cost.seconds or cost.part_seconds):
-        return "–"
+        return None
     text = formatting.budget_percent((cost.seconds or 0.0) / cost.budget_seconds)
     if cost.part_stands_out_from(cost):
         of_part = formatting.budget_percent(cost.part_seconds / cost.budget_seconds)

@@ -14,6 +14,7 @@ from cfa.reports.model.incidents import ReportedIncident
 from cfa.reports.model.report import Report
 from cfa.reports.rendering.page import render
 from dashboards.console import incident_page
+from fivenines.analysis.frames import outage_frame
 from fivenines_core.model.inventory import Inventory, MonitoredCheck, MonitoredService
 from fivenines_core.wire import api_incidents
 from fivenines_core.wire.api_services import Service
@@ -126,3 +127,9 @@ def test_an_episode_without_a_stored_description_does_not_borrow_the_later_one()
     earlier, _ = annex_rows(report_of(reopened(replace(incident(), affected=()))))
     assert "shop: an earlier episode" in earlier
     assert "HTTP 500" not in earlier
+
+
+def test_the_data_frame_gives_each_episode_its_own_title():
+    report = report_of(reopened(of_traffic("33 % of requests fail", 23.3)))
+    titles = outage_frame(report.incidents, WEEK)["title"].tolist()
+    assert titles == ["shop: 33 % of requests fail", "shop: HTTP 500 on POST /login"]
