@@ -61,7 +61,7 @@ def figures_of(alert: Alert, monitor: ServiceMonitor | None, recorder: UptimeRec
         worsening=worsening,
         downtime_seconds=_downtime_seconds(alert, monitor, recorder, now),
         traffic=traffic,
-        unwatched_seconds=_unwatched_seconds(alert, recorder, now),
+        unwatched_seconds=_unwatched_seconds(alert, recorder, until or alert.recovered_at or now),
     )
 
 
@@ -112,10 +112,9 @@ def _downtime_seconds(alert: Alert, monitor: ServiceMonitor | None, recorder: Up
     return downtime_seconds([recorder.watched.while_watched(alert.service, each) for each in measurements])
 
 
-def _unwatched_seconds(alert: Alert, recorder: UptimeRecorder, now: float) -> float:
+def _unwatched_seconds(alert: Alert, recorder: UptimeRecorder, end: float) -> float:
     """Return for how much of an alert's latest outage there are no results, in whole seconds."""
     start = alert.returns.since if alert.returns else alert.started_at
-    end = alert.ended_at or alert.recovered_at or now
     watched = recorder.watched.of_service(alert.service, since=start)
     unwatched = end - start - length(clip(watched, start, end))
     return float(max(0, int(unwatched)))

@@ -3,15 +3,22 @@
 A count does not say when its requests failed, so an open alert guesses the middle of its first and its last count. The
 record knows how much of those counts failed. If two-second counts fail entirely from 100 to 140, the guess is 101 to
 139, but the downtime is 40 s. No outage is shorter than its downtime, so the guess is widened to hold it.
+
+If fivenines was stopped after the last failing count, and no late count covers that time, nobody saw the outage end. Like
+an outage of checks, it is then shown to last until results resume. The gap is no downtime.
 """
 
 from collections.abc import Sequence
+from math import inf
 
 from cfa.alerts.alert import Alert
 from cfa.uptime.record import RecordedOutage
 from cfa.uptime.recorder import UptimeRecorder
 from cfa.uptime.scattered import LATE_SECONDS
-from fivenines_core.model.spans import Span, Stretch, worst_of
+from fivenines_core.model.spans import Span, Stretch, clip, length, subtract, worst_of
+
+MIN_HEALTHY_SECONDS = 2.0
+"""Counts must go on for longer than this after an outage to show its end. Sources are not sampled at the same moment."""
 
 
 def outage_times(alert: Alert, recorder: UptimeRecorder) -> tuple[float, float | None]:
@@ -26,7 +33,23 @@ def outage_times(alert: Alert, recorder: UptimeRecorder) -> tuple[float, float |
     of_each_subject = [[stretch for outage in outages for stretch in outage.stretches]]
     for part in parts:
         of_each_subject.append([stretch for outage in outages for stretch in outage.parts.get(part, ())])
-    return _widened(guess, max(of_each_subject, key=_downtime_seconds))
+    start, end = _widened(guess, max(of_each_subject, key=_downtime_seconds))
+    if alert.only_traffic:
+        last_failing_at = max([end, *(outage.ended_at for outage in outages)])
+        end = _end_of_gap_after(last_failing_at, alert.service, recorder) or end
+    return start, end
+
+
+def _end_of_gap_after(last_failing_at: float, service: str, recorder: UptimeRecorder) -> float | None:
+    """Return when a service's results resumed, if they had stopped before any count showed that its requests work."""
+    watched = recorder.watched
+    gaps = subtract([(last_failing_at, inf)], watched.of_service(service, since=last_failing_at))
+    stopped_at, resumed_at = gaps[0]
+    # The last gap is the future, and has no end.
+    if resumed_at == inf:
+        return None
+    healthy_seconds = length(clip(watched.traffic.get(service, []), last_failing_at, stopped_at))
+    return resumed_at if healthy_seconds <= MIN_HEALTHY_SECONDS else None
 
 
 def _is_same_outage(outage: RecordedOutage, guess: Span, parts: Sequence[str]) -> bool:

@@ -35,6 +35,10 @@ CENTRE_CUT_OFF = "centre_cut_off"
 FIGURES = "figures"
 """The reason of an update that only records current statistics."""
 
+RESULTS_STOPPED = "no_canary_data"
+RESULTS_RESUMED = "canary_data_again"
+"""The reasons of the updates that mark a gap in the probe results of an incident about tables."""
+
 MAX_LOG_YEARS = 27.6
 """The natural logarithm of the largest "once in … years" that is reported (10^12)."""
 

@@ -4,6 +4,7 @@ from collections.abc import Sequence
 from typing import NamedTuple
 
 from cfa.incidents.alert_status import OUTLASTED, RESTORED, WORSE
+from cfa.incidents.incident import RESULTS_RESUMED, RESULTS_STOPPED
 from cfa.incidents.notification import (
     ACKNOWLEDGED,
     CAUSE_ACKNOWLEDGED,
@@ -43,8 +44,8 @@ _OF_INCIDENT = {
     "took_over": _Wording("wider", "This is wider than first reported."),
     "scope_wider": _Wording("wider", "This is wider than first reported."),
     "rescoped": _Wording("better located", "The affected area is now better known."),
-    "no_canary_data": _Wording("state unknown", "No probe results arrive any more, so the current state is unknown."),
-    "canary_data_again": _Wording("results again", "Probe results arrive again."),
+    RESULTS_STOPPED: _Wording("state unknown", "No probe results arrive any more, so the current state is unknown."),
+    RESULTS_RESUMED: _Wording("results again", "Probe results arrive again, and will show whether this is over."),
     "maintenance_ended": _Wording(sentence="Maintenance has ended."),
     "silence_ended": _Wording(sentence="Its silence has ended."),
 }

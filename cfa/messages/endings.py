@@ -7,6 +7,7 @@ from cfa.incidents.incident import CENTRE_CUT_OFF, Incident
 from cfa.incidents.recovery_reasons import STANDING_ERRORS
 from cfa.incidents.removal import NO_LONGER_WATCHED, NO_RECENT_RESULTS
 from cfa.messages.description import Description, Situation, latest_start, went_down_at
+from cfa.messages.gaps import end_of_gap_after_last_failure
 from fivenines_core.model.formatting import duration
 
 MIN_UNWATCHED_SECONDS = 5.0
@@ -68,6 +69,8 @@ def describe_ending(situation: Situation, description: Description) -> Ending:
         lead = f"It began at {began}, and goes on. It has moved to the ticket for standing errors."
         return Ending(f"{subject}: not fixed after {lasted}", lead, ("follow that ticket",))
     if incident.closed_reason in _MEASURED:
+        if resumed_at := end_of_gap_after_last_failure(incident):
+            return _describe_recovery_in_gap(situation, description, resumed_at)
         return _describe_recovery(situation, description)
     by = _closed_by(incident)
     how = f"closed by {by}" if by else _UNMEASURED.get(incident.closed_reason or "", "closed")
@@ -91,6 +94,18 @@ def _unmuted_since(incident: Incident) -> float | None:
         return None
     traffic = incident.affected[0].traffic
     return traffic.unmuted_since if traffic else None
+
+
+def _describe_recovery_in_gap(situation: Situation, description: Description, resumed_at: float) -> Ending:
+    """Describe a recovery that nobody saw happen, for example because fivenines was stopped."""
+    incident = situation.incident
+    lasted = duration(resumed_at - incident.first_failure_at)
+    lead = (
+        f"It began at {situation.time(incident.first_failure_at)}, and was last seen to fail at "
+        f"{situation.time(incident.ended_at or situation.at)}. It was over after a gap in the results, which ended at "
+        f"{situation.time(resumed_at)}."
+    )
+    return Ending(f"{description.subject}: {description.recovery} after at most {lasted}", lead)
 
 
 def _describe_recovery(situation: Situation, description: Description) -> Ending:

@@ -1,11 +1,13 @@
 """Describe an incident that probes of DynamoDB or of the bundled store found (pure)."""
 
 from collections.abc import Iterator
+from dataclasses import replace
 from typing import NamedTuple
 
 from cfa.incidents.incident import Incident
 from cfa.incidents.needed_tables import owner_of_table
 from cfa.messages.description import Description, Situation, example_of, failure_phrase, response_facts
+from cfa.messages.gaps import is_state_unknown
 from cfa.messages.message import Fact
 from fivenines_core.model.formatting import failed_percent
 from fivenines_core.model.reasons import step_of
@@ -101,10 +103,10 @@ def describe_store(situation: Situation) -> Description:
         problem = f"{operations} fail{where}" + (f" ({phrase})" if phrase else "")
     # For these failures the reason says more about what to do than the place does, so its step comes first.
     needs_own_step = incident.finding == "correctness" or reason.startswith(("dns_", "certificate_", "tls_"))
-    return Description(
+    description = Description(
         subject=f"{name}{where.replace(' only ', ' ')}",
         title=f"{name}: {problem}",
-        lead=_lead(situation, place),
+        lead=f"Failing{' again' if incident.earlier else ''} {situation.since}{_how_many_fail(incident, place)}.",
         services=services,
         facts=(
             *response_facts(example_of(reason, incident.examples)),
@@ -114,23 +116,30 @@ def describe_store(situation: Situation) -> Description:
         spends_budget=place.keys not in _OBSERVERS,
         steps=(*([step_of(reason)] if needs_own_step and place.keys not in _OBSERVERS else []), *place.steps),
     )
+    if not is_state_unknown(situation):
+        return description
+    # The figures are from before a gap in the results, such as a restart of fivenines. The fault may be long over.
+    return replace(
+        description,
+        title=f"{name}, when last measured: {problem}",
+        lead=f"Before the gap, it failed from {situation.time(incident.first_failure_at)}{_how_many_fail(incident, place)}.",
+        facts=tuple(dependent_facts(situation)),
+        steps=(f"if it still fails, {description.steps[0]}", *description.steps[1:]),
+    )
 
 
-def _lead(situation: Situation, place: Place) -> str:
-    incident = situation.incident
+def _how_many_fail(incident: Incident, place: Place) -> str:
+    """Return a text such as ``: 100 % of probes in zone az1``, which is empty if no probes are counted."""
     # ``failed`` is the failing fraction of the probes in the scope, and ``extent`` the scope's fraction of all probes.
     failed, extent = incident.evidence.share, incident.blast_radius.share_of_region
-    start = f"Failing{' again' if incident.earlier else ''} {situation.since}"
     if not incident.evidence.attempts:
-        return f"{start}."
+        return ""
     connections = {"fresh": " on new connections", "pooled": " on reused connections"}.get(
         incident.connection or "", ""
     )
     is_partial = place.where and 0 < extent < 1 and place.keys not in _OBSERVERS and services_in(incident) == (STORE,)
     overall = f" ({failed_percent(failed * extent)} of the store's total)" if is_partial else ""
-    return (
-        f"{start}: {failed_percent(failed)} of probes{connections}{f' {place.where}' if is_partial else ''}{overall}."
-    )
+    return f": {failed_percent(failed)} of probes{connections}{f' {place.where}' if is_partial else ''}{overall}"
 
 
 def dependent_facts(situation: Situation) -> Iterator[Fact]:

@@ -56,7 +56,7 @@ from cfa.detectors.table_probes.describe import (
 )
 from cfa.detectors.table_probes.recovery import clear_reason, quiet_seconds_needed, successes_needed
 from cfa.detectors.table_probes.scan import Explanation, ScopeScan, affected_mask, scope_mask
-from cfa.incidents.incident import FIGURES, Incident, IncidentEvent
+from cfa.incidents.incident import FIGURES, RESULTS_RESUMED, RESULTS_STOPPED, Incident, IncidentEvent
 from cfa.incidents.lifecycle import AlarmSignal, Detection, apply_detection, reopen_incident, with_details
 from cfa.statistics.attempts import Rows
 from cfa.statistics.cube import SIDES, scope_of
@@ -189,7 +189,7 @@ class CanaryDetector:
     def set_blind(self, context: EvaluationContext, *, is_blind: bool) -> list[IncidentEvent]:
         """Move the open alerts into INSUFFICIENT_DATA when all canaries go silent, or out of it when they return."""
         signal = AlarmSignal.BLIND if is_blind else AlarmSignal.SIGHTED
-        reason = "no_canary_data" if is_blind else "canary_data_again"
+        reason = RESULTS_STOPPED if is_blind else RESULTS_RESUMED
         return [event for alert in self.open for event in self._apply(alert, signal, reason, context)]
 
     def _rescope(
