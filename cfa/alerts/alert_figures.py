@@ -10,7 +10,7 @@ from typing import NamedTuple
 from cfa.alerts import extent
 from cfa.alerts.alert import Alert
 from cfa.alerts.monitor import ServiceMonitor
-from cfa.alerts.outage_times import outage_times
+from cfa.alerts.outage_end import outage_end
 from cfa.detectors.checks.results import StillHealthy
 from cfa.uptime.charged_once import Measurement, downtime_seconds
 from cfa.uptime.recorder import UptimeRecorder
@@ -22,7 +22,6 @@ from fivenines_core.wire.traffic import FailedShare, FailingTraffic
 class AlertFigures(NamedTuple):
     """The fields of an ``AffectedService`` that come from its service's results and from the uptime record."""
 
-    since: float
     until: float | None
     healthy: StillHealthy
     worsening: Worsening | None
@@ -36,7 +35,6 @@ def figures_of(alert: Alert, monitor: ServiceMonitor | None, recorder: UptimeRec
     healthy = StillHealthy()
     if alert.kind == "standing":
         return AlertFigures(
-            since=alert.started_at,
             until=alert.ended_at,
             healthy=healthy,
             worsening=None,
@@ -53,9 +51,8 @@ def figures_of(alert: Alert, monitor: ServiceMonitor | None, recorder: UptimeRec
     if traffic and traffic.part_count:
         parts = [_with_downtime(part, alert, monitor, recorder) for part in traffic.worst_parts]
         traffic = replace(traffic, worst_parts=tuple(parts))
-    since, until = outage_times(alert, recorder)
+    until = outage_end(alert, recorder)
     return AlertFigures(
-        since=since,
         until=until,
         healthy=healthy,
         worsening=worsening,

@@ -172,7 +172,6 @@ class IncidentWriter:
         services = tuple(alert.service for alert in everything)
         checks = tuple(sorted({check for alert in everything for check in alert.counts.checks}))
         succeeding_hosts = {host for alert in everything for host in alert.counts.succeeding_hosts}
-        affected = tuple(self.affected_service(alert) for alert in everything)
         # These fields also describe database incidents. For checks, ``endpoints`` holds the names of the checks,
         # ``tables`` holds the services, and the operations are fixed values.
         details = IncidentDetails(
@@ -181,7 +180,7 @@ class IncidentWriter:
             finding=classify_failure(breakdown, NO_SERVERS),
             operations=("read",),
             side=side_of(NO_SERVERS, phases),
-            first_failure_at=min(each.since for each in affected if each.since is not None),
+            first_failure_at=min(alert.started_at for alert in everything),
             summary=summary(headline(subjects, cause, scope), subjects, recovered, evidence),
             evidence=evidence,
             witnesses=IncidentObservers(bad=evidence.hosts, good=tuple(sorted(succeeding_hosts - set(evidence.hosts)))),
@@ -192,7 +191,7 @@ class IncidentWriter:
             services=services,
             checks=checks,
             cause=cause.service if cause else None,
-            affected=affected,
+            affected=tuple(self.affected_service(alert) for alert in everything),
         )
         _add_traffic(details, everything)
         has_ended = not alerts
@@ -209,7 +208,6 @@ class IncidentWriter:
         reason = example.reason if example else ""
         return replace(
             affected_service(alert),
-            since=figures.since,
             until=figures.until,
             summary=how_it_fails([alert]),
             budget_burned=self._budget_burned(alert),

@@ -23,6 +23,10 @@ from fivenines_core.wire.incident import UNCONFIRMED_ENDS
 
 MAX_GAP_SECONDS = 9.0
 """Failures this close together are listed as one outage."""
+ROUNDING_SECONDS = 1.0
+"""The record rounds its times, so it can reach this far beyond its incident."""
+TRAFFIC_MARGIN_SECONDS = LATE_SECONDS
+"""An incident begins and ends in the middle of a count of requests, whereas the record has the whole count."""
 
 
 class Failure(NamedTuple):
@@ -116,9 +120,11 @@ def impact_of(
         return impact_without_outage(incident, service, is_open=is_open)
     during = [window for window in windows if window.start < outages[-1][1] and outages[0][0] < window.end]
     covered = union([*planned_spans(incident, service, during, expand_scope, at), *followed])
+    is_of_traffic = bool(affected and affected.traffic)
+    margin_seconds = TRAFFIC_MARGIN_SECONDS if is_of_traffic else ROUNDING_SECONDS
     unplanned: list[Failure] = []
     rows: list[DowntimeRow] = []
-    for outage, surroundings in zip(outages, _with_margins(outages), strict=True):
+    for outage, surroundings in zip(outages, _with_margins(outages, margin_seconds), strict=True):
         recorded = _recorded_rows(incident, outage, surroundings, timeline, at)
         unplanned += _failures(incident, outage, recorded, timeline, planned=covered, at=at)
         rows += recorded
@@ -134,7 +140,7 @@ def impact_of(
         has_open_alert=has_open_alert(incident, service),
         is_unconfirmed=ended_unconfirmed(incident, service),
         is_planned=is_planned,
-        is_of_traffic=bool(affected and affected.traffic),
+        is_of_traffic=is_of_traffic,
         has_exclusion=any(row.excluded_downtime_seconds for row in rows),
         unplanned=unplanned,
     )
@@ -175,15 +181,12 @@ def followed_spans(incident: Incident, service: str, window: Window, down: Seque
     return [span for span in down if clip(own, *span) and span[1] <= min(pages, default=inf)]
 
 
-def _with_margins(outages: Sequence[Span]) -> list[Span]:
-    """Return the time in which the record of each of an incident's outages can lie. No two of these overlap.
-
-    An incident begins and ends in the middle of a count of requests, whereas the record has the whole count.
-    """
+def _with_margins(outages: Sequence[Span], margin_seconds: float) -> list[Span]:
+    """Return the time in which the record of each of an incident's outages can lie. No two of these overlap."""
     midpoints = [(earlier_end + later_start) / 2 for (_, earlier_end), (later_start, _) in pairwise(outages)]
     limits = pairwise([-inf, *midpoints, inf])
     return [
-        (max(earliest, start - LATE_SECONDS), min(latest, end + LATE_SECONDS))
+        (max(earliest, start - margin_seconds), min(latest, end + margin_seconds))
         for (start, end), (earliest, latest) in zip(outages, limits, strict=True)
     ]
 
@@ -225,12 +228,12 @@ def _recorded_rows(
         return rows
     # A muted tenant may share the record, and go on failing after the incident has ended.
     _, ended_at = outage
-    return _rows_of(incident, (earliest, min(latest, ended_at + 1)), timeline, at)
+    return _rows_of(incident, (earliest, min(latest, ended_at + ROUNDING_SECONDS)), timeline, at)
 
 
 def _rows_of(incident: Incident, span: Span, timeline: Timeline, at: float) -> list[DowntimeRow]:
     start, end = span
-    rows = timeline.outage_rows(start, min(end, at + 1))  # the record rounds its times
+    rows = timeline.outage_rows(start, min(end, at + ROUNDING_SECONDS))
     return [row for row in rows if row.incident == incident.id]
 
 

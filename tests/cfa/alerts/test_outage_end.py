@@ -47,7 +47,8 @@ def test_an_outage_of_requests_lasts_as_long_on_every_screen(fault, every):
     assert [outage.duration_seconds for outage in ReportedIncident.of(story.incident).outages] == [40]
     all_clear = story.text(story.to()[-1])
     assert "after 40 s" in all_clear
-    assert "from 16:01:00" in all_clear
+    page = story.to()[0]
+    assert story.incident.first_failure_at == page.incident.first_failure_at, "the start is the one that was announced"
 
 
 def test_an_outage_is_not_stretched_over_counts_that_failed_only_in_part():

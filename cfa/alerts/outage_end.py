@@ -1,8 +1,9 @@
-"""Date an ended outage of real requests by the uptime record, from which the status page takes it too (pure).
+"""Date the end of an outage of real requests by the uptime record, from which the status page takes it too (pure).
 
 A count does not say when its requests failed, so an open alert guesses the middle of its first and its last count. The
 record knows how much of those counts failed. If two-second counts fail entirely from 100 to 140, the guess is 101 to
-139, but the downtime is 40 s. No outage is shorter than its downtime, so the guess is widened to hold it.
+139, but the downtime is 40 s. No outage is shorter than its downtime, so it is shown to end at 141. Its start stays,
+because the page has announced it.
 
 If fivenines was stopped after the last failing count, and no late count covers that time, nobody saw the outage end. Like
 an outage of checks, it is then shown to last until results resume. The gap is no downtime.
@@ -21,10 +22,10 @@ MIN_HEALTHY_SECONDS = 2.0
 """Counts must go on for longer than this after an outage to show its end. Sources are not sampled at the same moment."""
 
 
-def outage_times(alert: Alert, recorder: UptimeRecorder) -> tuple[float, float | None]:
-    """Return the start and the end to show for an alert. The end is None while it is open."""
+def outage_end(alert: Alert, recorder: UptimeRecorder) -> float | None:
+    """Return the end to show for an alert, or None while it is open."""
     if alert.ended_at is None or alert.traffic is None or alert.incident_id is None:
-        return alert.started_at, alert.ended_at
+        return alert.ended_at
     guess = (alert.started_at, alert.ended_at)
     recorded = recorder.outages_in(alert.service, alert.incident_id, since=alert.started_at)
     parts = [part.name for part in alert.traffic.worst_parts]
@@ -33,11 +34,12 @@ def outage_times(alert: Alert, recorder: UptimeRecorder) -> tuple[float, float |
     of_each_subject = [[stretch for outage in outages for stretch in outage.stretches]]
     for part in parts:
         of_each_subject.append([stretch for outage in outages for stretch in outage.parts.get(part, ())])
-    start, end = _widened(guess, max(of_each_subject, key=_downtime_seconds))
+    downtime_seconds = max(map(_downtime_seconds, of_each_subject))
+    end = max(alert.ended_at, alert.started_at + downtime_seconds)
     if alert.only_traffic:
         last_failing_at = max([end, *(outage.ended_at for outage in outages)])
         end = _end_of_gap_after(last_failing_at, alert.service, recorder) or end
-    return start, end
+    return end
 
 
 def _end_of_gap_after(last_failing_at: float, service: str, recorder: UptimeRecorder) -> float | None:
@@ -62,15 +64,3 @@ def _is_same_outage(outage: RecordedOutage, guess: Span, parts: Sequence[str]) -
 
 def _downtime_seconds(stretches: Sequence[Stretch]) -> float:
     return sum(piece.seconds for _, piece in worst_of(stretches))
-
-
-def _widened(guess: Span, stretches: Sequence[Stretch]) -> Span:
-    """Return times that are long enough for this downtime. Each end moves in proportion to what lies beyond it."""
-    start, end = guess
-    missing_seconds = _downtime_seconds(stretches) - (end - start)
-    if not stretches or missing_seconds <= 0:
-        return guess
-    before = max(0.0, start - min(stretch.start for stretch in stretches))
-    after = max(0.0, max(stretch.end for stretch in stretches) - end)
-    fraction = missing_seconds / max(missing_seconds, before + after)
-    return start - fraction * before, end + fraction * after
