@@ -13,6 +13,14 @@ from tests.site import site
 pytestmark = [pytest.mark.end_to_end, pytest.mark.proof(part="deployments"), pytest.mark.peer("haproxy")]
 
 
+class TwoRoutes(Replica):
+    """A replica that also has a healthy route. A service's only route would fail as the whole service."""
+
+    def page(self):
+        """Return the metrics page."""
+        return super().page() + f'shop_requests_total{{route="/home",code="200"}} {self.counts.total()}\n'
+
+
 async def send_requests(url):
     async with aiohttp.ClientSession(connector=aiohttp.TCPConnector(force_close=True)) as customer:
         while True:
@@ -27,8 +35,8 @@ async def send_requests(url):
 async def test_a_failing_replica_pages_and_twins_get_a_ticket(up, tmp_path, monkeypatch, mode, second_start):
     monkeypatch.setenv("SHOP_TOKEN", "s3cret-of-the-shop")
     async with (
-        serving(application(Replica(5000, 30, f"{START} 900"), 200)) as healthy,
-        serving(application(Replica(7000, 0, f"{START} {second_start}"), 500)) as failing,
+        serving(application(TwoRoutes(5000, 30, f"{START} 900"), 200)) as healthy,
+        serving(application(TwoRoutes(7000, 0, f"{START} {second_start}"), 500)) as failing,
         haproxy(tmp_path, mode, healthy, failing) as port,
     ):
         with site() as hook:
