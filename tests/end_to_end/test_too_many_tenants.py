@@ -1,8 +1,9 @@
-"""A service with more tenants than ``parts_max`` says so, and the engine's metrics have no series for any tenant."""
+"""A service with more tenants than ``parts_max`` says so, and the engine's metrics name only the ten worst."""
 
 import asyncio
 import itertools
 import json
+import re
 import signal
 
 import aiohttp
@@ -62,4 +63,6 @@ async def test_the_console_and_status_name_the_setting_to_raise(tmp_path):
             await asyncio.to_thread(fivenines.stop, signal.SIGTERM)
     assert REMEDY in " ".join(status.stdout.split())
     assert "of 250 tenants" in status.stdout
-    assert "tenant-" not in metrics
+    of_tenants = [line for line in metrics.splitlines() if "tenant-" in line]
+    assert all(line.startswith("cfa_worst_part_") for line in of_tenants)
+    assert 0 < len(set(re.findall(r"tenant-\d+", metrics))) <= 10
