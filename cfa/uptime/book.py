@@ -24,7 +24,7 @@ from cfa.uptime.excuses import Excuse, excluded_spans, excused_incident, excused
 from cfa.uptime.ledger.estimate import CHECKS, CLIENTS, TABLE_PROBES, TRAFFIC_SOURCES, LedgerShares
 from cfa.uptime.ledger.interval_shares import NO_SHARES, IntervalShares
 from cfa.uptime.read_back import limits_of_service, measured_outside
-from cfa.uptime.record import RecordedOutage, WatchedTime
+from cfa.uptime.record import FailingTime, RecordedOutage, WatchedTime
 from cfa.uptime.run_tally import RunTally
 from cfa.uptime.terms import Terms
 from cfa.uptime.timeline import Timeline
@@ -51,6 +51,8 @@ class UptimeRecord(msgspec.Struct, frozen=True, kw_only=True):
     since: float = 0.0
     watched: WatchedTime = msgspec.field(default_factory=WatchedTime)
     outages: dict[str, dict[str, RecordedOutage]] = {}
+    failing_times: dict[str, dict[str, FailingTime]] = {}
+    """By service and id, like the outages."""
     windows: Sequence[Excuse] = ()
     job_runs: dict[str, RunTally] = {}
     parts_counted_until: dict[str, float] = {}

@@ -13,7 +13,7 @@ from cfa.uptime.charged_once import Measurement
 from fivenines_core.model.spans import Span, Stretch, clip, intersect, subtract, union
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 from fivenines_core.wire.marks import NEVER, Scope, ServiceName, Timestamp
-from fivenines_core.wire.traffic import EvidenceSource
+from fivenines_core.wire.traffic import EvidenceSource, TrafficSource
 
 RETENTION_SECONDS = 400 * 86400.0
 """Outages, incidents and pages are kept for a year and a month, so that last year's week can be reported."""
@@ -100,6 +100,28 @@ class RecordedOutage(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=Tr
         return self.stretches[-1].end if self.stretches else self.started_at
 
 
+class FailingTime(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True, gc=False):
+    """When, and for whom, the alarm engine saw real requests fail. It holds no downtime, which the ledger's counts give.
+
+    It names the incident of a row of downtime, and says what excluding that incident covers. Its times run from the
+    start of the first failing count to the end of the last.
+    """
+
+    id: str
+    service: ServiceName
+    source: TrafficSource
+    started_at: Timestamp
+    ended_at: Timestamp
+    incident: str | None = None
+    is_ongoing: bool = False
+    share: float = 0.0
+    """The share of all the service's requests that failed."""
+    parts: dict[str, Span] = {}
+    """The tenants or routes to which it was limited, each with its own times. It has none if it hit everybody."""
+    lone_client: str | None = None
+    """The host, as the ledger names it, of a small client that failed alone. That client's failures are no downtime."""
+
+
 class WatchedTime(msgspec.Struct):
     """The times in which each service was watched. Unwatched time counts neither as uptime nor as downtime.
 
@@ -125,6 +147,10 @@ class WatchedTime(msgspec.Struct):
     """The spans of ``traffic`` whose failed requests were counted only afterwards."""
     read_back: dict[str, dict[str, list[Span]]] = {}
     """By service and source, the spans that were read afterwards from a log or Prometheus. No outage has measured them."""
+    logged_until: dict[str, Timestamp] = {}
+    """Until when each service had an access log. Up to then, a gap in ``traffic`` is a silence, unless ``unreadable``."""
+    unreadable: dict[str, list[Span]] = {}
+    """The spans in which the lines of each service's log could not be counted."""
     refused_probes: dict[str, dict[str, list[Span]]] = {}
     """By service and route, the intervals in which probes failed with a status, such as 401, that is no server error."""
     revised_at: Timestamp | None = None

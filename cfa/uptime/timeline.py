@@ -47,6 +47,12 @@ class Uptime:
     planned_downtime_seconds: float = 0.0
     excluded_downtime_seconds: float = 0.0
     uptime_estimated: bool = False
+    estimated_downtime_seconds: float = 0.0
+    """The portion of the downtime that is an estimate."""
+    failed_requests: int = 0
+    """The failed requests that count, by the source with the most."""
+    has_only_failures: bool = False
+    """True if several requests failed and none succeeded. The uptime is then 0, whatever their downtime."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -70,6 +76,8 @@ class DowntimeRow:
     is_ongoing: bool = False
     seen_by: tuple[EvidenceSource, ...] = ()
     parts: tuple[str, ...] = ()
+    estimated_downtime_seconds: float = 0.0
+    failed_requests: int = 0
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

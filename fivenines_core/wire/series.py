@@ -131,6 +131,8 @@ class TrafficTimes:
     read_back: tuple[tuple[float, float], ...] = ()
     changed_since: float | None = None
     past: tuple[PartReadings, ...] = ()
+    unreadable: tuple[tuple[float, float], ...] = ()
+    """The times in which a log had lines that could not be counted, so that it may have had successes."""
 
 
 def seconds_covered(since: float, at: float) -> int:

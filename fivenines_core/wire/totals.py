@@ -1,8 +1,9 @@
 """Sums of request counts per five-minute interval, held in numpy arrays, from which reports are computed (pure).
 
-There are five *kinds* of totals. ``tables`` sums outcomes by table, ``cells`` by zone and endpoint, and ``checks`` by
+There are seven *kinds* of totals. ``tables`` sums outcomes by table, ``cells`` by zone and endpoint, and ``checks`` by
 all three. ``latency`` sums the latency histograms of successes by table. ``locations`` sums outcomes and latency by
-table and zone.
+table and zone. The last two are only about services' real requests: ``hosts`` has the outcomes by table, zone and host
+wherever one has failures, and ``slots`` is described in :mod:`fivenines_core.wire.slots`.
 
 A week of a large region has millions of such sums, which would take minutes to handle as objects. They are sent as JSON
 in which each column is base64 of deflated little-endian 64-bit integers.
@@ -22,6 +23,7 @@ from fivenines_core.wire.codec import IntervalRow
 from fivenines_core.wire.counts import BUCKETS, LATENCY_COLUMNS, OUTCOME_COLUMNS, OUTCOMES
 from fivenines_core.wire.observation import Level, OperationClass, Vantage
 from fivenines_core.wire.series import Series
+from fivenines_core.wire.slots import SLOT_COLUMNS
 
 KINDS = {
     "tables": OUTCOME_COLUMNS,
@@ -29,6 +31,8 @@ KINDS = {
     "checks": OUTCOME_COLUMNS,
     "latency": LATENCY_COLUMNS,
     "locations": (*OUTCOME_COLUMNS, *LATENCY_COLUMNS),
+    "hosts": OUTCOME_COLUMNS,
+    "slots": SLOT_COLUMNS,
 }
 """The column names of each kind of totals."""
 
@@ -53,6 +57,8 @@ class TotalKey(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=
     at_node: bool = False
     recused: bool = False
     excluded: bool = False
+    host: str | msgspec.UnsetType = msgspec.UNSET
+    """It is left out of the other kinds' JSON, because older readers refuse a field that they do not know."""
 
 
 def key_of(kind: str, series: Series, *, recused: bool = False, excluded: bool = False) -> TotalKey:
@@ -61,12 +67,13 @@ def key_of(kind: str, series: Series, *, recused: bool = False, excluded: bool =
         vantage=series.vantage,
         level=series.level,
         operation=series.operation,
-        zone=series.zone if kind in ("cells", "checks", "locations") else None,
+        zone=series.zone if kind in ("cells", "checks", "locations", "hosts") else None,
         endpoint=series.endpoint if kind in ("cells", "checks") else None,
         table=None if kind == "cells" else series.table,
         at_node=kind != "latency" and series.vantage is Vantage.SERVER and series.node is not None,
         recused=recused,
         excluded=excluded,
+        host=series.host if kind == "hosts" else msgspec.UNSET,
     )
 
 
@@ -145,7 +152,9 @@ def _pack_zeros(length: int) -> bytes:
 
 
 def sum_rows(kind: str, rows: Iterable[IntervalRow]) -> Totals:
-    """Sum interval rows by the kind's dimensions."""
+    """Sum interval rows by the kind's dimensions. Five-minute counts give no slots."""
+    if kind == "slots":
+        return Totals.empty(kind)
     keys: dict[TotalKey, int] = {}
     records = []
     for row in rows:

@@ -1,0 +1,63 @@
+"""Define the *slots* that say when within five minutes a subject's requests were made (pure).
+
+A *subject* is a service, or one of its parts. A slot is ten seconds of it at one source. A sample that covers several
+slots is spread evenly over them, so slots hold thousandths of a request.
+
+Slots travel as totals of the kind ``slots``, with a row for each subject, source and interval. All columns can be added
+up. A part's row has a table such as ``api/acme``, and the service's own row has ``api/``.
+"""
+
+from typing import Any
+
+import numpy as np
+from numpy.typing import NDArray
+
+from fivenines_core.wire.interval import INTERVAL_SECONDS
+
+SLOT_SECONDS = 10
+SLOTS_PER_MINUTE = 60 // SLOT_SECONDS
+SLOTS_PER_INTERVAL = INTERVAL_SECONDS // SLOT_SECONDS
+MINUTES_PER_INTERVAL = INTERVAL_SECONDS // 60
+ONE_REQUEST = 1_000
+BAD_MINUTE_PERCENT = 5
+"""A minute is *bad* if at least this percentage of its requests failed."""
+
+SLOT_COLUMNS = (
+    *(f"good_{slot}" for slot in range(SLOTS_PER_INTERVAL)),
+    *(f"failed_{slot}" for slot in range(SLOTS_PER_INTERVAL)),
+    "booked_good",
+    "booked_failed",
+    "late_failed",
+)
+GOOD_SLOTS = slice(0, SLOTS_PER_INTERVAL)
+FAILED_SLOTS = slice(SLOTS_PER_INTERVAL, 2 * SLOTS_PER_INTERVAL)
+BOOKED_GOOD = SLOT_COLUMNS.index("booked_good")
+BOOKED_FAILED = SLOT_COLUMNS.index("booked_failed")
+"""How much of the interval's five-minute counts has been given slots. Any counts beyond that have none.
+
+This can differ from the sum of the slots: a sample is booked in the interval in which it ends, but its first slots may
+lie in the interval before.
+"""
+LATE_FAILED = SLOT_COLUMNS.index("late_failed")
+"""The failures in the slots that come from samples of over 70 seconds, so that their times are only an estimate."""
+
+
+def has_bad_minute(good: NDArray[Any], failed: NDArray[Any]) -> NDArray[np.bool_]:
+    """Return for each interval whether it has a bad minute. Both arrays are indexed by ``[interval, slot]``."""
+    by_minute = (-1, MINUTES_PER_INTERVAL, SLOTS_PER_MINUTE)
+    failures = failed.reshape(by_minute).sum(axis=2)
+    requests = failures + good.reshape(by_minute).sum(axis=2)
+    is_bad = (failures > 0) & (100 * failures >= BAD_MINUTE_PERCENT * requests)
+    return np.asarray(is_bad.any(axis=1))
+
+
+def are_worth_keeping(counts: NDArray[np.int64]) -> NDArray[np.bool_]:
+    """Return for each row of slots whether the five-minute counts alone would give another figure.
+
+    ``counts`` is indexed by ``[column, row]``, as in totals.
+    """
+    # If a bad minute of the interval before is booked in this one, only the slots keep it from counting twice.
+    from_before = counts[BOOKED_FAILED] - counts[FAILED_SLOTS].sum(axis=0)
+    requests_per_minute = (counts[BOOKED_GOOD] + counts[BOOKED_FAILED]) / MINUTES_PER_INTERVAL
+    follows_bad_minute = (from_before > 0) & (100 * from_before >= BAD_MINUTE_PERCENT * requests_per_minute)
+    return np.asarray(has_bad_minute(counts[GOOD_SLOTS].T, counts[FAILED_SLOTS].T) | follows_bad_minute)
