@@ -16,6 +16,10 @@ FRESH_SECONDS = 90.0
 """A count that ended longer ago than this is no evidence, so that a past failure pages nobody."""
 GAP_SECONDS = 70.0
 """A count that covers more than this follows missed samples."""
+LATE_SECONDS = 60.0
+"""A failure may be counted this much later than it happened, and a check may notice it this much later too."""
+MAX_UNREAD_SECONDS = 3600.0
+"""The downtime of a failure may lie this far outside the times that the alarm engine has seen of it."""
 
 
 class Portion(NamedTuple):

@@ -1,0 +1,8 @@
+"""Turn counted requests into downtime, by the rules in ``docs/reference/downtime.md``.
+
+Nothing here knows of detectors, pages or incidents, or of when the counts were read. A *subject* is a service or one of
+its parts, an *interval* is five minutes, and a *slot* is ten seconds.
+
+``counts`` holds one subject's requests at one source. ``rules`` turns them into ``downtime``, with the help of ``runs``.
+``everybody`` finds what counts for every tenant, and ``worst`` chooses among the sources.
+"""

@@ -1,0 +1,139 @@
+"""Hold one subject's requests as one source has counted them (pure)."""
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+from typing import NamedTuple, TypeVar
+
+import numpy as np
+
+from cfa.uptime.requests.downtime import Array, overlap_seconds, slot_times
+from fivenines_core.model.spans import Span, clip, union
+from fivenines_core.wire.interval import INTERVAL_SECONDS
+from fivenines_core.wire.slots import BAD_MINUTE_PERCENT, SLOT_SECONDS, SLOTS_PER_INTERVAL
+
+
+class Sums(NamedTuple):
+    """Requests without slots. Each array has an entry for each interval, in order."""
+
+    starts: Array
+    good: Array
+    failed: Array
+
+
+class Slots(NamedTuple):
+    """Requests by slot. Each array has an entry for each interval, in order, and the counts have a column for each slot."""
+
+    starts: Array
+    good: Array
+    failed: Array
+    is_late: Array
+    """True if some of the failures come from a sample of over 70 seconds."""
+
+
+_Table = TypeVar("_Table", Sums, Slots)
+_NO_ROWS = np.zeros((0, SLOTS_PER_INTERVAL))
+NO_SUMS = Sums(np.zeros(0), np.zeros(0), np.zeros(0))
+NO_SLOTS = Slots(np.zeros(0), _NO_ROWS, _NO_ROWS, np.zeros(0, bool))
+
+
+def rows_of(table: _Table, rows: Array | slice) -> _Table:
+    """Return some of a table's intervals."""
+    return table._make(column[rows] for column in table)
+
+
+def in_order(tables: Sequence[_Table]) -> _Table:
+    """Return the intervals of several tables in one. If one occurs twice, the first table's counts are used."""
+    together = tables[0]._make(map(np.concatenate, zip(*tables, strict=True)))
+    _, rows = np.unique(together.starts, return_index=True)
+    return rows_of(together, rows)
+
+
+def divided(amounts: Array, by: Array) -> Array:
+    """Divide two arrays. Where the divisor is zero, so is the result."""
+    return np.asarray(amounts / np.where(by > 0, by, np.inf))
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class Requests:
+    """The counts of the intervals that have failures. An interval's requests are its ``sums`` plus its ``slots``."""
+
+    sums: Sums = NO_SUMS
+    slots: Slots = NO_SLOTS
+    worked: Sequence[Span] = ()
+    """The intervals in which it may have had a success. Nothing else is kept of the healthy ones."""
+
+    @classmethod
+    def of_samples(cls, since: Array, until: Array, good: Array, failed: Array) -> "Requests":
+        """Return the requests of some samples, each spread evenly over the time that it covers."""
+        if not since.size:
+            return cls()
+        starts = np.arange(since.min() // INTERVAL_SECONDS * INTERVAL_SECONDS, until.max(), INTERVAL_SECONDS)
+        times = slot_times(starts)[:, :, None]
+        fractions = (np.minimum(until, times + SLOT_SECONDS) - np.maximum(since, times)).clip(0) / (until - since)
+        good_by_slot = (fractions * good).sum(axis=2)
+        failed_by_slot = (fractions * failed).sum(axis=2)
+        return cls(slots=Slots(starts, good_by_slot, failed_by_slot, np.zeros(len(starts), bool)))
+
+    @classmethod
+    def joined(cls, several: Sequence["Requests"]) -> "Requests":
+        """Return the requests of different times together."""
+        return cls(
+            sums=in_order([each.sums for each in several]),
+            slots=in_order([each.slots for each in several]),
+            worked=union(span for each in several for span in each.worked),
+        )
+
+    @property
+    def has_failures(self) -> bool:
+        """False if it has no interval at all."""
+        return bool(self.sums.starts.size or self.slots.starts.size)
+
+    @property
+    def detailed_intervals(self) -> Array:
+        """The intervals that have slots, or so many failures that they should have."""
+        sums = self.sums
+        is_bad = 100 * sums.failed >= BAD_MINUTE_PERCENT * (sums.good + sums.failed)
+        return np.union1d(self.slots.starts, sums.starts[is_bad])
+
+    def between(self, start: float, end: float) -> "Requests":
+        """Return the intervals that a period touches."""
+
+        def touched(starts: Array) -> slice:
+            return slice(starts.searchsorted(start - INTERVAL_SECONDS, "right"), starts.searchsorted(end))
+
+        sums = rows_of(self.sums, touched(self.sums.starts))
+        return Requests(sums, rows_of(self.slots, touched(self.slots.starts)), clip(self.worked, start, end))
+
+    def counted_in(self, start: float, end: float) -> tuple[float, float]:
+        """Return the good and the failed requests of the slots that a period touches, or else of its intervals."""
+        own = self.between(start, end)
+        times = slot_times(own.slots.starts)
+        is_touched = (times + SLOT_SECONDS > start) & (times < end)
+        good = own.sums.good.sum() + own.slots.good[is_touched].sum()
+        failed = own.sums.failed.sum() + own.slots.failed[is_touched].sum()
+        return float(good), float(failed)
+
+    def by_slot(self, intervals: Array, readable: Sequence[Span]) -> Slots:
+        """Return all requests of these intervals. Those without slots are spread evenly over the ``readable`` time."""
+        good, failed = np.zeros((2, len(intervals), SLOTS_PER_INTERVAL))
+        is_late = np.zeros(len(intervals), bool)
+        rows, own = common_rows(intervals, self.slots.starts)
+        good[rows] = self.slots.good[own]
+        failed[rows] = self.slots.failed[own]
+        is_late[rows] = self.slots.is_late[own]
+
+        rows, own = common_rows(intervals, self.sums.starts)
+        if rows.size:
+            times = slot_times(intervals[rows])
+            seconds = overlap_seconds(readable, times, times + SLOT_SECONDS)
+            fractions = divided(seconds, seconds.sum(axis=1, keepdims=True))
+            good[rows] += self.sums.good[own, None] * fractions
+            failed[rows] += self.sums.failed[own, None] * fractions
+        return Slots(intervals, good, failed, is_late)
+
+
+def common_rows(first: Array, second: Array) -> tuple[Array, Array]:
+    """Return where the values that two sorted arrays share are in the first, and where in the second."""
+    places = second.searchsorted(first)
+    is_shared = places < second.searchsorted(first, "right")
+    return np.flatnonzero(is_shared), places[is_shared]

@@ -1,0 +1,108 @@
+"""Hold downtime in arrays, and sum it over any time (pure). A month of scattered failures has thousands of stretches."""
+
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass
+from functools import cached_property
+from typing import Any
+
+import numpy as np
+from numpy.typing import NDArray
+
+from fivenines_core.model.spans import Span, Stretch
+from fivenines_core.wire.interval import INTERVAL_SECONDS
+from fivenines_core.wire.slots import SLOT_SECONDS
+
+Array = NDArray[Any]
+SLOT_OFFSETS = np.arange(0, INTERVAL_SECONDS, SLOT_SECONDS)
+
+
+@dataclass(frozen=True, eq=False)
+class Downtime:
+    """Stretches in order and without overlaps. Each has so many ``seconds`` of downtime, of which some are ``estimated``."""
+
+    start: Array
+    end: Array
+    seconds: Array
+    estimated: Array
+
+    @classmethod
+    def of_stretches(cls, stretches: Sequence[Stretch]) -> "Downtime":
+        """Return the downtime of stretches that are in order and do not overlap."""
+        start, end, share = np.array(stretches, float).reshape(-1, 3).T
+        return cls(start, end, (end - start) * share, np.zeros(len(start)))
+
+    @classmethod
+    def joined(cls, several: Iterable["Downtime"]) -> "Downtime":
+        """Return the downtime of different times together, without the stretches that have none."""
+        columns = zip(*((each.start, each.end, each.seconds, each.estimated) for each in several), strict=True)
+        together = cls(*map(np.concatenate, columns))
+        order = np.argsort(together.start, kind="stable")
+        return together.take(order[together.seconds[order] > 0])
+
+    def __bool__(self) -> bool:
+        return bool(self.start.size)
+
+    def take(self, rows: Array | slice) -> "Downtime":
+        """Return some of the stretches."""
+        return Downtime(self.start[rows], self.end[rows], self.seconds[rows], self.estimated[rows])
+
+    def scaled(self, factors: Array) -> "Downtime":
+        """Return the stretches, each with its seconds multiplied by a factor."""
+        return Downtime(self.start, self.end, self.seconds * factors, self.estimated * factors)
+
+    def between(self, start: float, end: float) -> "Downtime":
+        """Return the downtime of a period, cut off at its edges."""
+        if not self or end <= start:
+            return NO_DOWNTIME
+        own = self.take(slice(self.end.searchsorted(start, "right"), self.start.searchsorted(end)))
+        since = np.maximum(own.start, start)
+        until = np.minimum(own.end, end)
+        return Downtime(since, until, own.seconds, own.estimated).scaled((until - since) / (own.end - own.start))
+
+    @property
+    def total_seconds(self) -> float:
+        """All of the downtime."""
+        return float(self.seconds.sum()) if self else 0.0
+
+    @property
+    def shares(self) -> Array:
+        """The share of each stretch's time that is downtime."""
+        return np.asarray(self.seconds / (self.end - self.start))
+
+    def stretches(self) -> list[Stretch]:
+        """Return the stretches one by one."""
+        return list(map(Stretch, self.start.tolist(), self.end.tolist(), self.shares.tolist()))
+
+    @cached_property
+    def intervals(self) -> Array:
+        """The start of the interval in which each stretch begins."""
+        return self.start // INTERVAL_SECONDS * INTERVAL_SECONDS
+
+    def seconds_in(self, starts: Array, ends: Array) -> Array:
+        """Return the downtime of many periods at once."""
+        return _amounts_in(self.start, self.end, self.seconds, starts, ends)
+
+
+NO_DOWNTIME = Downtime.of_stretches([])
+
+
+def slot_times(intervals: Array) -> Array:
+    """Return the start of each slot of some intervals, indexed by ``[interval, slot]``."""
+    return np.asarray(intervals[:, None] + SLOT_OFFSETS)
+
+
+def overlap_seconds(spans: Sequence[Span], starts: Array, ends: Array) -> Array:
+    """Return how much of each of many periods lies within ``spans``."""
+    since, until = np.array(spans, float).reshape(-1, 2).T
+    return _amounts_in(since, until, until - since, starts, ends)
+
+
+def _amounts_in(since: Array, until: Array, amounts: Array, starts: Array, ends: Array) -> Array:
+    """Return the amount in each period, if each of the ``amounts`` is spread evenly from ``since`` to ``until``."""
+    if not amounts.size:
+        return np.zeros(starts.shape)
+    sums = np.cumsum(amounts)
+    edges = np.column_stack([since, until]).ravel()
+    sums_at_edges = np.column_stack([sums - amounts, sums]).ravel()
+    inside = np.interp(ends, edges, sums_at_edges) - np.interp(starts, edges, sums_at_edges)
+    return np.round(inside, 7)  # rounding removes floating-point noise
