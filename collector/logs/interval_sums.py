@@ -1,6 +1,8 @@
-"""Sum requests by five-minute interval and part, in whatever order they come (pure)."""
+"""Sum requests by part, five-minute interval and ten-second slot, in whatever order they come (pure)."""
 
+import zlib
 from collections import defaultdict
+from collections.abc import Iterator
 from math import floor, inf
 from typing import NamedTuple
 
@@ -8,14 +10,18 @@ import numpy as np
 from numpy.typing import NDArray
 
 from collector.logs.judging import Requests
+from collector.logs.slot_counts import SlotCounts
 from collector.logs.verdicts import COUNTED, Verdict
 from fivenines_core.model.spans import Span, clip, union
 from fivenines_core.wire.interval import INTERVAL_SECONDS
+from fivenines_core.wire.slots import FAILED_SLOTS, GOOD_SLOTS, SLOT_SECONDS
 
 DAY_SECONDS = 86_400
 PENDING_REQUESTS = 500_000
 """Requests are summed in batches of this size, so that memory depends on the days and parts, and not on the lines."""
+_HOUR_SECONDS = 3_600
 _PART_NUMBERS = 2**20
+_COLUMNS = FAILED_SLOTS.stop
 
 _Ints = NDArray[np.int64]
 
@@ -33,7 +39,7 @@ class IntervalSums:
     """The sums of the good and the failed requests.
 
     A *cell* packs an interval and a part into one integer: the interval's number times ``_PART_NUMBERS``, plus the
-    part's number.
+    part's number. A *slot cell* is a cell times ``_COLUMNS``, plus the column of a good or a failed slot.
     """
 
     def __init__(self) -> None:
@@ -42,6 +48,8 @@ class IntervalSums:
         self.last_at = -inf
         self._by_day: defaultdict[int, _Ints] = defaultdict(lambda: np.zeros((3, 0), np.int64))
         """For each day, a row of cells, one of their good requests and one of their failed requests."""
+        self._slots_by_hour: defaultdict[int, list[bytes]] = defaultdict(list)
+        """Each batch's compressed slot cells and their requests. All are kept, since a failure may be read last."""
         self._pending: list[_Ints] = []
         self._pending_requests = 0
 
@@ -52,9 +60,10 @@ class IntervalSums:
         ended_at = requests.ended_at[is_counted]
         self.first_at = float(ended_at.min(initial=self.first_at))
         self.last_at = float(ended_at.max(initial=self.last_at))
-        cells = ended_at.astype(np.int64) // INTERVAL_SECONDS * _PART_NUMBERS + requests.part[is_counted]
-        is_good = requests.verdict[is_counted] == Verdict.GOOD
-        self._pending.append(np.array([cells, is_good, ~is_good]))
+        intervals, seconds = np.divmod(ended_at.astype(np.int64), INTERVAL_SECONDS)
+        cells = intervals * _PART_NUMBERS + requests.part[is_counted]
+        first_columns = np.where(requests.verdict[is_counted] == Verdict.GOOD, GOOD_SLOTS.start, FAILED_SLOTS.start)
+        self._pending.append(cells * _COLUMNS + first_columns + seconds // SLOT_SECONDS)
         self._pending_requests += len(cells)
         if self._pending_requests >= PENDING_REQUESTS:
             self._settle()
@@ -67,6 +76,16 @@ class IntervalSums:
         starts = _start_of(table[0])
         cells, good, failed = table[:, (start <= starts) & (starts < end)]
         return Sums(_start_of(cells), cells % _PART_NUMBERS, good, failed)
+
+    def slots_of(self, starts: _Ints) -> Iterator[SlotCounts]:
+        """Yield the slots of the intervals with these starts, an hour at a time."""
+        self._settle()
+        starts = np.unique(starts)
+        for hour in np.unique(starts // _HOUR_SECONDS).tolist():
+            table = np.concatenate([_unpack(batch) for batch in self._slots_by_hour[hour]], axis=1)
+            slot_cells, requests = table[:, np.isin(_start_of(table[0] // _COLUMNS), starts)]
+            cells, columns = np.divmod(slot_cells, _COLUMNS)
+            yield SlotCounts(_start_of(cells), cells % _PART_NUMBERS, columns, requests)
 
     def starts(self) -> list[int]:
         """Return the start of each interval that has a request, in order."""
@@ -94,9 +113,16 @@ class IntervalSums:
     def _settle(self) -> None:
         if not self._pending:
             return
-        table = _summed(self._pending)
+        slot_cells, requests = np.unique(np.concatenate(self._pending), return_counts=True)
         self._pending = []
         self._pending_requests = 0
+        cells, columns = np.divmod(slot_cells, _COLUMNS)
+        hours = _start_of(cells) // _HOUR_SECONDS
+        for hour in np.unique(hours).tolist():
+            own = slice(*np.searchsorted(hours, [hour, hour + 1]))
+            self._slots_by_hour[hour].append(_pack(slot_cells[own], requests[own]))
+        failed = np.where(columns >= FAILED_SLOTS.start, requests, 0)
+        table = _summed([np.array([cells, requests - failed, failed])])
         days = _start_of(table[0]) // DAY_SECONDS * DAY_SECONDS
         for day in np.unique(days).tolist():
             self._by_day[day] = _summed([self._by_day[day], table[:, days == day]])
@@ -104,6 +130,16 @@ class IntervalSums:
 
 def _start_of(cells: _Ints) -> _Ints:
     return cells // _PART_NUMBERS * INTERVAL_SECONDS
+
+
+def _pack(slot_cells: _Ints, requests: _Ints) -> bytes:
+    """Compress sorted slot cells. The steps between them are small, so each takes about two bytes."""
+    return zlib.compress(np.array([np.diff(slot_cells, prepend=0), requests]).tobytes(), 1)
+
+
+def _unpack(packed: bytes) -> _Ints:
+    steps, requests = np.frombuffer(zlib.decompress(packed), np.int64).reshape(2, -1)
+    return np.array([steps.cumsum(), requests])
 
 
 def _summed(tables: list[_Ints]) -> _Ints:

@@ -12,12 +12,12 @@ from cfa.reports.model.report import Report
 from cfa.uptime.book import UptimeRecord
 from cfa.uptime.record import WatchedTime
 from collector.logs.interval_sums import DAY_SECONDS, IntervalSums
-from fivenines.log_report.wording import ACCOUNTING, limits_of_figures, outage_summary
+from collector.logs.slot_counts import slot_totals
+from fivenines.log_report.wording import ACCOUNTING, limits_of_figures
 from fivenines_core.model.part_detail import PartDetail
 from fivenines_core.wire.codec import UnobservedRow
 from fivenines_core.wire.counts import OUTCOMES
 from fivenines_core.wire.exclusion import LedgerExclusion
-from fivenines_core.wire.marks import NEVER
 from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
 from fivenines_core.wire.series import Series
 from fivenines_core.wire.totals import KINDS, Totals, key_of, merge_totals
@@ -31,17 +31,22 @@ class LogLedger:
 
     def __init__(self, service: str, parts: Iterable[str], sums: IntervalSums) -> None:
         self._sums = sums
-        series = [
+        self._series = [
             Series(
                 vantage=Vantage.CUSTOMER, host="log", zone="", operation=OperationClass.CHECK, table=f"{service}/{part}"
             )
             for part in parts
         ]
-        self._keys = {kind: tuple(key_of(kind, each) for each in series) for kind in ("tables", "cells", "checks")}
+        self._keys = {
+            kind: tuple(key_of(kind, each) for each in self._series) for kind in ("tables", "cells", "checks")
+        }
 
     async def totals(self, kind: str, start: float, end: float, parts: PartDetail = "all") -> Totals:
         """Return the sums of the intervals that begin in ``[start, end)``."""
         sums = self._sums.between(start, end)
+        if kind == "slots":
+            hours = self._sums.slots_of(sums.start[sums.failed > 0])
+            return merge_totals([Totals.empty(kind), *(slot_totals(hour, self._series) for hour in hours)])
         if kind not in self._keys or not len(sums.start):
             return Totals.empty(kind)
         counts = np.zeros((len(KINDS[kind]), len(sums.start)), np.int64)
@@ -73,9 +78,7 @@ async def build_report(
     """Compute the report of the configuration's only service."""
     (service,) = config.inventory.services
     watched = sums.watched()
-    record = UptimeRecord(
-        watched=WatchedTime(traffic={service: watched}, read_back={service: {"clients": watched}}, revised_at=NEVER)
-    )
+    record = UptimeRecord(watched=WatchedTime(traffic={service: watched}, logged_until={service: watched[-1][1]}))
     # It is computed as on the next day, because nothing in a log expires as the alarm engine's records do.
     order = Order(config, config.default_report, period, min(now, period.end + DAY_SECONDS), record=record)
     report = await order.compute(LogLedger(service, parts, sums))
@@ -85,5 +88,4 @@ async def build_report(
         from_logs=True,
         accounting=ACCOUNTING,
         missing=tuple(limits_of_figures(report, watched)),
-        downtime=tuple(replace(row, summary=outage_summary(row)) for row in report.downtime),
     )

@@ -7,7 +7,7 @@ the service, so the texts for users say "tenant".
 from collections.abc import Iterator, Sequence
 from itertools import pairwise
 
-from cfa.reports.model.report import Downtime, Report
+from cfa.reports.model.report import Report
 from fivenines_core.model.formatting import duration, failed_percent, uptime_percent
 from fivenines_core.model.spans import Span, clip, length
 from fivenines_core.wire.traffic import OTHER
@@ -21,22 +21,26 @@ and their share exceeds both ``UNDERSTATED_SHARE`` and ``UNDERSTATED_FACTOR`` ti
 """
 ACCOUNTING = (
     (
-        "All figures are estimated from access logs. A request has failed if it got a 5xx status or no response. 4xx "
+        "All figures come from access logs. A request has failed if it got a 5xx status or no response. 4xx "
         "responses count neither way."
     ),
     (
-        "Downtime is counted in steps of five minutes. If 20 % of the requests in a step fail, then 20 % of the step "
-        "is downtime, which is one minute."
-    ),
-    ("A step with fewer than 30 requests is counted as if it had 30, so one failed request adds at most 10 seconds."),
-    (
-        "There are two exceptions for a tenant with so few requests. During an outage of the whole service, the share "
-        "of its requests that really failed is used, up to the share for the whole service. And if ten of its requests "
-        "fail in a row, at most 15 minutes apart, it is down from the first to the last."
+        "Five minutes cost their failed share as downtime, but at most 15 seconds. If they have fewer than 30 "
+        "requests, they are counted as if they had 30."
     ),
     (
-        "Uptime is 1 − downtime ÷ watched time. Five minutes without a request are not watched, since a dead server "
-        "logs nothing."
+        "If at least 5 % of the requests failed in one of these minutes, steps of ten seconds count instead, where "
+        "that is more. A step costs its failed share of the time until the next request, up to a minute. A step that "
+        "is the only one with failures in its five minutes costs at most 10 seconds."
+    ),
+    (
+        "If requests fail in five different minutes, at most an hour apart and with no success between them, all the "
+        "time from the first to the last is downtime. Silences of over a minute in such a run are an estimate. A run "
+        "of the whole service counts for every tenant, if three tenants fail in it that had a success in the hour before."
+    ),
+    (
+        "Uptime is 1 − downtime ÷ watched time. Outside a run, five minutes without a request are not watched, since "
+        "a dead server logs nothing."
     ),
     (
         "The objective is missed if the downtime is longer than the whole period allows. Otherwise it is met, "
@@ -51,8 +55,8 @@ def limits_of_figures(report: Report, watched: Sequence[Span]) -> Iterator[str]:
     if gaps:
         since, until = max(gaps, key=lambda gap: length([gap]))
         yield (
-            f"The logs have no request for {duration(length(gaps))}, which counts as neither up nor down. "
-            f"The longest gap is {duration(until - since)}, from {report.span.format_time(since)}."
+            f"The logs have no request for {duration(length(gaps))}, which counts as neither up nor down, unless it "
+            f"lies in a run of failures. The longest gap is {duration(until - since)}, from {report.span.format_time(since)}."
         )
     understated = [
         line
@@ -69,12 +73,6 @@ def limits_of_figures(report: Report, watched: Sequence[Span]) -> Iterator[str]:
     for line in report.parts:
         if line.part == OTHER:
             yield f"Requests without a {line.label}, or without a match of the pattern, count as other: {line.requests:,}."
-
-
-def outage_summary(row: Downtime) -> str:
-    """Return the description of a time with failures."""
-    seconds = row.ended_at - row.began_at
-    return f"about {failed_percent(min(1.0, row.downtime_seconds / seconds))} of requests failed within {duration(seconds)}"
 
 
 def worst_parts(report: Report) -> list[tuple[str, ...]]:

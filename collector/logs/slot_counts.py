@@ -1,0 +1,57 @@
+"""Turn the ten-second counts of a service's parts into the rows of slots that a ledger keeps (pure)."""
+
+from collections.abc import Sequence
+from dataclasses import replace
+from typing import NamedTuple
+
+import numpy as np
+
+from fivenines_core.model.subject import owner_of
+from fivenines_core.wire.series import Series
+from fivenines_core.wire.slots import (
+    BOOKED_FAILED,
+    BOOKED_GOOD,
+    FAILED_SLOTS,
+    GOOD_SLOTS,
+    ONE_REQUEST,
+    SLOT_COLUMNS,
+    are_worth_keeping,
+)
+from fivenines_core.wire.totals import Ints, Totals, key_of, merge_totals
+
+
+class SlotCounts(NamedTuple):
+    """Each row has the ``requests`` of one part in one ``column`` of slots, in the interval that begins at ``start``."""
+
+    start: Ints
+    part: Ints
+    column: Ints
+    requests: Ints
+
+
+def slot_totals(counts: SlotCounts, series: Sequence[Series], shared_starts: Sequence[int] = ()) -> Totals:
+    """Return the slots that are worth keeping. ``series`` has the series of each part's number.
+
+    The intervals at ``shared_starts`` keep all their slots, because their other counts may have failures.
+    """
+    cells = counts.start * len(series) + counts.part
+    may_matter = (counts.column >= FAILED_SLOTS.start) | np.isin(counts.start, shared_starts)
+    is_needed = np.isin(cells, cells[may_matter], kind="sort")
+    parts = _rows(SlotCounts._make(column[is_needed] for column in counts), series)
+    parts = parts.take(are_worth_keeping(parts.counts) | np.isin(parts.start, shared_starts))
+    # The service can have a bad minute only if one of its parts has.
+    whole = replace(series[0], table=f"{owner_of(series[0].table)}/")
+    service = _rows(counts._replace(part=np.zeros_like(counts.part)), [whole])
+    return merge_totals([parts, service.take(np.isin(service.start, parts.start))])
+
+
+def _rows(counts: SlotCounts, series: Sequence[Series]) -> Totals:
+    cells, rows = np.unique(counts.start * len(series) + counts.part, return_inverse=True)
+    table = np.zeros((len(SLOT_COLUMNS), len(cells)), np.int64)
+    np.add.at(table, (counts.column, rows), counts.requests * ONE_REQUEST)
+    table[BOOKED_GOOD] = table[GOOD_SLOTS].sum(axis=0)
+    table[BOOKED_FAILED] = table[FAILED_SLOTS].sum(axis=0)
+    starts, parts = np.divmod(cells, len(series))
+    numbers, key_of_rows = np.unique(parts, return_inverse=True)
+    keys = tuple(key_of("slots", series[number]) for number in numbers)
+    return Totals("slots", keys, key_of_rows, starts, np.ones_like(starts), table)
