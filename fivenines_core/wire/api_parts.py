@@ -6,7 +6,8 @@ import msgspec
 class Part(msgspec.Struct, frozen=True, kw_only=True):
     """A tenant or a route, as its ``label`` says. Its figures cover 30 days, and mean the same as a ``Service``'s.
 
-    ``requests`` and ``failed_requests`` are as the source with the most failures counted them, with nothing taken off.
+    ``requests`` and ``failed_requests`` are as the source with the most failures counted them. Requests that were
+    excluded from the ledger are left out.
     """
 
     service: str
@@ -25,6 +26,8 @@ class Part(msgspec.Struct, frozen=True, kw_only=True):
     uptime_estimated: bool = False
     requests: int = 0
     failed_requests: int = 0
+    estimated_downtime_seconds: float = 0.0
+    has_only_failures: bool = False
 
     @property
     def is_below_objective(self) -> bool:
@@ -33,7 +36,7 @@ class Part(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class PartOutage(msgspec.Struct, frozen=True, kw_only=True):
-    """An outage as one part had it. ``kind`` is ``outage``, ``blip``, or ``estimated`` from five-minute counts."""
+    """An outage as one part had it. ``kind`` is ``outage``, ``blip``, or ``estimated`` if it is mostly an estimate."""
 
     kind: str
     began_at: float
@@ -43,6 +46,8 @@ class PartOutage(msgspec.Struct, frozen=True, kw_only=True):
     summary: str = ""
     is_ongoing: bool = False
     seen_by: tuple[str, ...] = ()
+    estimated_downtime_seconds: float = 0.0
+    failed_requests: int = 0
 
 
 class PartWithOutages(Part, frozen=True, kw_only=True):

@@ -122,7 +122,8 @@ class Service(msgspec.Struct, frozen=True, kw_only=True):
     * ``uptime_verdict``: ``met``, ``missed`` or ``not_enough_watched``.
     * ``downtime_allowed_seconds``, ``downtime_budget_remaining``: the error budget, and the fraction that is left.
     * ``planned_seconds``, ``planned_downtime_seconds``: the length of excluded work, and the downtime it took out.
-    * ``uptime_estimated``: a part of the time has no record of outages.
+    * ``uptime_estimated``: some of the time has no record of outages, or there are ``estimated_downtime_seconds``.
+    * ``failed_requests``: the real requests behind the downtime. With ``has_only_failures``, none succeeded.
     * ``availability``: the share of probes or requests that succeeded.
     * ``watched_since``: the hour of the first probe, until that is 30 days ago.
     * ``budget_failures``: the failed probes that the objective allows; null without planned probes.
@@ -162,6 +163,9 @@ class Service(msgspec.Struct, frozen=True, kw_only=True):
     planned_downtime_seconds: float = 0.0
     excluded_downtime_seconds: float = 0.0
     uptime_estimated: bool = False
+    estimated_downtime_seconds: float = 0.0
+    failed_requests: int = 0
+    has_only_failures: bool = False
     good: int = 0
     bad: int = 0
     availability: float | None = None
