@@ -125,9 +125,11 @@ class Condition(msgspec.Struct):
         self.watched = self.watched[-KEPT_SPANS:]
         return new
 
-    def stop_watching(self) -> None:
-        """Keep the next line from vouching for the time since the last one."""
+    def stop_watching(self, now: float) -> Span:
+        """Keep the next line from vouching for the time since the last trusted one, and return that time."""
+        since = self.watched[-1][1] if self.watched else self.arrived_at or now
         self.watched = []
+        return min(since, now - 1), now
 
     def problem(self, now: float) -> Problem | None:
         """Return what is wrong, if anything."""

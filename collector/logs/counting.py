@@ -1,6 +1,6 @@
 """Turn the lines that arrive in a log into submissions for the ledger (pure).
 
-A *slot* is a short time whose requests are summed together. A *part*, such as a tenant, is counted by name if it holds
+A *step* is a short time whose requests are summed together. A *part*, such as a tenant, is counted by name if it holds
 one of a limited number of *places*. A *bookmark* is state that the ledger stores together with the counts.
 """
 
@@ -20,7 +20,7 @@ from collector.logs.condition import Condition, Problem
 from collector.logs.judging import NO_TIME_LIMIT, Judge, Requests, TimeLimit
 from collector.logs.parsing import STRAY_LINES, UNREADABLE_SHARE_MAX, LogParser, formats_for
 from collector.logs.part_places import PartPlaces, Place
-from collector.logs.readings import readings, series_of, slots_of, status_counts
+from collector.logs.readings import readings, series_of, status_counts, steps_of
 from collector.logs.verdicts import FAILURES, Verdict
 from fivenines_core.model.late_counts import FRESH_SECONDS
 from fivenines_core.model.spans import clip
@@ -29,7 +29,7 @@ from fivenines_core.wire.series import PartReadings, TrafficTimes
 from fivenines_core.wire.status_counts import StatusCounts
 
 LINES_AT_ONCE = 100_000
-SLOTS_AT_ONCE = 500
+STEPS_AT_ONCE = 500
 """A backlog is submitted in pieces of about this size."""
 OUTAGE_SHARE = 0.1
 OUTAGE_FAILURES = 3
@@ -92,7 +92,7 @@ class LineCounter:
         self._parser = LogParser(self._judge.fields, formats_for(log.format))
         self._statuses: StatusCounts | None = None
         self._requests: list[Requests] = []
-        self._slots: set[float] = set()
+        self._steps: set[float] = set()
         self._absent = AbsentFields(log, self._judge.absent_fields)
         self._old_lines_at = -inf
         self._newest_by_writer: dict[str, float] = {}
@@ -105,7 +105,7 @@ class LineCounter:
     @property
     def is_full(self) -> bool:
         """True if it is time to :meth:`take` the counts."""
-        return self._lines >= LINES_AT_ONCE or len(self._slots) >= SLOTS_AT_ONCE
+        return self._lines >= LINES_AT_ONCE or len(self._steps) >= STEPS_AT_ONCE
 
     def add(self, block: str, writer: str, oldest: float, now: float) -> None:
         """Count lines from one file or shipper. Those from before ``oldest`` are unreadable."""
@@ -118,7 +118,7 @@ class LineCounter:
             is_own = ~np.isin(requests.verdict, (Verdict.UNREADABLE, Verdict.OTHER_SERVICE))
             if is_own.any():
                 times = np.unique(requests.ended_at[is_own])
-                self._slots.update(slots_of(times, now).tolist())
+                self._steps.update(steps_of(times, now).tolist())
                 self._newest_by_writer[writer] = max(float(times[-1]), self._newest_by_writer.get(writer, -inf))
                 self._failures_by_writer[writer] += int(np.isin(requests.verdict, FAILURES).sum())
 
@@ -137,7 +137,9 @@ class LineCounter:
             if requests:
                 submission = self._submission(requests, now, is_doubtful=is_doubtful)
             if is_doubtful:
-                self.condition.stop_watching()
+                span = self.condition.stop_watching(now)
+                times = TrafficTimes(service=self._log.service, source=self._log.counted_by, unreadable=(span,))
+                submission = replace(submission, traffic_times=times)
             submission = replace(submission, bookmarks=tuple(self._bookmarks(now)))
         self._judge.parts.clear()
         self._places.has_overflowed = False
@@ -159,7 +161,7 @@ class LineCounter:
     def _take_readable(self) -> Requests | None:
         columns = [np.concatenate(pieces) for pieces in zip(*self._requests, strict=True)]
         self._requests = []
-        self._slots = set()
+        self._steps = set()
         self._parser.unreadable_lines = 0
         if not columns:
             return None

@@ -9,7 +9,7 @@ from collector.logs.files import LogFileError
 from collector.logs.following import START, start_at_the_end
 from collector.logs.live_lines import FileLines
 from collector.logs.past_lines import PastLines
-from collector.logs.readings import SLOT_SECONDS
+from collector.logs.readings import STEP_SECONDS
 from collector.logs.source import LogSource
 from collector.logs.worker import Worker
 from collector.past.reading import PastReading, PastSource, PastUnreadableError
@@ -34,7 +34,7 @@ class FollowedLog:
     async def run(self) -> None:
         """Count until cancelled."""
         while not await self._try_to_start():
-            await self._wait_for_next_slot()
+            await self._wait_for_next_step()
         try:
             async with asyncio.TaskGroup() as group:
                 group.create_task(self._follow())
@@ -62,7 +62,7 @@ class FollowedLog:
                 await self._catch_up()
             except LogFileError as error:
                 self.source.fail(error)
-            await self._wait_for_next_slot()
+            await self._wait_for_next_step()
 
     async def _catch_up(self) -> None:
         has_more = True
@@ -71,8 +71,8 @@ class FollowedLog:
             await self.source.store(counted)
             has_more = counted.has_more
 
-    async def _wait_for_next_slot(self) -> None:
-        await asyncio.sleep(SLOT_SECONDS - self.source.ledger.clock() % SLOT_SECONDS)
+    async def _wait_for_next_step(self) -> None:
+        await asyncio.sleep(STEP_SECONDS - self.source.ledger.clock() % STEP_SECONDS)
 
 
 class _LogHistory:

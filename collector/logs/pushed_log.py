@@ -13,7 +13,7 @@ from collector.ingest.submission import Bookmark
 from collector.logs.counting import Counted
 from collector.logs.files import LogFileError
 from collector.logs.live_lines import PushedLines
-from collector.logs.readings import SLOT_SECONDS
+from collector.logs.readings import STEP_SECONDS
 from collector.logs.source import LogSource
 from collector.logs.worker import Worker
 from fivenines_core.wire.series import ScrapeState
@@ -93,7 +93,7 @@ class PushedLog:
             await self._count(b"")
             while True:
                 try:
-                    async with asyncio.timeout(SLOT_SECONDS):
+                    async with asyncio.timeout(STEP_SECONDS):
                         batch = await self._waiting.get()
                 except TimeoutError:
                     await self._count(b"")

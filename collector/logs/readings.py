@@ -2,6 +2,8 @@
 
 from collections.abc import Iterator, Sequence
 from http import HTTPStatus
+from itertools import pairwise
+from typing import TypeVar
 
 import numpy as np
 from numpy.typing import NDArray
@@ -9,19 +11,20 @@ from numpy.typing import NDArray
 from collector.config.logs import LoggedRequests
 from collector.logs.judging import Requests
 from collector.logs.verdicts import FAILURES, LEFT_OUT, Verdict
-from fivenines_core.model.late_counts import FRESH_SECONDS, GAP_SECONDS
+from fivenines_core.model.late_counts import FRESH_SECONDS
 from fivenines_core.wire.counts import BUCKETS
-from fivenines_core.wire.interval import INTERVAL_SECONDS
 from fivenines_core.wire.observation import OperationClass, Outcome
 from fivenines_core.wire.series import LATENCY_BOUNDS_MS, PartReadings, Series
+from fivenines_core.wire.slots import SLOT_SECONDS
 from fivenines_core.wire.status_counts import StatusCounts, commonest_of
 from fivenines_core.wire.traffic import VANTAGE_OF
 
-SLOT_SECONDS = 5
-"""The requests of one *slot* of time share a reading. Older ones, which page nobody, have longer slots."""
-_SLOT_SECONDS_BY_AGE = ((FRESH_SECONDS, 60), (3_600, INTERVAL_SECONDS))
+STEP_SECONDS = 5
+"""The requests of one *step* of time share a reading. For older ones, which page nobody, a step is a ten-second slot."""
 _VERDICTS = {Outcome.SUCCESS: (Verdict.GOOD,), Outcome.SERVER_FAULT: FAILURES, Outcome.CUSTOMER_FAULT: LEFT_OUT}
 STATUSES_MAX = 8
+
+_Value = TypeVar("_Value")
 
 
 def series_of(log: LoggedRequests) -> Series:
@@ -30,42 +33,35 @@ def series_of(log: LoggedRequests) -> Series:
     return Series(vantage=vantage, host=log.name, zone="", operation=OperationClass.CHECK, table=log.service)
 
 
-def slots_of(ended_at: NDArray[np.float64], now: float) -> NDArray[np.float64]:
-    """Return the middle of each request's slot. A fresh request never shares it with an old one."""
-    seconds = np.full(len(ended_at), SLOT_SECONDS)
-    for age, longer in _SLOT_SECONDS_BY_AGE:
-        seconds[now - ended_at > age] = longer
+def steps_of(ended_at: NDArray[np.float64], now: float) -> NDArray[np.float64]:
+    """Return the middle of each request's step. A fresh request never shares it with an old one."""
+    seconds = np.where(now - ended_at > FRESH_SECONDS, SLOT_SECONDS, STEP_SECONDS)
     middles: NDArray[np.float64] = (ended_at // seconds + 0.5) * seconds
     return middles
 
 
 def readings(requests: Requests, parts: Sequence[str], series: Series, now: float) -> Iterator[PartReadings]:
-    """Yield a reading for each slot that has requests of the service, the oldest first."""
-    slots = slots_of(requests.ended_at, now)
-    names = np.array(parts, object)
-    for slot in np.unique(slots):
-        own = requests.where(slots == slot)
-        by_outcome = _by_outcome(own)
-        counts = {outcome: _by_part(each.part, names) for outcome, each in by_outcome.items() if each.part.size}
-        if not counts:
-            continue
-        first = int(own.ended_at.min())
-        last = int(own.ended_at.max())
+    """Yield a reading for each step that has requests of the service, the oldest first."""
+    steps = _Steps(requests, parts, now)
+    by_outcome = _by_outcome(requests)
+    counts = {outcome: steps.counts(own) for outcome, own in by_outcome.items()}
+    latencies = steps.latencies(by_outcome[Outcome.SUCCESS])
+    statuses = {status: steps.counts(own) for status, own in _by_status(by_outcome[Outcome.SERVER_FAULT]).items()}
+    for step in sorted(set[int]().union(*counts.values())):
         yield PartReadings(
             series=series,
-            at=last,
-            counts=counts,
-            latency=_latencies(by_outcome[Outcome.SUCCESS], names),
-            statuses=_statuses(by_outcome[Outcome.SERVER_FAULT], names),
-            # A longer count would be taken for one that follows missed scrapes.
-            covered_seconds=min(last + 1 - first, int(GAP_SECONDS)),
+            at=steps.last_seconds[step],
+            counts={outcome: own[step] for outcome, own in counts.items() if step in own},
+            latency=latencies.get(step, {}),
+            statuses=_commonest({status: own[step] for status, own in statuses.items() if step in own}),
+            covered_seconds=steps.last_seconds[step] + 1 - steps.first_seconds[step],
         )
 
 
 def status_counts(requests: Requests) -> StatusCounts:
     """Return the statuses that count as good, as failed, and not at all."""
     good, failed, left_out = (
-        commonest_of({status.removeprefix("HTTP "): len(parts)} for status, parts in _parts_by_status(each).items())
+        commonest_of({status.removeprefix("HTTP "): len(own.part)} for status, own in _by_status(each).items())
         for each in _by_outcome(requests).values()
     )
     return StatusCounts(good, failed, left_out)
@@ -75,30 +71,53 @@ def _by_outcome(requests: Requests) -> dict[Outcome, Requests]:
     return {outcome: requests.where(np.isin(requests.verdict, own)) for outcome, own in _VERDICTS.items()}
 
 
-def _by_part(parts: NDArray[np.int64], names: NDArray[np.object_]) -> dict[str, int]:
-    counts = np.bincount(parts, minlength=len(names))
-    return dict(zip(names[counts > 0].tolist(), counts[counts > 0].tolist(), strict=True))
-
-
-def _latencies(good: Requests, names: NDArray[np.object_]) -> dict[str, tuple[int, ...]]:
-    is_timed = ~np.isnan(good.seconds) & (good.status != HTTPStatus.SWITCHING_PROTOCOLS)
-    buckets = np.searchsorted(LATENCY_BOUNDS_MS, np.round(1000 * good.seconds[is_timed], 6))
-    # Count each pair of part and bucket under one number, then reshape the counts into a histogram for each part.
-    table = np.bincount(good.part[is_timed] * BUCKETS + buckets, minlength=len(names) * BUCKETS).reshape(-1, BUCKETS)
-    has_any = table.any(axis=1)
-    return dict(zip(names[has_any].tolist(), map(tuple, table[has_any].tolist()), strict=True))
-
-
-def _statuses(failed: Requests, names: NDArray[np.object_]) -> dict[str, dict[str, int]]:
-    by_status = _parts_by_status(failed)
-    commonest = sorted(by_status, key=lambda status: -len(by_status[status]))[:STATUSES_MAX]
-    return {status: _by_part(by_status[status], names) for status in commonest}
-
-
-def _parts_by_status(requests: Requests) -> dict[str, NDArray[np.int64]]:
-    """Return the part of each request, by the status as people read it."""
+def _by_status(requests: Requests) -> dict[str, Requests]:
+    """Return the requests by their status as people read it."""
     is_slow = requests.verdict == Verdict.TOO_SLOW
-    by_status = {"too slow": requests.part[is_slow]} if is_slow.any() else {}
+    by_status = {"too slow": requests.where(is_slow)} if is_slow.any() else {}
     for status in np.unique(requests.status[~is_slow]).tolist():
-        by_status[f"HTTP {status}" if status else "no response"] = requests.part[~is_slow & (requests.status == status)]
+        name = f"HTTP {status}" if status else "no response"
+        by_status[name] = requests.where(~is_slow & (requests.status == status))
     return by_status
+
+
+def _commonest(statuses: dict[str, dict[str, int]]) -> dict[str, dict[str, int]]:
+    commonest = sorted(statuses, key=lambda status: -sum(statuses[status].values()))
+    return {status: statuses[status] for status in commonest[:STATUSES_MAX]}
+
+
+class _Steps:
+    """Sums requests by their step's number and their part. A backlog has thousands of steps, so all are summed at once.
+
+    A *cell* is a step's number times the number of parts, plus a part's number.
+    """
+
+    def __init__(self, requests: Requests, parts: Sequence[str], now: float) -> None:
+        self._names = np.array(parts, object)
+        times = np.unique(requests.ended_at)
+        firsts = np.flatnonzero(np.diff(steps_of(times, now), prepend=0))
+        self._first_times = times[firsts]
+        self.first_seconds: list[int] = times[firsts].astype(np.int64).tolist()
+        self.last_seconds: list[int] = np.maximum.reduceat(times, firsts).astype(np.int64).tolist()
+
+    def counts(self, requests: Requests) -> dict[int, dict[str, int]]:
+        cells, counts = np.unique(self._cells_of(requests), return_counts=True)
+        return self._by_step_and_part(cells, counts.tolist())
+
+    def latencies(self, good: Requests) -> dict[int, dict[str, tuple[int, ...]]]:
+        timed = good.where(~np.isnan(good.seconds) & (good.status != HTTPStatus.SWITCHING_PROTOCOLS))
+        buckets = np.searchsorted(LATENCY_BOUNDS_MS, np.round(1000 * timed.seconds, 6))
+        cells, rows = np.unique(self._cells_of(timed), return_inverse=True)
+        # Count each pair of cell and bucket under one number, then reshape the counts into a histogram for each cell.
+        table = np.bincount(rows * BUCKETS + buckets, minlength=len(cells) * BUCKETS).reshape(-1, BUCKETS)
+        return self._by_step_and_part(cells, list(map(tuple, table.tolist())))
+
+    def _cells_of(self, requests: Requests) -> NDArray[np.int64]:
+        steps = self._first_times.searchsorted(requests.ended_at, "right") - 1
+        return steps * len(self._names) + requests.part
+
+    def _by_step_and_part(self, cells: NDArray[np.int64], values: list[_Value]) -> dict[int, dict[str, _Value]]:
+        steps, parts = np.divmod(cells, len(self._names))
+        named = list(zip(self._names[parts].tolist(), values, strict=True))
+        edges = [*np.flatnonzero(np.diff(steps, prepend=-1)).tolist(), len(steps)]
+        return {int(steps[first]): dict(named[first:end]) for first, end in pairwise(edges)}

@@ -170,6 +170,13 @@ def test_old_lines_keep_their_interval_and_share_no_reading_with_fresh_ones():
     assert submission.traffic_times.read_back == ((BEGIN - 7_201, BEGIN - 7_199), (BEGIN - 91, BEGIN - 90))
 
 
+@pytest.mark.parametrize("age", [60, 600, 86_400])
+def test_no_reading_spans_two_slots_however_old_its_lines_are(age):
+    text = "".join(lines("a", BEGIN - age + second) for second in (31, 6, 10, 9))
+    readings = Pushed().push(text).submission.by_part
+    assert [(each.at - BEGIN + age, each.covered_seconds) for each in readings] == [(9, 4), (10, 1), (31, 1)]
+
+
 def test_a_line_from_a_clock_that_is_a_little_ahead_counts_now():
     (reading,) = Pushed().push(lines("a", BEGIN + 200)).submission.by_part
     assert reading.at == BEGIN
@@ -224,6 +231,12 @@ def test_among_many_unreadable_lines_the_others_still_prove_an_outage():
     log = Pushed()
     log.push("what?\n" * 10 + lines("a a", status=503))
     assert log.failed == {"a": 2}
+
+
+def test_the_time_since_the_last_trusted_line_is_unreadable_and_no_silence():
+    log = Pushed()
+    assert log.serve("a", 0).submission.traffic_times.unreadable == ()
+    assert log.push("what?\n" * 10, BEGIN + 60).submission.traffic_times.unreadable == ((BEGIN + 1, BEGIN + 60),)
 
 
 def test_a_few_unreadable_lines_are_no_problem():
