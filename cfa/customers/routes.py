@@ -6,16 +6,17 @@ from collections.abc import Callable, Sequence
 from aiohttp import web
 
 from cfa.api.operators import parse_body
-from cfa.config import CfaConfig
 from cfa.customers.closing import Closing
 from cfa.customers.desk import Desk
 from cfa.customers.drafts import Computed
 from cfa.customers.releasing import digest_of
+from cfa.engine.engine import Engine
 from cfa.feeds.port import FeedUnavailable
 from cfa.incidents.actions import MAX_AUTHOR_CHARACTERS
 from cfa.reports.generating.job_process import ReportFailed
 from cfa.reports.model.period import Period
 from fivenines_core.io.responses import RequestRejected, json_response
+from fivenines_core.model.subject import owner_of
 from fivenines_core.wire.api_customers import SENDABLE, CustomerList, SendBody
 
 BRIEF_WAIT_SECONDS = 2.0
@@ -24,8 +25,9 @@ BRIEF_WAIT_SECONDS = 2.0
 class CustomersApi:
     """Handlers for ``/v1/customers``. The application's middleware has already checked access."""
 
-    def __init__(self, config: CfaConfig, desk: Desk, closing: Closing, clock: Callable[[], float]) -> None:
-        self._config = config
+    def __init__(self, engine: Engine, desk: Desk, closing: Closing, clock: Callable[[], float]) -> None:
+        self._engine = engine
+        self._config = engine.config
         self._desk = desk
         self._closing = closing
         self._clock = clock
@@ -33,12 +35,15 @@ class CustomersApi:
     async def list_customers(self, request: web.Request) -> web.Response:
         """Serve ``GET /v1/customers?period=``. With ``wait=false``, the response is 202 while the figures are computed."""
         period = self.period(request.query.get("period"))
+        targets = self._engine.evaluator.servers.targets.values()
+        reading_past = {owner_of(state.target) for state in targets if state.is_reading_past}
         try:
             async with asyncio.timeout(BRIEF_WAIT_SECONDS if request.query.get("wait") == "false" else None):
                 computed = await self.drafts(period)
         except TimeoutError:
             return json_response({"period": period.name, "computing": True}, 202)
         rows = tuple(draft.row for draft in computed.drafts)
+        services = {owner_of(line.service) for row in rows for line in row.lines}
         customers = CustomerList(
             period=period.name,
             time_zone=period.zone,
@@ -47,6 +52,7 @@ class CustomersApi:
             digest=digest_of(rows),
             drafts=self._closing.waiting_drafts(),
             has_mail_server=self._config.customer_mail_server is not None,
+            reading_past=tuple(sorted(reading_past & services)),
         )
         return json_response(customers)
 

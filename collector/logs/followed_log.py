@@ -29,7 +29,7 @@ class FollowedLog:
 
     def state(self) -> ScrapeState | None:
         """Return the log's state, with the progress of its past."""
-        return self.source.state(self._past.notes)
+        return self.source.state(self._past.notes, is_reading_past=self._past.is_unfinished)
 
     async def run(self) -> None:
         """Count until cancelled."""

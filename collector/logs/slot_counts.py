@@ -5,6 +5,7 @@ from dataclasses import replace
 from typing import NamedTuple
 
 import numpy as np
+from numpy.typing import NDArray
 
 from fivenines_core.model.subject import owner_of
 from fivenines_core.wire.series import Series
@@ -28,6 +29,10 @@ class SlotCounts(NamedTuple):
     column: Ints
     requests: Ints
 
+    def where(self, is_kept: NDArray[np.bool_]) -> "SlotCounts":
+        """Return the marked rows."""
+        return SlotCounts._make(column[is_kept] for column in self)
+
 
 def slot_totals(counts: SlotCounts, series: Sequence[Series], shared_starts: Sequence[int] = ()) -> Totals:
     """Return the slots that are worth keeping. ``series`` has the series of each part's number.
@@ -36,8 +41,7 @@ def slot_totals(counts: SlotCounts, series: Sequence[Series], shared_starts: Seq
     """
     cells = counts.start * len(series) + counts.part
     may_matter = (counts.column >= FAILED_SLOTS.start) | np.isin(counts.start, shared_starts)
-    is_needed = np.isin(cells, cells[may_matter], kind="sort")
-    parts = _rows(SlotCounts._make(column[is_needed] for column in counts), series)
+    parts = _rows(counts.where(np.isin(cells, cells[may_matter])), series)
     parts = parts.take(are_worth_keeping(parts.counts) | np.isin(parts.start, shared_starts))
     # The service can have a bad minute only if one of its parts has.
     whole = replace(series[0], table=f"{owner_of(series[0].table)}/")

@@ -81,7 +81,7 @@ class LogSource:
         else:
             TROUBLES.clear(TroubleKind.FAILURES_COUNT_AS_GOOD, self._component)
 
-    def state(self, notes: Iterable[str] = ()) -> ScrapeState | None:
+    def state(self, notes: Iterable[str] = (), *, is_reading_past: bool = False) -> ScrapeState | None:
         """Return the state to publish, with further ``notes``, or None before the first attempt to read."""
         if self._latest is None and self._problem is None:
             return None
@@ -100,4 +100,5 @@ class LogSource:
             statuses=self._latest.statuses if self._latest else None,
             warnings=tuple(dict.fromkeys(warnings))[:WARNINGS_MAX],
             is_log=True,
+            is_reading_past=is_reading_past,
         )

@@ -117,6 +117,13 @@ class PastReading:
         self._bookmarks = ledger.bookmarks.of(source.name)
         self.notes: tuple[str, ...] = ()
 
+    @property
+    def is_unfinished(self) -> bool:
+        """True while some of the past, or a gap, remains to be read."""
+        if _PLANNED not in self._bookmarks:
+            return bool(self._source.past_seconds)
+        return bool(self._unplanned() or self._owed())
+
     async def beginning(self, at: float) -> Bookmark:
         """Return the bookmark to store with a new source's first counts, which begin at ``at``."""
         start = interval_of(at)
@@ -137,7 +144,7 @@ class PastReading:
     async def run(self) -> None:
         """Return once nothing is owed. Call it when the source has begun to count."""
         pause = RETRY_SECONDS
-        while self._unplanned() or self._owed():
+        while self.is_unfinished:
             try:
                 async with self._ledger.turn:
                     await self._plan()

@@ -78,7 +78,10 @@ class Scraper:
     def _with_progress(self, state: ScrapeState) -> ScrapeState:
         """Add the notes on the import of a Prometheus' past to its warnings."""
         past = self._pasts.get(state.target)
-        return replace(state, warnings=(*past.reading.notes, *state.warnings)) if past else state
+        if past is None:
+            return state
+        warnings = (*past.reading.notes, *state.warnings)
+        return replace(state, warnings=warnings, is_reading_past=past.reading.is_unfinished)
 
     async def run(self) -> None:
         """Scrape until cancelled."""

@@ -21,8 +21,8 @@ from fivenines.discovery.unknown_programs import UNKNOWN
 from fivenines_core.model.similar_names import similar_names
 from fivenines_core.wire.traffic import TrafficSource
 
-# How much history a new source reads from the time before it was added.
-PAST = "30d"
+# How much history a new source reads from the time before it was added. Two long months always cover last month.
+PAST = "62d"
 _PUSHED = re.compile(r"otlp:(?![0-9]+(?:/|$))(.+)")
 """Matches ``otlp:NAME``, but not ``otlp:9090``, which is a host and its port."""
 _PUSHED_HEALTH_CHECKS = f'http.route=~"{USUAL_ROUTES}|/actuator/.*"'

@@ -12,7 +12,7 @@ from collector.logs.log_format import DURATION, PATH, STATUS, USER_AGENT
 from collector.logs.verdicts import COUNTED, FAILURES, LEFT_OUT, Verdict
 from collector.scrape.doubts import MONITORING_PATHS
 from fivenines.discovery.log_sample import LogSample
-from fivenines.log_report.remedies import describe_absent, describe_untimed
+from fivenines.log_report.remedies import HEALTH_CHECKS_HARM, describe_absent, describe_untimed
 from fivenines_core.model.masking import without_secrets
 from fivenines_core.wire.status_counts import StatusCounts
 from fivenines_core.wire.traffic import HIGHEST_PARTS_MAX
@@ -32,8 +32,8 @@ def doubts_about_log(sample: LogSample, probed_paths: Collection[str], *, has_sl
     yield from errors_that_count_as_good(sample.statuses)
     if sample.lines_with(*COUNTED):
         yield from _doubts_about_parts(sample)
-        for matcher in _health_checks(sample):
-            yield f"health checks or scrapes count as requests, and make an outage look smaller; {_exclusion(*matcher)}"
+        for matcher in health_checks_in(sample):
+            yield f"health checks or scrapes count as requests, and {HEALTH_CHECKS_HARM}; {_exclusion(*matcher)}"
         yield from _own_probes(sample, probed_paths)
     elif sample.lines_with(Verdict.OTHER_SERVICE) and not sample.lines_with(*LEFT_OUT):
         yield "total matches none of these lines; a host is in lower case and without its port, and a pattern needs =~"
@@ -67,7 +67,7 @@ def _doubts_about_parts(sample: LogSample) -> Iterator[str]:
 def settings_for(sample: LogSample) -> dict[str, object]:
     """Return the settings that a new source needs from its start, since its past is read only once."""
     settings: dict[str, object] = {}
-    if health_checks := list(_health_checks(sample)):
+    if health_checks := list(health_checks_in(sample)):
         settings["excluded"] = [format_matchers((matcher,)) for matcher in health_checks]
     # A sample lacks the quiet tenants, so the limit leaves room for twice as many. No limit would be enough for whole
     # paths, so they only get the warning of _doubts_about_parts.
@@ -77,7 +77,7 @@ def settings_for(sample: LogSample) -> dict[str, object]:
     return settings
 
 
-def _health_checks(sample: LogSample) -> Iterator[Matcher]:
+def health_checks_in(sample: LogSample) -> Iterator[Matcher]:
     """Yield matchers for the health checks and scrapes in the sample, by their paths and by their user agents."""
     found = (path for path in sample.paths if re.fullmatch(MONITORING_PATHS, path))
     # Any client can request any path after /actuator, so that text must not get into the pattern.

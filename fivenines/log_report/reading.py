@@ -1,5 +1,6 @@
 """Read whole log files, and refuse those from which a report would mislead (shell)."""
 
+from collections import deque
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -14,6 +15,8 @@ from fivenines_core.wire.traffic import OTHER
 
 EARLY_VERDICT_LINES = 50_000
 """A large file that cannot be read is refused after this many lines."""
+SAMPLES = 50
+SAMPLE_CHARACTERS = 20_000
 AHEAD_SECONDS = 86_400
 """A time without an offset may lie ahead, but none further than this."""
 
@@ -25,6 +28,8 @@ class LogReading:
     parser: LogParser
     judge: Judge
     sums: IntervalSums = field(default_factory=IntervalSums)
+    samples: deque[str] = field(default_factory=lambda: deque(maxlen=SAMPLES))
+    """The beginnings of the latest blocks of lines. A pipe could not be read again for a sample."""
     files: int = 0
     unnamed_seconds: float = 0.0
     """The time at the start that is left out, because none of its requests has a part."""
@@ -64,6 +69,7 @@ class LogReading:
         unreadable_before = self.unreadable_lines
         unparsed_before = self.parser.unreadable_lines
         for block, position in read_blocks(path):
+            self.samples.append(block[: block.rfind("\n", 0, SAMPLE_CHARACTERS) + 1])
             for conventions, columns in self.parser.parse(block):
                 self.sums.add(self.judge.judge(conventions, columns, now + AHEAD_SECONDS))
             yield position

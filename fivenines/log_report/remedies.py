@@ -6,6 +6,7 @@ from collector.logs.log_format import DURATION, HOST, Conventions
 from collector.logs.text_formats import DURATION_REMEDY
 from fivenines_core.model.formatting import failed_percent
 
+HEALTH_CHECKS_HARM = "each one that succeeds ends a run of failures, which makes an outage look smaller"
 FORMAT_REMEDY = (
     "A line needs a time and a status in a known format, or must match --log-format (the setting format), which has "
     "the syntax of nginx's log_format. JSON needs keys such as time and status. The W3C format of IIS and CloudFront "

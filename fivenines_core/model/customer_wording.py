@@ -7,8 +7,8 @@ one, that the contract covers. Its state is that of the period's report, and is 
 from collections import Counter
 from collections.abc import Sequence
 
-from fivenines_core.model.formatting import duration
-from fivenines_core.wire.api_customers import CustomerLine, CustomerRow, ReportState
+from fivenines_core.model.formatting import duration, join_names
+from fivenines_core.wire.api_customers import CustomerLine, CustomerList, CustomerRow, ReportState
 
 NOTHING = "–"
 NO_REQUESTS = "no requests counted; check the name"
@@ -94,10 +94,15 @@ def time_left(line: CustomerLine) -> str:
     return duration(line.time_left_seconds)
 
 
-def summary(rows: Sequence[CustomerRow]) -> str:
+def summary(listed: CustomerList) -> str:
     """Sum up a list: ``150 customers: 3 missed their target, 2 are owed a credit``."""
+    rows = listed.customers
     if not rows:
         return "No customer has a contract in this period."
+    customers = f"{len(rows):,} {'customer' if len(rows) == 1 else 'customers'}"
+    if listed.reading_past:
+        reading = f"the past of {join_names(listed.reading_past)} is still being read, so the figures are incomplete"
+        return f"{customers}: {reading}.{_sending_progress(rows)}"
     missed = sum(map(_has_missed, rows))
     owed = sum(map(is_owed_credit, rows))
     unjudged = sum(any(lacks_data(row, line) for line in row.lines) for row in rows)
@@ -108,7 +113,7 @@ def summary(rows: Sequence[CustomerRow]) -> str:
         findings.append(f"{owed:,} {'is' if owed == 1 else 'are'} owed a credit")
     if unjudged:
         findings.append(f"{unjudged:,} not watched enough to judge")
-    return f"{len(rows):,} {'customer' if len(rows) == 1 else 'customers'}: {', '.join(findings)}.{_sending_progress(rows)}"
+    return f"{customers}: {', '.join(findings)}.{_sending_progress(rows)}"
 
 
 def _sending_progress(rows: Sequence[CustomerRow]) -> str:

@@ -101,6 +101,7 @@ class CustomerList(msgspec.Struct, frozen=True, kw_only=True):
     """The response of ``GET /v1/customers``, the worst customer first.
 
     ``digest`` changes with the reports that could be sent. ``drafts`` has the number of drafts in each recent period.
+    ``reading_past`` has the customers' services whose past is still being read, so that their figures are incomplete.
     """
 
     period: str
@@ -110,6 +111,7 @@ class CustomerList(msgspec.Struct, frozen=True, kw_only=True):
     digest: str = ""
     drafts: dict[str, int] = {}
     has_mail_server: bool = False
+    reading_past: tuple[str, ...] = ()
 
 
 class SendBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):

@@ -210,6 +210,7 @@ class ScrapeState:
     warnings: tuple[str, ...] = ()
     is_log: bool = False
     """A log stays readable when its server dies, so only its :class:`TrafficTimes` are watched."""
+    is_reading_past: bool = False
 
     @property
     def is_read_by_host(self) -> dict[str, bool]:

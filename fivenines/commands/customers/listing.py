@@ -68,7 +68,7 @@ def _export(client: AlarmEngineClient, month: str, out: Path) -> None:
 
 def _print_list(listed: CustomerList, console_url: str, *, links: bool) -> None:
     typer.echo(f"{listed.period} ({listed.time_zone})")
-    typer.echo(customer_wording.summary(listed.customers))
+    typer.echo(customer_wording.summary(listed))
     if not listed.customers:
         typer.echo("Contracts are listed under slas and customers in the configuration.")
         return

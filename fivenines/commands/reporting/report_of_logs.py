@@ -4,24 +4,28 @@ import asyncio
 import json
 import re
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from zoneinfo import ZoneInfo
 
 import typer
 
 from cfa.reports.model.period import Period
 from cfa.reports.model.report import Report
+from collector.config.selector import format_matchers
 from collector.logs.files import LogFileError, find_files
-from collector.logs.judging import Judge
+from collector.logs.judging import NO_TIME_LIMIT, Judge
 from collector.logs.parsing import LogParser, formats_for
 from fivenines.commands.reporting.log_options import LogOptions
 from fivenines.commands.shared.output import align_columns
 from fivenines.commands.shared.progress import progress_bar, spinner
 from fivenines.config import Config, ConfigError, parse
+from fivenines.discovery.log_doubts import health_checks_in
+from fivenines.discovery.log_sample import LogSample
 from fivenines.log_report import wording
 from fivenines.log_report.building import build_report, covered_period
 from fivenines.log_report.line_account import account_of_lines, caveats
 from fivenines.log_report.reading import LogReading
+from fivenines.log_report.remedies import HEALTH_CHECKS_HARM
 from fivenines_core.wire.traffic import HIGHEST_PARTS_MAX
 
 
@@ -37,7 +41,7 @@ def report_of_logs(options: LogOptions, period_in: Callable[[str], Period | None
     period = chosen or covered
     if not any(period.start <= start < period.end for start in reading.sums.starts()):
         raise ValueError(f"the logs have no request in {period.name}; they cover {covered}")
-    for caveat in caveats(reading, period, now):
+    for caveat in (*caveats(reading, period, now), *_counted_health_checks(reading, config, now)):
         typer.echo(caveat, err=True)
     with spinner("Computing the report"):
         report = asyncio.run(build_report(config.cfa, reading.judge.parts, reading.sums, period, now))
@@ -46,6 +50,14 @@ def report_of_logs(options: LogOptions, period_in: Callable[[str], Period | None
     if table := align_columns(wording.worst_parts(report)):
         typer.echo("\n".join(["", *table, ""]), err=True)
     return report
+
+
+def _counted_health_checks(reading: LogReading, config: Config, now: float) -> Iterator[str]:
+    sample = LogSample(config.collector.logs[0], NO_TIME_LIMIT)
+    sample.add("".join(reading.samples), now)
+    for matcher in health_checks_in(sample):
+        option = f"--excluded '{format_matchers((matcher,))}'"
+        yield f"Health checks count as requests, and {HEALTH_CHECKS_HARM}. Leave them out with {option}."
 
 
 def _as_config(options: LogOptions) -> Config:

@@ -24,6 +24,7 @@ from fivenines.discovery.finding import ChoiceNeededError, FoundSource, NotFound
 from fivenines.discovery.log_names import is_log, log_source
 from fivenines.discovery.program import requests_in
 from fivenines.discovery.unknown_programs import UNKNOWN
+from fivenines.log_report.remedies import HEALTH_CHECKS_HARM
 from fivenines_core.model.input_kinds import ListOf
 from fivenines_core.model.masking import without_secrets
 from fivenines_core.wire.status_counts import StatusCounts
@@ -89,6 +90,8 @@ def _new_settings(service: str, options: SourceOptions, config: Config) -> dict[
             proposed |= {"excluded", "parts_max"}
             settings |= further_settings(alone.collector.logs[0])
             _try_log(source, _parse(service, key, settings).collector.logs[0], config, options)
+            if existing is None and "excluded" in settings:
+                typer.echo(f"Health checks are left out with excluded, because {HEALTH_CHECKS_HARM}.")
         else:
             _try_counters(source, alone, anyway=options.anyway)
         typed = getattr(alone.services[service], key)

@@ -80,7 +80,9 @@ async def read_past(world, hours, vantage=Vantage.SERVER, *, now=NOW, fails_afte
     if not bookmarks.of(name):
         await bookmarks.store(ScrapeSubmission(zone="", bookmarks=(await past.beginning(NOW),)))
         await count(world, NOW + 1, vantage=vantage)
+    was_unfinished = past.is_unfinished
     await past.run()
+    assert (was_unfinished, past.is_unfinished) == (bool(history.spans), False)
     assert length(history.spans) == length(union(history.spans)), "some time was read twice"
     return union(history.spans)
 

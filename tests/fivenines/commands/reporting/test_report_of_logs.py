@@ -83,6 +83,12 @@ def test_it_says_what_became_of_every_line():
     assert "25 % of the failures are callers that gave up" in messages
 
 
+def test_it_says_how_to_leave_out_health_checks():
+    lines = [line(), line(path="/healthz")]
+    (matcher,) = re.findall("ends a run of failures.* --excluded '(.*?)'", report(lines)[1])
+    assert "Health checks" not in report(lines, "--excluded", matcher)[1]
+
+
 def test_the_ten_tenants_with_the_most_downtime_are_listed():
     _, messages = report(text for n in range(1, 13) for text in five_minutes(0, host=f"tenant{n}", failed=n))
     assert re.findall(r"tenant(\d+)", messages) == [str(n) for n in range(12, 2, -1)]

@@ -52,12 +52,14 @@ def test_a_log_is_recognised_and_written_with_its_past(name):
     LOG.write_text(line(name) + line(name, host="b.test", status=503) + line(name, host="scanner.test", status=404))
     output = watch("access.log", "--part", "host")
     assert "3 lines sampled, 2 tenants\n  good      200 (1)\n  failed    503 (1)\n  left out  404 (1)\n" in output
-    assert written() == {"log": str(LOG.absolute()), "past": "30d", "part": "host"}
+    assert written() == {"log": str(LOG.absolute()), "past": "62d", "part": "host"}
 
 
 def test_health_checks_and_many_tenants_are_allowed_for_before_the_past_is_read():
     LOG.write_text(line(path="/healthz") + "".join(line(host=f"t{number}.test") for number in range(300)))
-    assert "Warning" not in watch("access.log", "--part", "host")
+    output = watch("access.log", "--part", "host")
+    assert "Warning" not in output
+    assert "Health checks are left out with excluded, because each one that succeeds ends a run" in output
     assert (written()["excluded"], written()["parts_max"]) == (['path=~"/healthz"'], 1000)
     assert "has these clients already" in watch("access.log", "--part", "host")
 
