@@ -90,6 +90,8 @@ class Features:
         router.add_get("/v1/customers/report", _on_request(lambda: self._customers.reports.get))
         router.add_get("/v1/customers/export", _on_request(lambda: self._customers.export))
         router.add_post("/v1/customers/send", _on_request(lambda: self._customers.api.send))
+        router.add_get("/v1/outages", _on_request(lambda: self._exclusions.list_outages))
+        router.add_get("/v1/outages/{id}", _on_request(lambda: self._exclusions.get_outage))
         router.add_get("/v1/incidents/{id}/exclusions", _on_request(lambda: self._exclusions.list_exclusions))
         router.add_get("/v1/incidents/{id}/exclusions/preview", _on_request(lambda: self._exclusions.preview))
         router.add_post("/v1/incidents/{id}/exclude", _on_request(lambda: self._exclusions.exclude))

@@ -1,4 +1,4 @@
-"""Compute the preview of an exclusion, as a low-priority child process of the alarm engine (shell)."""
+"""List outages, or preview an exclusion, as a low-priority child process of the alarm engine (shell)."""
 
 import asyncio
 import sys
@@ -6,11 +6,14 @@ import sys
 import msgspec
 
 from cfa.config import CfaConfig
+from cfa.excluding.outages import read_outages
 from cfa.excluding.preview import Proposal, changes_by
 from cfa.reports.generating.collectors import open_collectors
 from cfa.reports.jobs import run_job
 from cfa.uptime.book import UptimeRecord
+from fivenines_core.model.outage_id import OutageTime
 from fivenines_core.wire.api_exclusions import Change
+from fivenines_core.wire.api_outages import Outages
 
 
 def preview(proposal: Proposal, config: CfaConfig, record: UptimeRecord, now: float) -> None:
@@ -23,5 +26,15 @@ def preview(proposal: Proposal, config: CfaConfig, record: UptimeRecord, now: fl
     sys.stdout.buffer.write(msgspec.json.encode(asyncio.run(compute())))
 
 
+def outages(asked: OutageTime, config: CfaConfig, record: UptimeRecord, now: float) -> None:
+    """Print the outages as JSON."""
+
+    async def compute() -> Outages:
+        async with open_collectors(config) as ledgers:
+            return await read_outages(asked, config, record, ledgers, now)
+
+    sys.stdout.buffer.write(msgspec.json.encode(asyncio.run(compute())))
+
+
 if __name__ == "__main__":
-    run_job({"preview": preview})
+    run_job({"preview": preview, "outages": outages})

@@ -1,4 +1,4 @@
-"""HTTP endpoints that exclude an incident, undo that, and preview either (shell)."""
+"""HTTP endpoints that list outages, exclude one or an incident, undo that, and preview either (shell)."""
 
 import asyncio
 from collections.abc import Callable, Sequence
@@ -9,6 +9,7 @@ import msgspec
 from aiohttp import web
 
 from cfa.api.operators import OperatorApi, parse_body
+from cfa.api.parameters import parse_time
 from cfa.engine.engine import Engine
 from cfa.excluding.preview import Proposal
 from cfa.feeds.port import FeedUnavailable
@@ -20,26 +21,31 @@ from cfa.reports.generating.customers import record_needed_from
 from cfa.reports.generating.job_process import ReportFailed, run_in_child
 from cfa.reports.model.period import Period
 from cfa.services.live import LiveUptime
-from cfa.uptime.record import RecordedOutage
+from cfa.uptime.part_book import divided_services
+from cfa.uptime.record import RETENTION_SECONDS, FailingTime, RecordedOutage
 from cfa.uptime.scattered import MAX_UNREAD_SECONDS
 from fivenines_core.io.responses import RequestRejected, json_response
+from fivenines_core.model.inventory import BUDGET_SECONDS
+from fivenines_core.model.outage_id import OutageTime, parse_outage_id
 from fivenines_core.model.part_name import counted_form
+from fivenines_core.model.status_page import is_part
 from fivenines_core.model.subject import owner_of
 from fivenines_core.wire.api_exclusions import Change, ExcludeBody, IncidentExclusions, Preview
 from fivenines_core.wire.api_requests import IncidentActionBody
 from fivenines_core.wire.exclusion import IncidentExclusion
 
 
-class _Plan(NamedTuple):
-    """An action without its author and reasons, its incident, and the outages that it may concern."""
+class _Target(NamedTuple):
+    """An incident or an outage, with the ``times`` in which each of its services, or its one part, failed."""
 
-    action: OperatorAction
-    incident: Incident
-    outages: list[RecordedOutage]
+    id: str
+    times: list[OutageTime]
+    may_spare_parts: bool
+    is_open: bool = False
 
 
 class ExclusionsApi:
-    """Handlers below ``/v1/incidents/ID``. ``was_sent`` says whether a customer has the report of a period."""
+    """Handlers for outages and exclusions. ``was_sent`` says whether a customer has the report of a period."""
 
     def __init__(
         self,
@@ -55,21 +61,61 @@ class ExclusionsApi:
         self._renames = engine.config.inventory.renames
         self._computing = asyncio.Lock()
 
+    async def list_outages(self, request: web.Request) -> web.Response:
+        """Serve ``GET /v1/outages?service=&period=&since=&until=``. The default is the last 30 days."""
+        end = self._engine.now()
+        start = end - BUDGET_SECONDS
+        if typed := request.query.get("period"):
+            try:
+                period = Period.parse(typed, self._engine.config.report_zone)
+            except ValueError as error:
+                raise RequestRejected(400, "bad_value", str(error)) from error
+            start, end = period.start, period.end
+        name = counted_form(request.query.get("service", ""))
+        asked = OutageTime(name, parse_time(request, "since") or start, parse_time(request, "until") or end)
+        return await self._outages(asked)
+
+    async def get_outage(self, request: web.Request) -> web.Response:
+        """Serve ``GET /v1/outages/ID``: whatever downtime lies in that outage's time by now."""
+        outage = parse_outage_id(request.match_info["id"])
+        if outage is None:
+            raise RequestRejected(404, "unknown_outage", "this is no outage's id; see: fivenines incidents outages")
+        return await self._outages(outage)
+
+    async def _outages(self, asked: OutageTime) -> web.Response:
+        body = await self._compute("outages", self._checked(asked))
+        return web.Response(body=body, content_type="application/json")
+
+    def _checked(self, asked: OutageTime) -> OutageTime:
+        """Return the portion of a time that is on record, under the current name. Raises :class:`RequestRejected`."""
+        inventory = self._engine.config.inventory
+        name = self._renames.name(asked.name)
+        if owner_of(name) not in (divided_services(inventory) if is_part(name) else inventory.services):
+            raise RequestRejected(404, "unknown_service", f"no service or part is called {name!r}")
+        now = self._engine.now()
+        start = max(asked.start, now - RETENTION_SECONDS)
+        end = min(asked.end, now)
+        if start >= end:
+            raise RequestRejected(404, "unknown_outage", "nothing is on record for that time")
+        return OutageTime(name, start, end)
+
     async def list_exclusions(self, request: web.Request) -> web.Response:
-        """Serve ``GET …/exclusions``."""
-        incident = await self._incident(request)
-        return json_response(IncidentExclusions(exclusions=await self._in_force(incident)))
+        """Serve ``GET /v1/incidents/ID/exclusions``. Here and below, the id may be that of an outage."""
+        name = request.match_info["id"]
+        if not parse_outage_id(name):
+            await self._incident(name)  # an unknown one is refused
+        return json_response(IncidentExclusions(exclusions=await self._in_force(name)))
 
     async def exclude(self, request: web.Request) -> web.Response:
         """Serve ``POST …/exclude``."""
         body: ExcludeBody = await parse_body(request, ExcludeBody)
-        plan = await self._plan(request, "exclude", body.services)
-        action = replace(plan.action, by=body.by, text=body.reason, public_reason=body.public_reason.strip())
+        target = await self._target(request)
+        action = await self._action(target, "exclude", body.services)
+        action = replace(action, by=body.by, text=body.reason, public_reason=body.public_reason.strip())
         # The reason may name the tenant that failed, and would appear on the page of the whole service.
-        is_about_some = is_about_parts(plan.incident) or any(outage.is_limited_to_parts for outage in plan.outages)
-        if action.public_reason and not action.services and is_about_some:
+        if action.public_reason and not body.services and target.may_spare_parts:
             problem = f"{action.subject} may concern only some customers, so say whom the public reason is for"
-            service = plan.outages[0].service
+            service = target.times[0].name
             raise RequestRejected(
                 422, "bad_value", f"{problem}: --for {service}/NAME, or --for {service} for everybody"
             )
@@ -79,90 +125,118 @@ class ExclusionsApi:
     async def include(self, request: web.Request) -> web.Response:
         """Serve ``POST …/include``, which undoes the exclusions for some services and parts, or all."""
         body: IncidentActionBody = await parse_body(request, IncidentActionBody)
-        plan = await self._plan(request, "include", body.services)
-        await self._operators.submit(replace(plan.action, by=body.by, text=body.text))
+        action = await self._action(await self._target(request), "include", body.services)
+        await self._operators.submit(replace(action, by=body.by, text=body.text))
         return await self.list_exclusions(request)
 
     async def preview(self, request: web.Request) -> web.Response:
         """Serve ``GET …/exclusions/preview?service=&undo=true``."""
         is_undo = request.query.get("undo") == "true"
-        plan = await self._plan(request, "include" if is_undo else "exclude", request.query.getall("service", []))
+        target = await self._target(request)
+        action = await self._action(target, "include" if is_undo else "exclude", request.query.getall("service", []))
         try:
-            async with self._computing:
-                changes = await self._changes(plan) if plan.outages else []
-        except (FeedUnavailable, ReportFailed) as error:
-            raise RequestRejected(502, "not_computed", f"the figures cannot be computed: {error}") from error
+            changes = await self._changes(target, action) if target.times else []
+        except FeedUnavailable as error:
+            raise _not_computed(error) from error
         marked = tuple(
             msgspec.structs.replace(each, was_sent=bool(each.customer and self._was_sent(each.customer, each.period)))
             for each in changes
         )
-        return json_response(Preview(changes=marked, is_open=plan.incident.state == "open"))
+        return json_response(Preview(changes=marked, is_open=target.is_open))
 
-    async def _changes(self, plan: _Plan) -> list[Change]:
-        """Compute, in a child process, which figures the planned action would change."""
-        config = self._engine.config
-        now = self._engine.now()
-        # The period is widened, because the estimated downtime of a tenant with few requests, and its last failed
-        # requests, may lie a little outside the recorded times.
+    async def _changes(self, target: _Target, action: OperatorAction) -> list[Change]:
+        """Return which figures an action would change."""
+        # The period is widened, because excluding some failures can end a run that reaches into another period.
         proposal = Proposal(
-            services=frozenset(self._renames.name(outage.service) for outage in plan.outages),
-            start=min(outage.started_at for outage in plan.outages) - MAX_UNREAD_SECONDS,
-            end=max(outage.ended_at for outage in plan.outages) + MAX_UNREAD_SECONDS,
-            of_incidents=after_action(await self._uptime.incident_exclusions(), plan.action, now),
+            services=frozenset(owner_of(each.name) for each in target.times),
+            start=min(each.start for each in target.times) - MAX_UNREAD_SECONDS,
+            end=max(each.end for each in target.times) + MAX_UNREAD_SECONDS,
+            of_incidents=after_action(await self._uptime.incident_exclusions(), action, self._engine.now()),
             of_ledger=await self._uptime.ledger_exclusions(),
         )
-        first_day = Period.containing(proposal.start, "day", config.report_zone)
-        record = await self._uptime.record(record_needed_from(config, first_day))
-        output = await run_in_child("preview", proposal, config, record, now, program="cfa.excluding.jobs")
-        return msgspec.json.decode(output, type=list[Change])
+        return msgspec.json.decode(await self._compute("preview", proposal), type=list[Change])
 
-    async def _plan(self, request: web.Request, kind: Literal["exclude", "include"], typed: Sequence[str]) -> _Plan:
-        """Return what a request amounts to. Raises :class:`RequestRejected` if it could have no effect.
+    async def _compute(self, job: str, asked: Proposal | OutageTime) -> bytes:
+        """Run one of :mod:`cfa.excluding.jobs` in a child process, one at a time."""
+        config = self._engine.config
+        first_day = Period.containing(asked.start, "day", config.report_zone)
+        async with self._computing:
+            record = await self._uptime.record(record_needed_from(config, first_day))
+            try:
+                return await run_in_child(job, asked, config, record, self._engine.now(), program="cfa.excluding.jobs")
+            except ReportFailed as error:
+                raise _not_computed(error) from error
+
+    async def _action(
+        self, target: _Target, kind: Literal["exclude", "include"], typed: Sequence[str]
+    ) -> OperatorAction:
+        """Return an action without its author and reasons. Raises :class:`RequestRejected` if it could have no effect.
 
         ``typed`` holds the services or parts (such as ``api/acme``) as the operator wrote them. Empty means all.
         """
-        incident = await self._incident(request)
-        began_at = incident.earlier[0].first_failure_at if incident.earlier else incident.first_failure_at
-        record = await self._uptime.record(began_at - MAX_UNREAD_SECONDS)
-        recorded = (outage for by_id in record.outages.values() for outage in by_id.values())
-        outages = [outage for outage in recorded if outage.incident == incident.id]
-
         names = tuple(dict.fromkeys(self._renames.name(counted_form(name)) for name in typed))
         if kind == "exclude":
-            _check_excludable(incident, names, {self._renames.name(outage.service) for outage in outages})
+            _check_excludable(target, names)
         else:
-            _check_undoable(incident, names, await self._in_force(incident))
-        action = OperatorAction(kind=kind, by="", subject=incident.id, services=names)
-        return _Plan(action, incident, outages)
+            _check_undoable(target, names, await self._in_force(target.id))
+        if kind == "exclude" and not names and parse_outage_id(target.id):
+            names = (target.times[0].name,)  # nothing else that failed in the outage's time is excluded
+        return OperatorAction(kind=kind, by="", subject=target.id, services=names)
 
-    async def _incident(self, request: web.Request) -> Incident:
+    async def _target(self, request: web.Request) -> _Target:
         name = request.match_info["id"]
+        if outage := parse_outage_id(name):
+            outage = self._checked(outage)
+            has_parts = outage.name in divided_services(self._engine.config.inventory)
+            return _Target(name, [outage], may_spare_parts=has_parts)
+
+        incident = await self._incident(name)
+        began_at = incident.earlier[0].first_failure_at if incident.earlier else incident.first_failure_at
+        record = await self._uptime.record(began_at - MAX_UNREAD_SECONDS)
+        outages = [each for by_id in record.outages.values() for each in by_id.values() if each.incident == name]
+        failing = [each for by_id in record.failing_times.values() for each in by_id.values() if each.incident == name]
+        recorded: list[RecordedOutage | FailingTime] = [*outages, *failing]
+        times = [OutageTime(self._renames.name(each.service), each.started_at, each.ended_at) for each in recorded]
+        names_parts = any(each.is_limited_to_parts for each in outages) or any(each.parts for each in failing)
+        return _Target(
+            name, times, may_spare_parts=names_parts or is_about_parts(incident), is_open=incident.state == "open"
+        )
+
+    async def _incident(self, name: str) -> Incident:
         incident = await self._operators.find_incident(name)
         if incident is None:
             raise RequestRejected(404, "unknown_incident", f"no incident {name} is known; see: fivenines incidents")
         return incident
 
-    async def _in_force(self, incident: Incident) -> tuple[IncidentExclusion, ...]:
-        return tuple(each for each in await self._uptime.incident_exclusions() if each.incident == incident.id)
+    async def _in_force(self, name: str) -> tuple[IncidentExclusion, ...]:
+        return tuple(each for each in await self._uptime.incident_exclusions() if each.incident == name)
 
 
-def _check_excludable(incident: Incident, names: Sequence[str], services: set[str]) -> None:
-    if not services:
+def _not_computed(error: Exception) -> RequestRejected:
+    return RequestRejected(502, "not_computed", f"the figures cannot be computed: {error}")
+
+
+def _check_excludable(target: _Target, names: Sequence[str]) -> None:
+    failed = sorted({each.name for each in target.times})
+    if not failed:
         remedy = "to take a time out of the counts, use: fivenines ledger exclude"
-        raise RequestRejected(422, "bad_value", f"{incident.id} has no recorded downtime; {remedy}")
+        raise RequestRejected(422, "bad_value", f"{target.id} has no recorded downtime; {remedy}")
     for name in names:
-        if owner_of(name) not in services:
-            choices = f"write {', '.join(sorted(services))}, or a part such as {min(services)}/NAME"
-            raise RequestRejected(422, "bad_value", f"{incident.id} has no downtime of {name!r}; {choices}")
+        if name not in failed and owner_of(name) not in failed:
+            choices = ", ".join(failed)
+            if not is_part(failed[0]):
+                choices += f", or a part such as {failed[0]}/NAME"
+            raise RequestRejected(422, "bad_value", f"{target.id} has no downtime of {name!r}; write {choices}")
 
 
-def _check_undoable(incident: Incident, names: Sequence[str], in_force: Sequence[IncidentExclusion]) -> None:
+def _check_undoable(target: _Target, names: Sequence[str], in_force: Sequence[IncidentExclusion]) -> None:
     if not in_force:
-        raise RequestRejected(409, "not_excluded", f"{incident.id} is not excluded")
+        remedy = f"see: fivenines incidents show {target.id}"
+        raise RequestRejected(409, "not_excluded", f"{target.id} is not excluded; {remedy}")
     excluded_for = [each.service for each in in_force]
     for name in names:
         if name not in excluded_for:
             listed = ", ".join(service or "everybody" for service in excluded_for)
             raise RequestRejected(
-                409, "not_excluded", f"{incident.id} is excluded for {listed}, and not for {name} alone"
+                409, "not_excluded", f"{target.id} is excluded for {listed}, and not for {name} alone"
             )

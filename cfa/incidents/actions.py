@@ -15,6 +15,7 @@ from cfa.incidents.incident import Incident, IncidentEvent, alerts_of
 from cfa.incidents.lifecycle import append_event
 from cfa.incidents.silence import Mute, validate_mute
 from cfa.incidents.timeline import with_entry
+from fivenines_core.model.outage_id import parse_outage_id
 from fivenines_core.model.public_updates import numbered_updates
 from fivenines_core.wire.incident import EventName, Severity, TimelineEntry
 from fivenines_core.wire.marks import ServiceName, Timestamp
@@ -69,7 +70,7 @@ class OperatorAction:
     ``services`` is not empty, an acknowledgement, an update or a notice applies only to those services.
 
     ``exclude`` takes an incident's downtime out of the figures of ``services``, or of all, for the reason in ``text``.
-    ``include`` undoes that.
+    ``include`` undoes that. The subject of both may also be the id of an outage.
     """
 
     kind: ActionKind
@@ -154,6 +155,8 @@ def validate_action(
     if rejection := validate_fields(action, at):
         return rejection
     if action.kind in ("notice", "end_notice"):
+        return None
+    if action.kind in ("exclude", "include") and parse_outage_id(action.subject):
         return None
     if action.kind == "mute":
         return _validate_new_mute(action.subject, at, mutes)

@@ -12,6 +12,7 @@ from fivenines_core.wire.api_exclusions import ExcludeBody, IncidentExclusions, 
 from fivenines_core.wire.api_history import History
 from fivenines_core.wire.api_incidents import Incident, Incidents, Notifications
 from fivenines_core.wire.api_monitoring import Mute, Mutes
+from fivenines_core.wire.api_outages import Outages
 from fivenines_core.wire.api_parts import Parts, PartWithOutages
 from fivenines_core.wire.api_reports import Reports
 from fivenines_core.wire.api_requests import IncidentActionBody, MuteBody, NewUser, NoticeBody, RetractBody, UpdateBody
@@ -139,6 +140,14 @@ ROUTES = (
     _incident_action("resolve", "Resolve an incident"),
     Route("POST /v1/incidents/{id}/publish", "Add a public update", Incident, body=UpdateBody, access="operator"),
     Route("POST /v1/incidents/{id}/retract", "Remove a public update", Incident, body=RetractBody, access="operator"),
+    Route(
+        "GET /v1/outages",
+        "List the outages of a service or a part",
+        Outages,
+        {"service": str, "period": str, "since": float, "until": float},
+        errors=(404, 502),
+    ),
+    Route("GET /v1/outages/{id}", "Show the downtime in an outage's time", Outages, errors=(502,)),
     Route("GET /v1/incidents/{id}/exclusions", "List an incident's exclusions", IncidentExclusions),
     Route(
         "GET /v1/incidents/{id}/exclusions/preview",
@@ -149,7 +158,7 @@ ROUTES = (
     ),
     Route(
         "POST /v1/incidents/{id}/exclude",
-        "Exclude an incident's downtime",
+        "Exclude an incident, or an outage by its id",
         IncidentExclusions,
         body=ExcludeBody,
         access="operator",

@@ -15,6 +15,7 @@ import msgspec
 from cfa.incidents.maintenance import Window
 from cfa.incidents.silence import matches
 from cfa.uptime.record import RecordedOutage
+from fivenines_core.model.outage_id import parse_outage_id
 from fivenines_core.model.renames import Renames
 from fivenines_core.model.spans import Span, union
 from fivenines_core.model.subject import owner_of, service_of, with_owner
@@ -110,12 +111,15 @@ def excused_times(
 
 
 def excused_incident(exclusion: IncidentExclusion, renames: Renames) -> Excuse:
-    """Return the excuse for an excluded incident. It covers that incident's downtime until the exclusion was made."""
+    """Return the excuse for an excluded incident or outage. It covers its downtime until the exclusion was made."""
     name = exclusion.service or ""
     note = ExclusionNote(
         by=exclusion.by, reason=exclusion.reason, public_reason=exclusion.public_reason, part=_part_named(name, renames)
     )
-    return Excuse(0, ceil(exclusion.at), _scope_of({"table": name}, renames), note=note, incident=exclusion.incident)
+    scope = _scope_of({"table": name}, renames)
+    if outage := parse_outage_id(exclusion.incident):
+        return Excuse(outage.start, min(outage.end, ceil(exclusion.at)), scope, note=note)
+    return Excuse(0, ceil(exclusion.at), scope, note=note, incident=exclusion.incident)
 
 
 def _part_named(name: str, renames: Renames) -> str | None:

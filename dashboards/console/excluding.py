@@ -1,10 +1,11 @@
-"""List those for whom an incident can be excluded (pure)."""
+"""List those for whom an incident or an outage can be excluded (pure)."""
 
 from collections.abc import Sequence
 
 from dashboards.console.incident_traffic import worst_parts
 from fivenines_core.model.status_page import is_part
 from fivenines_core.wire.api_incidents import Incident
+from fivenines_core.wire.api_outages import Outages
 from fivenines_core.wire.api_status_pages import Addressee
 
 
@@ -19,3 +20,11 @@ def exclusion_choices(incident: Incident, addressees: Sequence[Addressee]) -> di
         if is_part(each.name):
             choices.setdefault(each.name, "")
     return choices
+
+
+def outage_choices(found: Outages) -> dict[str, str]:
+    """Return the same for an outage. That of a part can be excluded only for this part."""
+    if is_part(found.service):
+        return {found.service: ""}
+    failed = [f"{found.service}/{part}" for outage in found.outages for part in outage.parts]
+    return dict.fromkeys(failed, "its requests failed") | {found.service: "the whole service, for everybody"}

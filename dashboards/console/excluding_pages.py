@@ -1,30 +1,61 @@
-"""The parts of the dialogs that exclude an incident and undo that (shell)."""
+"""The pages of outages, and the parts of the dialogs that exclude an outage or an incident (shell)."""
 
 from urllib.parse import urlencode
 
 from aiohttp import web
 
-from dashboards.console.engine_client import COMPUTING_TIMEOUT_SECONDS, LONG_TIMEOUT_SECONDS, AlarmEngineClient, decode
-from dashboards.console.excluding import exclusion_choices
+from dashboards.console.engine_client import (
+    COMPUTING_TIMEOUT_SECONDS,
+    LONG_TIMEOUT_SECONDS,
+    AlarmEngineClient,
+    NotFound,
+    Unavailable,
+    decode,
+)
+from dashboards.console.excluding import exclusion_choices, outage_choices
+from dashboards.console.pages import PAGE_SIZE, offset_param
 from dashboards.console.rendering import Renderer, View, segment
+from dashboards.console.wording import capital
+from fivenines_core.model.outage_id import parse_outage_id
 from fivenines_core.wire.api_exclusions import Preview
 from fivenines_core.wire.api_incidents import Incident
+from fivenines_core.wire.api_outages import Outages
 from fivenines_core.wire.api_status_pages import UpdatePreview
 
 
 class ExcludingPages:
-    """The fragments that ``excluding.js`` loads. They change nothing."""
+    """The pages of outages, and the fragments that ``excluding.js`` loads. They change nothing."""
 
     def __init__(self, engine: AlarmEngineClient, renderer: Renderer) -> None:
         self._engine = engine
         self._renderer = renderer
 
     def add_routes(self, router: web.UrlDispatcher) -> None:
-        """Register both fragments."""
+        """Register the pages and the fragments."""
+        router.add_get("/outages", self._renderer.handler(self._outages))
+        router.add_get("/outages/{id:[^/]+}", self._renderer.handler(self._outages))
         router.add_get("/excluding/{id:[^/]+}/choices", self._renderer.handler(self._choices))
         router.add_get("/excluding/{id:[^/]+}/preview", self._renderer.handler(self._preview))
 
+    async def _outages(self, request: web.Request) -> View:
+        values = {"found": await self._read_outages(request), "id": request.match_info.get("id")}
+        return View("outages.html", {**values, "offset": offset_param(request), "size": PAGE_SIZE})
+
+    async def _read_outages(self, request: web.Request) -> Outages:
+        if "id" in request.match_info:
+            path = f"/v1/outages/{segment(request.match_info['id'])}"
+        else:
+            path = f"/v1/outages?{urlencode(list(request.query.items()))}"
+        response = await self._engine.get(path, COMPUTING_TIMEOUT_SECONDS)
+        if response.status in (400, 404):
+            raise NotFound(capital(response.failure_reason()))
+        if response.status != 200:
+            raise Unavailable(capital(response.failure_reason()))
+        return decode(response, Outages, path)
+
     async def _choices(self, request: web.Request) -> View:
+        if parse_outage_id(request.match_info["id"]):
+            return View("exclusion_choices.html", {"options": outage_choices(await self._read_outages(request))})
         name = segment(request.match_info["id"])
         incident = await self._engine.read(f"/v1/incidents/{name}", Incident, LONG_TIMEOUT_SECONDS)
         path = f"/v1/status-pages/for-update?incident={name}"

@@ -30,6 +30,7 @@ from dashboards.console import (
     jobs,
     locations,
     matrix,
+    outage_wording,
     overload,
     overview,
     part_wording,
@@ -43,6 +44,7 @@ from fivenines_core.io.process_metrics import VERSION
 from fivenines_core.io.responses import accepts_gzip
 from fivenines_core.model import customer_wording
 from fivenines_core.model.formatting import sample_note
+from fivenines_core.model.outage_id import outage_id, parse_outage_id
 from fivenines_core.wire.api_services import Services
 from fivenines_core.wire.fleet import Fleet
 
@@ -110,6 +112,11 @@ class Renderer:
         templates.globals |= {"details": service_detail, "matrices": matrix, "jobs": jobs, "locations": locations}
         templates.globals |= {"sources": sources, "part_words": part_wording, "ages": ages, "overload": overload}
         templates.globals |= {"customers": customers, "customer_words": customer_wording}
+        templates.globals |= {
+            "outage_words": outage_wording,
+            "outage_id": outage_id,
+            "parse_outage_id": parse_outage_id,
+        }
         templates.globals |= {"config": self._config, "version": VERSION, "panel": ""}
         templates.filters["segment"] = segment
         return templates

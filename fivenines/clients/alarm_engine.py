@@ -228,6 +228,15 @@ class AlarmEngineClient:
         """Remove the public update with this number, and return the updated incident."""
         return self._request("POST", f"{_incident_path(name)}/retract", {"by": by, "text": text, "update": number})
 
+    def outages_json(self, service: str, period: str) -> dict[str, Any]:
+        """Return the outages of a service or a part. An empty ``period`` means the last 30 days."""
+        query = urllib.parse.urlencode({"service": service, "period": period}, errors="replace")
+        return self._get(f"/v1/outages?{query}")
+
+    def outage_json(self, name: str) -> dict[str, Any]:
+        """Return the downtime in the time that an outage's id names."""
+        return self._get(f"/v1/outages/{urllib.parse.quote(name, safe='')}")
+
     def exclusions(self, name: str) -> tuple[IncidentExclusion, ...]:
         """Return an incident's exclusions that are in force."""
         return msgspec.convert(self._get(f"{_incident_path(name)}/exclusions"), IncidentExclusions).exclusions

@@ -18,7 +18,7 @@ class LedgerExclusion(msgspec.Struct, frozen=True):
 class IncidentExclusion(msgspec.Struct, frozen=True, kw_only=True):
     """An incident whose downtime up to ``at`` does not count for one service or part, or with None for any.
 
-    Later downtime counts, so that a relapse is never excluded unseen.
+    Later downtime counts, so that a relapse is never excluded unseen. ``incident`` may be the id of an outage.
     """
 
     incident: str

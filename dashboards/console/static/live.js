@@ -57,7 +57,8 @@ function showAsOld(why) {
 async function load() {
   try {
     const address = location.origin + location.pathname + location.search; // fetch refuses a login in the address
-    const response = await fetch(address, { signal: AbortSignal.timeout(TIMEOUT_MS) });
+    const signal = root.dataset.every > 0 ? AbortSignal.timeout(TIMEOUT_MS) : null; // other pages get no second try
+    const response = await fetch(address, { signal });
     const page = new DOMParser().parseFromString(await response.text(), "text/html");
     if (response.ok && page.getElementById("live")) return { page };
     return { problem: page.querySelector("#live h1")?.textContent ?? `The server responds with HTTP ${response.status}` };

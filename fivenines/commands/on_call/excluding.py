@@ -1,24 +1,51 @@
-"""The command ``fivenines incidents exclude``: take an incident's downtime out of the figures, or undo that (shell)."""
+"""The commands ``fivenines incidents outages`` and ``exclude``: find downtime, and take it out of the figures (shell)."""
 
 import shlex
 from collections.abc import Sequence
+from typing import Any
 
 import msgspec
 import typer
 
+from dashboards.console import outage_wording, part_wording
 from fivenines.clients.alarm_engine import AlarmEngineClient
 from fivenines.commands.display.exclusion_preview import preview_text
+from fivenines.commands.display.views import exclusion_lines, format_timestamp
 from fivenines.commands.shared.confirming import confirm_or_exit
 from fivenines.commands.shared.output import fail, print_json
 from fivenines.commands.shared.progress import spinner
+from fivenines_core.model.outage_id import parse_outage_id
 from fivenines_core.model.part_name import counted_form
 from fivenines_core.model.plain_text import one_line
+from fivenines_core.model.status_page import is_part
 from fivenines_core.model.subject import owner_of
 from fivenines_core.wire.api_exclusions import ExcludeBody, Preview
+from fivenines_core.wire.api_outages import Outages
+
+
+def print_outages(response: dict[str, Any], *, as_json: bool) -> None:
+    """Print outages with their ids, and their exclusions."""
+    if as_json:
+        print_json(response)
+        return
+    found = msgspec.convert(response, Outages)
+
+    def times(start: float, end: float) -> str:
+        return f"{format_timestamp(start, found.time_zone)} to {format_timestamp(end, found.time_zone)}"
+
+    typer.echo(one_line(f"{found.service}, {times(found.since, found.until)}: {outage_wording.total(found)}"))
+    for outage in found.outages:
+        typer.echo(f"\n{times(outage.began_at, outage.ended_at)}: {one_line(part_wording.cause(outage))}")
+        typer.echo(f"  {one_line(' · '.join(outage_wording.facts(outage)))}")
+        typer.echo(f"  {outage.id} (incident {outage.incident})" if outage.incident else f"  {outage.id}")
+    for exclusion in found.exclusions:
+        typer.echo("\n" + "\n".join(exclusion_lines([exclusion], found.time_zone)))
+        names = [exclusion.service] if exclusion.service else []
+        typer.echo(f"  To take it back: {one_line(_undo_command(exclusion.incident, names))}")
 
 
 def exclude_incident(client: AlarmEngineClient, incident: str, body: ExcludeBody, *, yes: bool, as_json: bool) -> None:
-    """Show what would change, ask, and exclude the incident."""
+    """Show what would change, ask, and exclude the incident or the outage."""
     if not body.reason.strip():
         fail("fivenines incidents exclude: say why with --reason")
     with spinner("Computing what would change"):
@@ -30,12 +57,12 @@ def exclude_incident(client: AlarmEngineClient, incident: str, body: ExcludeBody
     public_text = f"Excluded: {body.public_reason}" if body.public_reason else "Excluded"
     typer.echo(one_line(f'Customers will read "{public_text}".'), err=as_json)
     if not yes:
-        confirm_or_exit(f"Exclude it for {_whom(body.services)}?")
+        confirm_or_exit(f"Exclude it for {_whom(incident, body.services)}?")
     response = client.exclude_incident(incident, body)
     if as_json:
         print_json(response | msgspec.to_builtins(preview))
     else:
-        typer.echo(f"{incident} is excluded for {_whom(body.services)}.")
+        typer.echo(f"{incident} is excluded for {_whom(incident, body.services)}.")
         typer.echo(f"To take it back: {_undo_command(incident, body.services)}")
 
 
@@ -47,12 +74,12 @@ def undo_exclusion(client: AlarmEngineClient, incident: str, body: ExcludeBody, 
         preview = client.preview_exclusion(incident, body.services, undo=True)
     typer.echo(preview_text(preview), err=as_json)
     if not yes:
-        confirm_or_exit(f"Undo the exclusion for {_whom(body.services)}?")
+        confirm_or_exit(f"Undo the exclusion for {_whom(incident, body.services)}?")
     response = client.update_incident(incident, "include", body.by, body.reason, body.services)
     if as_json:
         print_json(response | msgspec.to_builtins(preview))
     else:
-        typer.echo(f"The exclusion of {incident} is undone for {_whom(body.services)}.")
+        typer.echo(f"The exclusion of {incident} is undone for {_whom(incident, body.services)}.")
 
 
 def _refuse_without_effect(incident: str, names: Sequence[str], preview: Preview) -> None:
@@ -61,14 +88,17 @@ def _refuse_without_effect(incident: str, names: Sequence[str], preview: Preview
     changed |= set(map(owner_of, changed))
     unchanged = [name for name in names if counted_form(name) not in changed]
     if unchanged or not changed:
-        whom = _whom(unchanged) if unchanged else "anybody"
+        whom = _whom(incident, unchanged) if unchanged else "anybody"
         fail(
             f"Not excluded: {incident} has no downtime that still counts for {whom}.\n"
             f"Check the spelling, and what is excluded already: fivenines incidents show {incident}"
         )
 
 
-def _whom(names: Sequence[str]) -> str:
+def _whom(incident: str, names: Sequence[str]) -> str:
+    outage = parse_outage_id(incident)
+    if outage and is_part(outage.name):
+        return one_line(outage.name)
     return one_line(", ".join(names)) or "everybody"
 
 

@@ -10,7 +10,7 @@ from rich.console import Console
 from fivenines.clients.alarm_engine import AlarmEngineClient, EngineUnreachable, RequestRejected
 from fivenines.clients.instance import Instance
 from fivenines.commands.display.views import exclusion_lines, incident_table, incident_text
-from fivenines.commands.on_call.excluding import exclude_incident, undo_exclusion
+from fivenines.commands.on_call.excluding import exclude_incident, print_outages, undo_exclusion
 from fivenines.commands.on_call.publishing import check_addressees, pages_of_latest_update, print_readers
 from fivenines.commands.shared.config_options import ConfigOption, RegionOption
 from fivenines.commands.shared.confirming import YesOption
@@ -19,6 +19,7 @@ from fivenines.commands.shared.flag_kinds import names_option, warn
 from fivenines.commands.shared.name_checks import suggest_names
 from fivenines.commands.shared.options_operators import ByOption, CfaOption, escape_invalid_utf8, operator_name
 from fivenines.commands.shared.output import FINDING, JsonOption, fail, print_json
+from fivenines_core.model.outage_id import parse_outage_id
 from fivenines_core.model.status_page import is_part
 from fivenines_core.model.subject import owner_of
 from fivenines_core.wire.api_exclusions import ExcludeBody
@@ -27,7 +28,9 @@ from fivenines_core.wire.api_reading import read
 from fivenines_core.wire.incident import Severity
 
 API_ACTIONS = {"ack": "acknowledge", "retract": "retract", "resolve": "resolve"}
-USAGE_FORMS = "list · show ID · ack ID · note ID TEXT · publish ID TEXT · retract ID · resolve ID · exclude ID"
+USAGE_FORMS = (
+    "list · outages · show ID · ack ID · note ID TEXT · publish ID TEXT · retract ID · resolve ID · exclude ID"
+)
 CONFIRMATIONS = {
     "note": "note added to",
     "publish": "public update added to",
@@ -65,6 +68,7 @@ ForOption = Annotated[
 ]
 ReasonOption = Annotated[str, typer.Option("--reason", help="With exclude: the reason, which no customer sees.")]
 PublicReasonOption = Annotated[str, typer.Option("--public-reason", help="With exclude: a reason for customers.")]
+MonthOption = Annotated[str, typer.Option("--month", help="With outages: a month such as 2026-11. Default: 30 days.")]
 UndoOption = Annotated[bool, typer.Option("--undo", help="With exclude: count the downtime again.")]
 
 
@@ -77,6 +81,7 @@ def incidents(
     severity: Annotated[Severity | None, typer.Option("--severity", help="Only incidents of this severity.")] = None,
     blips: Annotated[bool, typer.Option("--blips", help="List the outages that were too short to page.")] = False,
     limit: Annotated[int, typer.Option("--limit", min=1, max=1000, help="Show at most this many.")] = 1000,
+    month: MonthOption = "",
     comment: CommentOption = "",
     to: ToOption = None,
     update: UpdateOption = None,
@@ -99,6 +104,8 @@ def incidents(
 
     With exclude, the incident's downtime no longer counts. It first shows whose figures change, and asks.
 
+    With outages, it lists the downtime of one --service, also where there was no incident. Show and exclude take these ids too.
+
     Example: fivenines incidents ack i-20261124-090000-service-shop --comment "looking at it"
 
     Example: fivenines incidents publish i-20261124-090000-service-shop "We found the cause and are deploying a fix."
@@ -107,10 +114,13 @@ def incidents(
 
     Example: fivenines incidents retract i-20261124-090000-service-shop --update 2
 
+    Example: fivenines incidents outages --service api/acme --month 2026-11
+
     Example: fivenines incidents exclude i-20261124-090000-service-api --for api/acme --reason "their own firewall"
     """
     instance = find_instance(config)
     client = operator_client(instance, cfa)
+    patient_client = operator_client(instance, cfa, COMPUTING_TIMEOUT_SECONDS)
     services = [escape_invalid_utf8(name) for name in service or () if name]
     filters = {"q": escape_invalid_utf8(search), "service": ",".join(services), "severity": severity or ""}
     filters["blips"] = "only" if blips else "exclude"
@@ -118,6 +128,8 @@ def incidents(
         match what or ["list"]:
             case [verb, *_] if update is not None and verb != "retract":
                 fail("fivenines incidents: --update is only for retract ID.")
+            case [verb, *_] if month and verb != "outages":
+                fail("fivenines incidents: --month is only for outages.")
             case ["exclude", *_] if service or team or to or comment:
                 # Ignoring the option would erase the downtime of every customer.
                 fail("fivenines incidents exclude: say whose downtime with --for, and why with --reason.")
@@ -129,7 +141,7 @@ def incidents(
                     services=tuple(map(escape_invalid_utf8, only_for or ())),
                 )
                 change = undo_exclusion if undo else exclude_incident
-                change(operator_client(instance, cfa, COMPUTING_TIMEOUT_SECONDS), name, body, yes=yes, as_json=as_json)
+                change(patient_client, name, body, yes=yes, as_json=as_json)
             case _ if only_for or reason or public_reason or undo:
                 fail("fivenines incidents: --for, --reason, --public-reason and --undo are only for exclude ID.")
             case ["publish", *_] if any(map(is_part, services)):
@@ -153,6 +165,12 @@ def incidents(
                 if services and not found["incidents"]:
                     _warn_if_unknown(services[0], client, instance)
                 _print_list(found, state, as_json)
+            case ["outages"] if len(services) == 1:
+                print_outages(patient_client.outages_json(services[0], month), as_json=as_json)
+            case ["outages", *_]:
+                fail("fivenines incidents outages: name one service or part, as in --service api/acme.")
+            case ["show", name] if parse_outage_id(name):
+                print_outages(patient_client.outage_json(name), as_json=as_json)
             case ["show", name]:
                 _print_incident(client, name, as_json)
             case ["retract", name] if update is not None:

@@ -77,7 +77,8 @@ async def test_real_responses_conform_and_have_no_other_fields(tmp_path) -> None
         for schema in description["components"]["schemas"].values():
             schema["additionalProperties"] = False
         del description["paths"]["/v1/services/{name}/part"]  # it needs a ledger, which test_part_routes.py has
-        del description["paths"]["/v1/incidents/{id}/exclusions/preview"]  # it needs a ledger too
+        for path in ("/v1/incidents/{id}/exclusions/preview", "/v1/outages", "/v1/outages/{id}"):
+            del description["paths"][path]  # they need a ledger too
         for path, operations in description["paths"].items():
             content = operations["get"]["responses"]["200"]["content"] if "get" in operations else {}
             schema = content.get(JSON, {}).get("schema", {})

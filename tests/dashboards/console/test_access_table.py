@@ -18,7 +18,7 @@ readers    GET       /reports/this-week /reports/last-week /services/{name}/part
 readers    GET       /api/status /api/incidents /api/pages /api/session /metrics /static/{name} /token
 readers    GET       /publishing /publishing/addressees /publishing/update /publishing/notice /publishing/maintenance
 readers    GET       /publishing/parts /excluding/{id}/choices /excluding/{id}/preview
-readers    GET       /customers /customers/report /customers/export
+readers    GET       /customers /customers/report /customers/export /outages /outages/{id}
 holder     GET,POST  /ack/{link}
 invited    GET,POST  /signin/{link}
 job        GET,POST  /ping/{path}
@@ -48,7 +48,7 @@ readers    GET       /v1/report/last-week
 readers    GET       /v1/services/{name}/part /v1/services/{name}/parts
 readers    GET       /v1/status-pages /v1/status-pages/for-update /v1/status-pages/for-notice
 readers    GET       /v1/status-pages/for-maintenance
-readers    GET       /v1/incidents/{id}/exclusions /v1/incidents/{id}/exclusions/preview
+readers    GET       /v1/incidents/{id}/exclusions /v1/incidents/{id}/exclusions/preview /v1/outages /v1/outages/{id}
 readers    GET       /v1/customers /v1/customers/report /v1/customers/export
 programs   POST      /v1/subscriptions/request /v1/subscriptions/confirm /v1/subscriptions/cancel
 signed-in  GET       /v1/session

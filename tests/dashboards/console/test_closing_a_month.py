@@ -4,8 +4,9 @@ import pytest
 from playwright.async_api import expect
 
 from tests.cfa.customers.closed_month import closed_month
+from tests.cfa.excluding.logged_month import logged_month
 from tests.cfa.people.company import cookie
-from tests.dashboards.browser import browser
+from tests.dashboards.browser import browser, violations
 
 pytestmark = [pytest.mark.slow, pytest.mark.peer("chromium")]
 
@@ -145,3 +146,29 @@ async def test_a_month_is_closed_and_corrected_without_a_shell(tmp_path):
         await undo_the_exclusion(page)
         await return_to_acmes_row(page)
         await send_the_correction(page, site)
+
+
+async def test_an_outage_in_a_logs_past_is_opened_excluded_and_counted_again(tmp_path):
+    async with logged_month(tmp_path) as site, browser() as page:
+        customers = f"{site.console_url}/customers?period={site.month.name}"
+        await sign_in(page, site, "ada", "operator")
+        await page.goto(customers)
+        await follow(page, "down 1 h")
+        await follow(page, "14:00:00 to 15:00:00")
+        await press(page, "Exclude…")
+        await expect(page.locator("main")).to_contain_text("360")
+        await page.get_by_label("api/acme").check()
+        await page.get_by_label("Reason, which").fill("Their firewall")
+        await press(page, "Preview")
+        await expect(page.locator("#confirm-exclusion")).to_contain_text("Acme Inc.")
+        await expect(page.locator("#confirm-exclusion")).not_to_contain_text("birch")
+        await press(page, "Exclude")
+        await expect(page.locator("#exclusions")).to_contain_text("For api/acme: Their firewall")
+        assert await violations(page) == []
+
+        await page.goto(customers)
+        await follow(page, "1 h excluded")
+        await press(page, "Undo…")
+        await press(page, "Undo exclusion")
+        await expect(page.locator("#outages h2")).to_have_text("Down 1 h")
+        assert await violations(page) == []

@@ -1,0 +1,60 @@
+"""List the outages of a service or a part (shell). This blocks the event loop, so it needs its own process."""
+
+from collections.abc import Iterator
+from dataclasses import asdict
+
+import msgspec
+
+from cfa.config import CfaConfig
+from cfa.reports.generating.customers import read_lines
+from cfa.reports.model.period import Period
+from cfa.services.ledgers import LedgerSource
+from cfa.uptime.book import UptimeBook, UptimeRecord
+from fivenines_core.model.outage_id import OutageTime, outage_id, parse_outage_id
+from fivenines_core.model.subject import owner_of
+from fivenines_core.wire.api_outages import Outage, Outages
+from fivenines_core.wire.exclusion import IncidentExclusion
+
+
+async def read_outages(
+    asked: OutageTime, config: CfaConfig, record: UptimeRecord, ledger: LedgerSource, now: float
+) -> Outages:
+    """Return the outages in a time. Whole months are read, because a tenant that was idle may have been down too."""
+    name, start, end = asked
+    zone = config.report_zone
+    first_month = Period.containing(start, "month", zone)
+    last_month = Period.containing(end - 1, "month", zone)
+    book = UptimeBook(config.inventory, record, now, await ledger.excluded_times())
+    lines = await read_lines(book, ledger, Period.covering(first_month.start, last_month.end - 1, zone), [name])
+
+    timeline = lines.timeline(name)
+    rows = timeline.rows(start, end)
+    outages = [
+        msgspec.convert(asdict(row) | {"id": outage_id(name, row.began_at, row.ended_at)}, Outage)
+        for row in reversed(rows)
+        if row.kind != "counted"
+    ]
+    objective = config.inventory.services[owner_of(name)].objective
+    return Outages(
+        service=name,
+        since=start,
+        until=end,
+        time_zone=zone,
+        downtime_seconds=timeline.uptime(start, end, objective).downtime_seconds,
+        scattered_seconds=sum(row.downtime_seconds for row in rows if row.kind == "counted"),
+        outages=outages,
+        exclusions=list(_exclusions(asked, outages, book)),
+    )
+
+
+def _exclusions(asked: OutageTime, outages: list[Outage], book: UptimeBook) -> Iterator[IncidentExclusion]:
+    """Find exclusions by their times, because late counts or a rename give an outage another id."""
+    for exclusion in book.record.excluded:
+        if outage := parse_outage_id(exclusion.incident):
+            is_during = outage.start < asked.end and asked.start < outage.end
+        else:
+            is_during = any(each.incident == exclusion.incident for each in outages)
+        whom = book.inventory.renames.name(exclusion.service or asked.name)
+        is_related = whom in (asked.name, owner_of(asked.name)) or owner_of(whom) == asked.name
+        if is_during and is_related:
+            yield exclusion

@@ -1,0 +1,34 @@
+"""The outages of a service or a part, from ``GET /v1/outages`` (pure)."""
+
+import msgspec
+
+from fivenines_core.wire.api_parts import PartOutage
+from fivenines_core.wire.exclusion import IncidentExclusion
+
+
+class Outage(PartOutage, frozen=True, kw_only=True):
+    """A stretch of downtime. Its ``id`` can be excluded like an incident's. It has ``parts`` if it spared the others."""
+
+    id: str
+    parts: tuple[str, ...] = ()
+    failed_requests: int = 0
+    estimated_downtime_seconds: float = 0.0
+    planned_downtime_seconds: float = 0.0
+    excluded_downtime_seconds: float = 0.0
+
+
+class Outages(msgspec.Struct, frozen=True, kw_only=True):
+    """The outages of a service or a part from ``since`` to ``until``, newest first.
+
+    With ``scattered_seconds`` they add up to ``downtime_seconds``, which is null if that time was not watched.
+    ``exclusions`` are those that were made of these outages, or of their incidents.
+    """
+
+    service: str
+    since: float
+    until: float
+    time_zone: str
+    downtime_seconds: float | None
+    scattered_seconds: float
+    outages: list[Outage]
+    exclusions: list[IncidentExclusion]
