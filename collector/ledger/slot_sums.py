@@ -1,0 +1,208 @@
+"""Add up the counts of services' requests in slots of ten seconds, and select those that are worth keeping (pure).
+
+:mod:`fivenines_core.wire.slots` defines slots. A *source* is a service as its servers or its clients count it, on all hosts.
+"""
+
+from collections import Counter, defaultdict
+from collections.abc import Collection, Iterable, Mapping
+from itertools import compress
+from typing import NamedTuple
+
+import numpy as np
+
+from fivenines_core.model.late_counts import GAP_SECONDS, portions
+from fivenines_core.model.subject import counted_name, owner_of, part_of, service_of, trusted_readings
+from fivenines_core.wire.interval import INTERVAL_SECONDS, intervals_between
+from fivenines_core.wire.observation import BAD, Level, OperationClass, Outcome, Vantage
+from fivenines_core.wire.series import FeedEntry, PartReadings, Reading, Series
+from fivenines_core.wire.slots import (
+    BOOKED_FAILED,
+    BOOKED_GOOD,
+    FAILED_SLOTS,
+    GOOD_SLOTS,
+    LATE_FAILED,
+    ONE_REQUEST,
+    SLOT_COLUMNS,
+    SLOT_SECONDS,
+    are_worth_keeping,
+)
+from fivenines_core.wire.totals import Ints, TotalKey, Totals
+from fivenines_core.wire.traffic import UNSPLIT
+
+LATE_ROWS_MAX = 60_000
+"""One late count is spread over at most so many rows: a day for 200 parts, or half an hour for 10,000."""
+WHOLE_SERVICE = ""
+"""The name of the service's own row among those of its parts."""
+_FAILURES = {Vantage.SERVER: frozenset({Outcome.SERVER_FAULT, Outcome.WRONG_ANSWER}), Vantage.CUSTOMER: BAD}
+
+
+class Source(NamedTuple):
+    """The dimensions that the rows of a service and of its parts share."""
+
+    service: str
+    vantage: Vantage
+    level: Level
+    operation: OperationClass
+
+    def key_of(self, part: str) -> TotalKey:
+        """Return the key of a part's rows in totals."""
+        table = f"{self.service}/{part}"
+        return TotalKey(vantage=self.vantage, level=self.level, operation=self.operation, table=table)
+
+
+class Sheet:
+    """The slots of one source in one interval. ``rows`` has each part's index in ``counts``."""
+
+    def __init__(self) -> None:
+        self.rows: dict[str, int] = {WHOLE_SERVICE: 0}
+        self._counts = np.zeros((len(SLOT_COLUMNS), 1), np.int64)
+
+    @property
+    def counts(self) -> Ints:
+        """The counts, indexed by ``[column, row]``."""
+        return self._counts[:, : len(self.rows)]
+
+    def find_rows(self, parts: Collection[str]) -> Ints:
+        """Return the row of each part, and add those that are missing."""
+        rows = np.array([self.rows.setdefault(part, len(self.rows)) for part in parts], np.int64)
+        room = self._counts.shape[1]
+        if len(self.rows) > room:
+            larger = np.zeros((len(SLOT_COLUMNS), max(len(self.rows), 2 * room)), np.int64)
+            larger[:, :room] = self._counts
+            self._counts = larger
+        return rows
+
+    def add(self, parts: Collection[str], counts: Ints) -> None:
+        """Add a row of counts for each of these parts."""
+        rows = self.find_rows(parts)
+        self.counts[:, rows] += counts
+
+    def worth_keeping(self) -> "Sheet | None":
+        """Return the service's own row and the parts that are worth keeping, or None if no row is."""
+        is_kept = are_worth_keeping(self.counts)
+        if UNSPLIT in self.rows:
+            is_kept[self.rows[UNSPLIT]] = False
+        if not is_kept.any():
+            return None
+        is_kept[self.rows[WHOLE_SERVICE]] = True
+        kept = Sheet()
+        kept.add(list(compress(self.rows, is_kept)), self.counts[:, is_kept])
+        return kept
+
+
+Sheets = dict[tuple[int, Source], Sheet]
+"""Sheets by the start of their interval and their source."""
+
+
+class SlotSums:
+    """The slots of all that was added. Counts that are not about a service's real requests are ignored."""
+
+    def __init__(self) -> None:
+        self.sheets: Sheets = defaultdict(Sheet)
+
+    def add(self, entry: FeedEntry, *, host_is_recused: bool = False) -> None:
+        """Add all counts of a feed entry."""
+        self.add_readings(trusted_readings(entry.readings, host_is_recused=host_is_recused))
+        for parts in entry.by_part:
+            self.add_parts(parts)
+
+    def add_readings(self, readings: Iterable[Reading]) -> None:
+        """Add readings of single parts. Those that cover the same time are spread together, which is faster."""
+        samples: defaultdict[tuple[Source, Outcome, int, int], Counter[str]] = defaultdict(Counter)
+        for reading in readings:
+            series = reading.series
+            if is_traffic(series) and service_of(series.table, series.operation):
+                part = part_of(counted_name(series)) or UNSPLIT
+                for outcome, count in reading.counts.items():
+                    samples[_source_of(series), outcome, reading.at, reading.covered_seconds][part] += count
+        for sample, by_part in samples.items():
+            self._spread(*sample, by_part)
+
+    def add_parts(self, parts: PartReadings) -> None:
+        """Add one scrape of a service."""
+        if is_traffic(parts.series):
+            seconds = seconds_to_spread(parts)
+            for outcome, by_part in parts.counts.items():
+                self._spread(_source_of(parts.series), outcome, parts.at, seconds, by_part)
+
+    def add_totals(self, totals: Totals) -> None:
+        """Add rows of slots as they are, so a service's own rows must be among them. No row may occur twice."""
+        sources = [_source_of(key) for key in totals.keys]
+        parts = [part_of(key.table or "") for key in totals.keys]
+        rows_by_sheet: defaultdict[tuple[int, Source], dict[str, int]] = defaultdict(dict)
+        for row, (start, key) in enumerate(zip(totals.start.tolist(), totals.key.tolist(), strict=True)):
+            rows_by_sheet[start, sources[key]][parts[key]] = row
+        for place, rows in rows_by_sheet.items():
+            self.sheets[place].add(rows, totals.counts[:, list(rows.values())])
+
+    def _spread(self, source: Source, outcome: Outcome, at: int, seconds: int, by_part: Mapping[str, int]) -> None:
+        """Add the counts of one sample, which covers the ``seconds`` up to and including ``at``."""
+        is_failure = outcome in _FAILURES[source.vantage]
+        if not is_failure and outcome is not Outcome.SUCCESS:
+            return
+        slot_columns, booked_column = (FAILED_SLOTS, BOOKED_FAILED) if is_failure else (GOOD_SLOTS, BOOKED_GOOD)
+        requests = np.fromiter(by_part.values(), np.int64, len(by_part))
+        until = at + 1
+        since = until - seconds
+        booked = {portion.interval: portion for portion in portions(since, until)}
+
+        def before(moment: int) -> Ints:
+            """Return how much of each count lies before a moment. Differences of these add up exactly."""
+            return requests * (ONE_REQUEST * min(max(0, moment - since), seconds)) // seconds
+
+        for start in intervals_between(since, until):
+            end = start + INTERVAL_SECONDS
+            columns = {}
+            for slot in range(max(start, since - since % SLOT_SECONDS), min(end, until), SLOT_SECONDS):
+                column = slot_columns.start + (slot - start) // SLOT_SECONDS
+                columns[column] = before(slot + SLOT_SECONDS) - before(slot)
+            if portion := booked.get(start):
+                whole = np.rint(requests * portion.before_end) - np.rint(requests * portion.before_start)
+                columns[booked_column] = ONE_REQUEST * whole.astype(np.int64)
+            if is_failure and seconds > GAP_SECONDS:
+                columns[LATE_FAILED] = before(end) - before(start)
+            sheet = self.sheets[start, source]
+            rows = sheet.find_rows(by_part)
+            for column, counts in columns.items():
+                sheet.counts[column][rows] += counts
+                sheet.counts[column, sheet.rows[WHOLE_SERVICE]] += counts.sum()
+
+    def worth_keeping(self) -> Sheets:
+        """Return the rows that are worth keeping."""
+        return {place: kept for place, sheet in self.sheets.items() if (kept := sheet.worth_keeping())}
+
+    def totals(self) -> Totals:
+        """Return the rows that are worth keeping, as the ledger answers. ``totals_of(sums.sheets)`` gives all rows."""
+        return totals_of(self.worth_keeping())
+
+
+def totals_of(sheets: Sheets) -> Totals:
+    """Return all rows of the sheets. Slots have no versions, so each row has version 0."""
+    if not sheets:
+        return Totals.empty("slots")
+    numbers: dict[tuple[Source, str], int] = {}
+    key = []
+    starts = []
+    for (start, source), sheet in sheets.items():
+        key += [numbers.setdefault((source, part), len(numbers)) for part in sheet.rows]
+        starts += [start] * len(sheet.rows)
+    keys = tuple(source.key_of(part) for source, part in numbers)
+    counts = np.concatenate([sheet.counts for sheet in sheets.values()], axis=1)
+    return Totals("slots", keys, np.array(key), np.array(starts), np.zeros(len(key), np.int64), counts)
+
+
+def seconds_to_spread(parts: PartReadings) -> int:
+    """Return the time over which a scrape's counts are spread: all that it covers, unless that makes too many rows."""
+    if parts.covered_seconds <= GAP_SECONDS:
+        return parts.covered_seconds
+    names = set(parts.latency).union(*parts.counts.values())
+    return min(parts.covered_seconds, LATE_ROWS_MAX * INTERVAL_SECONDS // max(1, len(names)))
+
+
+def is_traffic(series: Series) -> bool:
+    """Return whether a series counts real requests. A storage node only counts its routers' requests again."""
+    return series.vantage is Vantage.CUSTOMER or (series.vantage is Vantage.SERVER and series.node is None)
+
+
+def _source_of(counted: Series | TotalKey) -> Source:
+    return Source(owner_of(counted.table or ""), counted.vantage, counted.level, counted.operation)
