@@ -15,7 +15,7 @@ from math import inf
 from cfa.alerts.alert import Alert
 from cfa.uptime.record import RecordedOutage
 from cfa.uptime.recorder import UptimeRecorder
-from cfa.uptime.scattered import LATE_SECONDS
+from fivenines_core.model.late_counts import LATE_SECONDS
 from fivenines_core.model.spans import Span, Stretch, clip, length, subtract, worst_of
 
 MIN_HEALTHY_SECONDS = 2.0

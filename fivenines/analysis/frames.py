@@ -11,7 +11,7 @@ from cfa.reports.model.incidents import Outage, ReportedIncident
 from cfa.reports.model.period import Period
 from cfa.reports.model.report import source_name
 from cfa.services.catalogue import ServiceCatalogue
-from cfa.uptime.ledger.counting import good_and_bad, is_counted
+from cfa.statistics.counting import good_and_bad, is_counted
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.part_detail import PartDetail
 from fivenines_core.model.subject import service_of_key

@@ -17,10 +17,10 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 import numpy as np
 
 from cfa.detectors.traffic.count_table import CountTable
+from cfa.detectors.traffic.recent_counts import SAME_FAULT_FACTOR
 from cfa.detectors.traffic.report import MAX_WORST_PARTS, WHOLE, TrafficFailure
 from cfa.detectors.traffic.source import SourceTraffic
 from cfa.statistics.count_policy import MIN_CONFIRMING_FAILURES, MIN_CONFIRMING_FRACTION
-from cfa.uptime.counted_downtime import SAME_FAULT_FACTOR
 from fivenines_core.wire.traffic import UNSPLIT, FailedShare, FailingTraffic, TrafficSource
 
 MIN_MISSING_FAILURES = 5

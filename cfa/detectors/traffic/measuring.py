@@ -15,8 +15,8 @@ from typing import NamedTuple
 import numpy as np
 
 from cfa.detectors.traffic.count_table import Array, CountTable
+from cfa.detectors.traffic.recent_counts import JOINED_SECONDS, SAME_FAULT_FACTOR
 from cfa.statistics.shares import evidence_of_difference
-from cfa.uptime.counted_downtime import JOINED_SECONDS, SAME_FAULT_FACTOR
 from cfa.uptime.part_outages import TOTAL_SHARE
 from cfa.uptime.record import FailedRequests
 from fivenines_core.model.late_counts import GAP_SECONDS, portions

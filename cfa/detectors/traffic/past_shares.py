@@ -15,8 +15,8 @@ from cfa.detectors.traffic.count_table import Array, Sums
 from cfa.detectors.traffic.report import WHOLE
 from cfa.detectors.traffic.subjects import BROKEN_SHARE
 from cfa.detectors.traffic.usual import HALF_HOUR_SECONDS, KEPT_HALF_HOURS, UsualShares
+from cfa.statistics.counting import good_and_bad, is_counted
 from cfa.statistics.paging_limits import DEAD_SHARE, NEVER_USUAL_SHARE
-from cfa.uptime.ledger.counting import good_and_bad, is_counted
 from cfa.uptime.record import RecordedOutage
 from fivenines_core.model.renames import Renames
 from fivenines_core.model.spans import Stretch

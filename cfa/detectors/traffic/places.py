@@ -7,10 +7,10 @@ from typing import Literal, NamedTuple
 import msgspec
 
 from cfa.config.policy import LONE_CLIENT_SHARE
+from cfa.detectors.traffic.recent_counts import RecentCounts
 from cfa.detectors.traffic.tally import Tally, total
 from cfa.statistics.count_policy import TICK_SECONDS
 from cfa.statistics.objective import Verdict, verdict
-from cfa.uptime.counted_downtime import RecentCounts
 from fivenines_core.wire.marks import NEVER, Timestamp
 
 Dimension = Literal["zone", "version", "host"]

@@ -14,6 +14,7 @@ from cfa.detectors.traffic.failure import MISSING_TO_SEEM_WELL, Failure
 from cfa.detectors.traffic.hosts import UNREAD_SECONDS, Hosts
 from cfa.detectors.traffic.paging_rule import LEAST_FAILURES, Policy
 from cfa.detectors.traffic.places import Dimension, Places
+from cfa.detectors.traffic.recent_counts import RecentCounts
 from cfa.detectors.traffic.report import WHOLE
 from cfa.detectors.traffic.sample_counts import SampleCounts
 from cfa.detectors.traffic.search import Search, Tick
@@ -23,7 +24,6 @@ from cfa.incidents.recovery_reasons import RECOVERED, STANDING_ERRORS
 from cfa.incidents.removal import NO_LONGER_WATCHED, NO_RECENT_RESULTS
 from cfa.statistics.count_policy import PAUSES_VANISHED, TICK_SECONDS, VANISHED_SECONDS
 from cfa.statistics.paging_limits import HOUR, SHORTEST, WINDOWS, serious_share
-from cfa.uptime.counted_downtime import RecentCounts
 from fivenines_core.wire.marks import NEVER, Timestamp
 
 RELABEL_SECONDS = 1.5 * TICK_SECONDS

@@ -16,10 +16,10 @@ import numpy as np
 from cfa.detectors.traffic.count_table import Array, CountTable
 from cfa.detectors.traffic.failure import Failure
 from cfa.detectors.traffic.outage import Cost, OutageCounts, TrafficOutage
+from cfa.detectors.traffic.recent_counts import KEPT_SECONDS
 from cfa.detectors.traffic.report import WHOLE
 from cfa.detectors.traffic.source import SourceTraffic
 from cfa.detectors.traffic.subjects import Subjects
-from cfa.uptime.counted_downtime import KEPT_SECONDS
 from cfa.uptime.part_outages import STRAY_FRACTION
 from fivenines_core.model.spans import Span, Stretch, added_up, stretches_between
 from fivenines_core.wire.marks import NEVER, Timestamp

@@ -7,7 +7,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from cfa.reports.model.sla import ERRORS
-from cfa.uptime.ledger.counting import PROCESSED
+from cfa.statistics.counting import PROCESSED
 from fivenines_core.wire.counts import OUTCOMES
 from fivenines_core.wire.observation import BAD, Outcome
 from fivenines_core.wire.totals import Ints

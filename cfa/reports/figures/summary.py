@@ -19,8 +19,8 @@ from cfa.reports.model.report import AvailabilityFigure, IntervalRun, ScopeSumma
 from cfa.reports.model.sla import verdict_from_counts
 from cfa.reports.model.trend_model import DEFAULT_WEEKS
 from cfa.services.budget import full_budget_remaining
+from cfa.statistics.counting import bad_outcomes, is_counted
 from cfa.statistics.objective import budget_remaining
-from cfa.uptime.ledger.counting import bad_outcomes, is_counted
 from fivenines_core.model.subject import WHOLE_STORE, is_check, service_of_key
 from fivenines_core.wire.counts import OUTCOMES
 from fivenines_core.wire.interval import INTERVAL_SECONDS

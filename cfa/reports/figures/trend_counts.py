@@ -10,7 +10,7 @@ from numpy.typing import NDArray
 
 from cfa.reports.model.period import Period
 from cfa.reports.model.report import source_name, source_rank
-from cfa.uptime.ledger.counting import good_and_bad, is_counted
+from cfa.statistics.counting import good_and_bad, is_counted
 from fivenines_core.model.inventory import BUDGET_SECONDS
 from fivenines_core.model.subject import is_check, service_of_key
 from fivenines_core.wire.interval import INTERVAL_SECONDS

@@ -16,8 +16,8 @@ import numpy as np
 from numpy.typing import NDArray
 
 from cfa.statistics.beta import beta_cdf
+from cfa.statistics.counting import PROCESSED
 from cfa.statistics.objective import jeffreys_interval
-from cfa.uptime.ledger.counting import PROCESSED
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 from fivenines_core.wire.observation import Outcome
 from fivenines_core.wire.totals import Ints

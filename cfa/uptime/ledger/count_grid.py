@@ -7,7 +7,7 @@ five-minute interval for one *key*, which says what was counted, such as one che
 
 import numpy as np
 
-from cfa.uptime.ledger.counting import good_and_bad
+from cfa.statistics.counting import good_and_bad
 from cfa.uptime.ledger.interval_shares import Floats
 from fivenines_core.wire.observation import Level
 from fivenines_core.wire.totals import Ints, Totals

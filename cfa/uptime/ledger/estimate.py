@@ -22,8 +22,8 @@ from typing import NamedTuple
 import numpy as np
 from numpy.typing import NDArray
 
+from cfa.statistics.counting import good_and_bad
 from cfa.uptime.ledger.count_grid import count_grids, shares_at_quorum
-from cfa.uptime.ledger.counting import good_and_bad
 from cfa.uptime.ledger.interval_shares import NO_FAILURES, START, Failures, are_inside, worst_shares
 from cfa.uptime.ledger.own_probes import RefusedTimes, counts_own_probes, without_own_probes
 from fivenines_core.model.inventory import Inventory

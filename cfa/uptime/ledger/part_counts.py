@@ -13,7 +13,7 @@ from typing import NamedTuple
 import numpy as np
 from numpy.typing import NDArray
 
-from cfa.uptime.ledger.counting import good_and_bad
+from cfa.statistics.counting import good_and_bad
 from cfa.uptime.ledger.estimate import TRAFFIC_SOURCES, SourceCounts
 from fivenines_core.model.part_detail import small_parts_of
 from fivenines_core.model.renames import Renames
