@@ -1,9 +1,10 @@
 """HTTP endpoints for availability reports: compute one on demand, or fetch those already written (shell)."""
 
 import asyncio
-from collections.abc import AsyncIterator, Callable
+from collections.abc import AsyncIterator, Callable, Hashable
 from contextlib import asynccontextmanager
 from math import inf
+from typing import NamedTuple
 
 from aiohttp import web
 
@@ -11,6 +12,7 @@ from cfa.api.parameters import parse_timestamp
 from cfa.config import CfaConfig
 from cfa.config.report import ReportConfig
 from cfa.delivery.time_to_page import summary
+from cfa.reports.generating.fingerprint import fingerprint_of
 from cfa.reports.generating.job_process import ReportFailed, run_in_child
 from cfa.reports.generating.order import Order, with_engine_state
 from cfa.reports.generating.stored_incidents import load_incidents
@@ -30,6 +32,15 @@ from fivenines_core.wire.traffic import OTHER
 MAX_LISTINGS = 2
 MAX_WAITING = 32
 """Requests that wait for their turn may take only half of the API's places, so that a page can still be acknowledged."""
+MAX_KEPT = 64
+MAX_KEPT_BYTES = 32 * 1024 * 1024
+
+
+class _Kept(NamedTuple):
+    """A finished period's report, with the fingerprint of what it was computed from."""
+
+    fingerprint: bytes
+    body: bytes
 
 
 class ReportsApi:
@@ -42,6 +53,7 @@ class ReportsApi:
         self._computing = asyncio.Semaphore(1)
         self._listing = asyncio.Semaphore(MAX_LISTINGS)
         self._waiting = asyncio.Semaphore(MAX_WAITING)
+        self._kept: dict[Hashable, _Kept] = {}
 
     async def compute_report(self, request: web.Request) -> web.Response:
         """Serve ``GET /v1/report?week=&service=&public=`` and ``GET /v1/report/scheduled/{id}?week=``."""
@@ -51,11 +63,12 @@ class ReportsApi:
             period = Period.parse(request.query.get("week", ""), report.time_zone)
         except ValueError as error:
             raise web.HTTPBadRequest(text=str(error)) from error
-        database = self._database
-        async with self._ordering(request, report, period) as order:
-            extra = {"time_to_page": summary(await database.run(database.times_to_page, period.start, period.end))}
-            # ``content`` is set if the report is public or limited. It must not show all services' times to page.
-            body = await run_in_child("as_json", order, {} if report.content else extra)
+        extra = {}
+        # ``content`` is set if the report is public or limited. It must not show all services' times to page.
+        if not report.content:
+            times_to_page = await self._database.run(self._database.times_to_page, period.start, period.end)
+            extra["time_to_page"] = summary(times_to_page)
+        body = await self._kept_or_computed(request, "as_json", report, period, extra)
         return web.Response(body=body, content_type="application/json")
 
     def _scheduled(self, wanted: str) -> ReportConfig:
@@ -103,22 +116,44 @@ class ReportsApi:
                 raise web.HTTPBadRequest(text="that team is unknown or owns no service; /v1/reports lists the teams")
             services = tuple(self._config.inventory.services_of(team))
             report = report.model_copy(update={"title": teams[team], "only": services})
-        async with self._ordering(request, report, week) as order:
-            body = await run_in_child("as_html", order)
+        body = await self._kept_or_computed(request, "as_html", report, week)
         return web.Response(body=body, content_type="text/html", charset="utf-8")
 
-    @asynccontextmanager
-    async def _ordering(self, request: web.Request, report: ReportConfig, period: Period) -> AsyncIterator[Order]:
-        """Yield the order, which holds what a child process needs to compute a report.
+    async def _kept_or_computed(
+        self, request: web.Request, job: str, report: ReportConfig, period: Period, *arguments: object
+    ) -> bytes:
+        """Return the output of a job. It is computed again unless its inputs are the same as last time.
 
-        Only one report is computed at a time, because each reads weeks of stored counts.
+        Only one report is computed at a time, because each reads weeks of stored counts. A kept one need not wait.
         """
+        key = (job, report.model_dump_json(), period)
+        if kept := self._kept.get(key):
+            async with self._turn(request, self._listing):
+                order = await self._order(report, period)
+                if kept.fingerprint == await fingerprint_of(order, *arguments):
+                    return kept.body
         async with self._turn(request, self._computing):
-            order = Order(self._config, report, period, self._clock())
+            order = await self._order(report, period)
+            # The fingerprint comes first, so that a change during the computation is noticed next time.
+            fingerprint = await fingerprint_of(order, *arguments)
             try:
-                yield await with_engine_state(order, self._database, self._uptime.record)
+                body = await run_in_child(job, order, *arguments)
             except ReportFailed as error:
                 raise web.HTTPBadGateway(text=str(error)) from error
+        self._kept.pop(key, None)
+        if fingerprint is not None:
+            self._keep(key, _Kept(fingerprint, body))
+        return body
+
+    async def _order(self, report: ReportConfig, period: Period) -> Order:
+        order = Order(self._config, report, period, self._clock())
+        return await with_engine_state(order, self._database, self._uptime.record)
+
+    def _keep(self, key: Hashable, kept: _Kept) -> None:
+        self._kept[key] = kept
+        while len(self._kept) > MAX_KEPT or sum(len(each.body) for each in self._kept.values()) > MAX_KEPT_BYTES:
+            oldest = next(iter(self._kept))
+            del self._kept[oldest]
 
     @asynccontextmanager
     async def _turn(self, request: web.Request, places: asyncio.Semaphore) -> AsyncIterator[None]:

@@ -8,6 +8,7 @@ they were before later corrections. ``parts`` is a :data:`fivenines_core.model.p
 * ``GET /v1/availability?start&end&table=…`` (or ``zone``, ``endpoint``, or neither: all) ``[&version]`` → list of
   :class:`collector.ledger.availability.Availability`.
 * ``GET /v1/points?kind=tables|latency|cells|locations&service=…&start&end&step`` → list of :class:`fivenines_core.wire.service_points.Point`.
+* ``GET /v1/revision?start&end`` → ``{"revision"}``, which changes with the counts of that time.
 * ``GET /v1/exclusions`` → every exclusion and undoing, oldest first, and whether it is in force.
 * ``POST /v1/exclusions`` ``{"start", "end", "where": {…}, "reason", "who"}``, or ``{"undoes": id, "reason", "who"}`` → 201 ``{"id"}``.
 """
@@ -60,6 +61,7 @@ class LedgerApi:
         router.add_get("/v1/totals", self.get_totals)
         router.add_get("/v1/availability", self.get_availability)
         router.add_get("/v1/points", self.get_points)
+        router.add_get("/v1/revision", self.get_revision)
         router.add_get("/v1/exclusions", self.get_exclusions)
         router.add_post("/v1/exclusions", self.post_exclusion)
 
@@ -85,6 +87,11 @@ class LedgerApi:
         """Handle ``GET /v1/points``."""
         kind, starts = query.parse_points(request.query)
         return json_response(await self._points.read(kind, request.query.getall("service", ()), starts))
+
+    async def get_revision(self, request: web.Request) -> web.Response:
+        """Handle ``GET /v1/revision``."""
+        span = query.parse_span(request.query)
+        return json_response({"revision": await self._reader.revision(span.start, span.end)})
 
     async def get_exclusions(self, _request: web.Request) -> web.Response:
         """Handle ``GET /v1/exclusions``."""

@@ -10,8 +10,10 @@ adds a version. A query reads the newest version, or the newest up to a requeste
 
 import asyncio
 import contextlib
+import hashlib
 import logging
 import math
+import secrets
 import sqlite3
 import threading
 import zlib
@@ -60,6 +62,7 @@ if TYPE_CHECKING:
 logger = logging.getLogger("collector.ledger")
 
 ROLL_UP_SECONDS = 600.0
+REVISION_STEP_SECONDS = 3_600
 GROUPINGS_MAX = 16
 HISTORY_THREADS = 3
 """The number of concurrent history queries."""
@@ -103,6 +106,8 @@ class LedgerReader:
 
     def _forget_series(self) -> None:
         """Empty the caches of the query thread, which all depend on the ids of series."""
+        self._opening_id = secrets.token_hex(8)
+        """Differs each time that the file is opened. A restored or repaired one may use a version for other counts."""
         self._sum_cache: dict[tuple[str, int, int], Table] = {}
         self._total_groupings = {kind: TotalGrouping(kind) for kind in KINDS}
         self._series: dict[int, Series] = {}
@@ -386,6 +391,17 @@ class LedgerReader:
         """
         rows = await self._fetch(_REVISIONS, (starts.start, starts.stop, starts.step))
         return {starts[step]: None if is_open else versions for step, is_open, versions in rows}
+
+    async def revision(self, start: float, end: float) -> str | None:
+        """Return a text that changes whenever the counts of ``[start, end)`` do, or None while some are not sealed."""
+        first = interval_of(start)
+        by_step = await self.revisions(range(first, math.ceil(end), REVISION_STEP_SECONDS))
+        if None in by_step.values():
+            return None
+        unobserved = await self._fetch(
+            "SELECT total(count) FROM unobserved WHERE start >= ? AND start < ?", (first, end)
+        )
+        return hashlib.sha256(codec.encode((self._opening_id, by_step, unobserved))).hexdigest()
 
     async def exclusions(self) -> list[Exclusion]:
         """Return all exclusions, oldest first. Undoing an exclusion adds a record, and does not remove the original."""

@@ -1,10 +1,11 @@
 """Connect to the collectors whose ledgers a report or trends add up (shell)."""
 
 import contextlib
+import json
 from collections.abc import AsyncIterator
 
 from cfa.config import CfaConfig
-from cfa.feeds.collector_client import CollectorClient
+from cfa.feeds.collector_client import RESPONSE_TIMEOUT_SECONDS, CollectorClient
 from cfa.reports.generating.files import REPORT_CONNECT_SECONDS, REPORT_TIMEOUT_SECONDS
 from cfa.services.ledgers import CombinedLedgers
 from fivenines_core.io.client_tls import collector_tls
@@ -25,6 +26,17 @@ async def fetch_counters(config: CfaConfig, starts: range) -> Totals | None:
     async with _connect(config, config.counters_feed) as collector:
         span = {"start": str(starts.start), "end": str(starts.stop)}
         return await collector.fetch("/v1/counters/totals", span, REPORT_TIMEOUT_SECONDS, Totals.decode)
+
+
+async def fetch_revisions(config: CfaConfig, start: float, end: float) -> list[str | None]:
+    """Return each ledger's revision of a time, which is None until that is sealed. Raises ``FeedUnavailable``."""
+    span = {"start": f"{start:.0f}", "end": f"{end:.0f}"}
+    revisions = []
+    for url in config.ledger_urls:
+        async with _connect(config, url) as collector:
+            answer = await collector.fetch("/v1/revision", span, RESPONSE_TIMEOUT_SECONDS, json.loads)
+            revisions.append(answer["revision"])
+    return revisions
 
 
 @contextlib.asynccontextmanager

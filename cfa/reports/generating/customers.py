@@ -2,7 +2,7 @@
 
 from collections import defaultdict
 from collections.abc import AsyncIterator, Collection, Iterable, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from math import ceil
 
 from cfa.config import CfaConfig
@@ -86,7 +86,10 @@ class CustomerFigures:
         return sorted([row async for row, _ in self.reports(ledger, contracts)], key=worst_first)
 
     async def at_risk(self, ledger: LedgerSource, period: Period) -> list[CustomerRow]:
-        """Return those who have missed or nearly missed their target. A week may end one month and begin the next."""
+        """Return those who have missed or nearly missed their target. A week may end one month and begin the next.
+
+        A month that goes on after the period is judged as it stood then, so that later days do not change the report.
+        """
         history = self.history
         contracts = {
             period_at(customer, history, at, self.config.report_zone)
@@ -94,5 +97,9 @@ class CustomerFigures:
             for at in (period.start, min(period.end - 1, self.now))
         }
         begun = [contract for contract in contracts if contract.has_begun]
-        rows = [row async for row, _ in self.reports(ledger, begun) if is_at_risk(row)]
-        return sorted(rows, key=lambda row: (worst_first(row), row.end))
+        ended = [contract for contract in begun if contract.period.end <= period.end]
+        going_on = [contract for contract in begun if contract.period.end > period.end]
+        at_the_end = replace(self, now=min(self.now, period.end))
+        rows = [row async for row, _ in self.reports(ledger, ended)]
+        rows += [row async for row, _ in at_the_end.reports(ledger, going_on)]
+        return sorted(filter(is_at_risk, rows), key=lambda row: (worst_first(row), row.end))

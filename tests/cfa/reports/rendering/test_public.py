@@ -8,8 +8,10 @@ from dataclasses import replace
 import pytest
 
 from cfa.reports.generating.compute import compute_report
+from cfa.reports.generating.customers import CustomerFigures
 from cfa.reports.generating.files import write_report
 from cfa.reports.model.audience import OPERATORS, Audience
+from cfa.reports.model.period import Period
 from cfa.reports.model.report import JobRuns, TotalLine
 from cfa.reports.rendering.layout import one_line_summary
 from cfa.reports.rendering.page import render, render_mail_body
@@ -172,6 +174,17 @@ async def test_our_own_report_has_the_reasons_and_a_bounded_list_of_customers_at
     for text in views(replace(report, customers_at_risk=report.customers_at_risk * 1000)):
         assert f"10 min of incident {sample.SHARED.id}, excluded by marker-author: “marker-reason”" in text
         assert text.count("api/acme missed 99.9 % (down 54 min 30 s, 40 min 19 s allowed, credit 10 %)") in (10, 25)
+
+
+async def test_a_weeks_customers_at_risk_are_as_they_stood_at_its_end():
+    config = parse(sample.SETTINGS + CONTRACT.replace("SINCE", "2026-01-01"), "fivenines.yaml").cfa
+    outage = down(3000)
+    spans = [(MONTH.start, MONTH.end)]
+    record = UptimeRecord(watched=WatchedTime(spans, {"api": spans}, {"api": spans})).with_outages([outage])
+    figures = CustomerFigures(config, record, MONTH.end)
+    week = Period.week_of(outage.started_at)
+    assert await figures.at_risk(Ledger(sample.ROWS[:3]), week)
+    assert not await figures.at_risk(Ledger(sample.ROWS[:3]), Period.week_of(week.start - 1))
 
 
 @pytest.mark.slow

@@ -1,0 +1,72 @@
+"""Reduce all that a finished period's report is computed from to a *fingerprint* (shell).
+
+While the fingerprint stays the same, so does the report. It leaves out what happened after the period. It also leaves
+out the configuration, because a reload starts a new alarm engine.
+"""
+
+import hashlib
+from copy import copy
+
+import msgspec
+from msgspec import structs
+
+from cfa.feeds.port import FeedUnavailable
+from cfa.reports.generating.collectors import fetch_revisions, open_collectors
+from cfa.reports.generating.order import Order
+from cfa.uptime.book import UptimeRecord
+from cfa.uptime.record import RETENTION_SECONDS
+from fivenines_core.model.spans import clip
+
+AROUND_SECONDS = 6 * 3_600
+"""A run of failures may cross the edge of a period, so the hours around it matter too."""
+
+
+async def fingerprint_of(order: Order, *more_inputs: object) -> bytes | None:
+    """Return the fingerprint of an order and its counts, or None if the report could change unnoticed."""
+    since = order.record.since - AROUND_SECONDS
+    until = order.period.end + AROUND_SECONDS
+    is_expiring = since < order.now - RETENTION_SECONDS
+    has_open_incident = any(incident.closed_at is None for incident in order.incidents or ())
+    if order.now < until or is_expiring or has_open_incident:  # time alone changes these reports
+        return None
+    if order.config.counters_feed:  # bulk counters have no revision
+        return None
+    try:
+        revisions = await fetch_revisions(order.config, since, until)
+        async with open_collectors(order.config) as ledgers:
+            exclusions = [each for each in await ledgers.excluded_times() if each.start < until]
+    except FeedUnavailable:  # as from a collector of 0.4.0, which does not know the query
+        return None
+    if None in revisions:
+        return None
+
+    record = order.record
+    job_runs = {job: record.runs_between(job, order.period.start, order.period.end) for job in record.job_runs}
+    of_engine = (order.incidents, _record_between(record, since, until), job_runs, _checked_by_others(order))
+    return hashlib.sha256(msgspec.msgpack.encode((revisions, exclusions, of_engine, more_inputs))).digest()
+
+
+def _record_between(record: UptimeRecord, since: float, until: float) -> tuple[object, ...]:
+    """Return what the record says about a time. A field that is not named here is included whole."""
+    watched = copy(record.watched)
+    watched.keep(since, until)
+    watched.logged_until = {service: min(at, until) for service, at in watched.logged_until.items()}
+    watched.unreadable = {service: clip(spans, since, until) for service, spans in watched.unreadable.items()}
+    windows = [window for window in record.windows if window.start < until]
+    failures = [
+        failure
+        for by_id in (*record.outages.values(), *record.failing_times.values())
+        for failure in by_id.values()
+        if failure.started_at < until and failure.ended_at >= since
+    ]
+    rest = structs.replace(
+        record, watched=watched, windows=windows, outages={}, failing_times={}, job_runs={}, parts_counted_until={}
+    )
+    return failures, rest
+
+
+def _checked_by_others(order: Order) -> list[str]:
+    """Return the services that are not configured here but still have results. A report calls any others removed."""
+    configured = order.config.inventory.services
+    watched = order.record.watched.services
+    return [name for name in watched if name not in configured and any(end >= order.now for _, end in watched[name])]
