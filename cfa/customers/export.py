@@ -35,6 +35,9 @@ COLUMNS: dict[str, type] = {
     "state": str,
     "to": str,
     "page_url": str,
+    "estimated_downtime_seconds": float,
+    "failed_requests": int,
+    "has_only_failures": bool,
 }
 
 

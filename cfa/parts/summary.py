@@ -4,8 +4,9 @@ from collections import Counter
 from collections.abc import Iterable, Sequence
 
 from cfa.uptime.part_book import PartUptime
-from fivenines_core.model.formatting import join_names, uptime_percent
+from fivenines_core.model.formatting import join_names
 from fivenines_core.model.part_wording import common_label, plural_label
+from fivenines_core.model.uptime_wording import uptime_text
 from fivenines_core.wire.traffic import OTHER, TrafficSource
 
 MAX_NAMED = 3
@@ -38,10 +39,15 @@ def summary_of(lines: Sequence[PartUptime]) -> str:
 
 
 def _worst_of(lines: Sequence[PartUptime]) -> str:
-    figures = [f"{line.part} {uptime_percent(line.uptime or 0.0)}" for line in lines if line.part != OTHER]
+    figures = [_named_figure(line) for line in lines if line.part != OTHER]
     named = ", ".join(figures[:MAX_NAMED])
     more = len(figures) - MAX_NAMED
     return f"{named} and {more:,} more" if more > 0 else named
+
+
+def _named_figure(line: PartUptime) -> str:
+    figure = uptime_text(line)
+    return f"{line.part} ({figure})" if line.has_only_failures else f"{line.part} {figure}"
 
 
 def overflow_warning(service: str, label: str, sources: Sequence[TrafficSource]) -> str:

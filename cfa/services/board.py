@@ -19,7 +19,7 @@ import re
 from collections import Counter
 from collections.abc import Collection, Iterable
 from functools import cache, partial
-from math import ceil
+from math import ceil, inf
 from typing import NamedTuple
 
 import msgspec
@@ -182,7 +182,8 @@ class ServiceBoard:
         missing = [catalogue.numbers[name] for name in with_failures if catalogue.numbers[name] not in spent]
         for number in [*missing, *spent][:MAX_RANKED]:
             spent.pop(number, None)  # so that it moves to the end, and is the last to be computed again
-            left = self.uptime(number).downtime_budget_remaining
+            figures = self.uptime(number)
+            left = -inf if figures.has_only_failures else figures.downtime_budget_remaining
             spent[number] = 0.0 if left is None else 1.0 - left
 
     # --- Searching ---

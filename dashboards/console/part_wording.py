@@ -2,6 +2,7 @@
 
 from dashboards.console import wording
 from dashboards.console.ages import CURRENT_SECONDS
+from fivenines_core.model import uptime_wording
 from fivenines_core.model.formatting import duration, join_names
 from fivenines_core.model.part_wording import plural_label
 from fivenines_core.wire.api_parts import Part, PartOutage, Parts, PartWithOutages
@@ -45,7 +46,9 @@ def allowance(part: Part) -> str:
     """Compare the downtime with what the objective allows: ``down 7 s in the 2 h measured; 30 days allow 1 min``."""
     if part.downtime_seconds is None:
         return "not watched"
-    down = wording.downtime(part.downtime_seconds, is_estimate=part.uptime_estimated)
+    down = wording.downtime(
+        part.downtime_seconds, is_estimate=part.uptime_estimated, estimated_seconds=part.estimated_downtime_seconds
+    )
     allowed = duration(part.downtime_allowed_seconds or 0.0)
     return f"{down} {wording.measured(part.watched_seconds)}; 30 days allow {allowed}"
 
@@ -66,6 +69,11 @@ def cause(outage: PartOutage) -> str:
         text += f" for {duration(outage.ended_at - outage.began_at)}"
     text += f" ({join_names(outage.seen_by)})"
     return f"{text}; still failing" if outage.is_ongoing else text
+
+
+def basis(outage: PartOutage) -> list[str]:
+    """Return how much of an outage is estimated, and its failed requests."""
+    return uptime_wording.basis(outage.failed_requests, outage.estimated_downtime_seconds, outage.downtime_seconds)
 
 
 def remaining_downtime(part: PartWithOutages, shown: int) -> str:

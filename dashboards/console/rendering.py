@@ -42,7 +42,7 @@ from dashboards.console.engine_client import AlarmEngineClient, NotFound, Standb
 from dashboards.console.extension import Extension
 from fivenines_core.io.process_metrics import VERSION
 from fivenines_core.io.responses import accepts_gzip
-from fivenines_core.model import customer_wording
+from fivenines_core.model import customer_wording, uptime_wording
 from fivenines_core.model.formatting import sample_note
 from fivenines_core.model.outage_id import outage_id, parse_outage_id
 from fivenines_core.wire.api_services import Services
@@ -110,6 +110,7 @@ class Renderer:
         )
         templates.globals |= {"say": wording, "graphs": graphs, "incidents": incident, "overview": overview}
         templates.globals |= {"details": service_detail, "matrices": matrix, "jobs": jobs, "locations": locations}
+        templates.globals |= {"uptime_words": uptime_wording}
         templates.globals |= {"sources": sources, "part_words": part_wording, "ages": ages, "overload": overload}
         templates.globals |= {"customers": customers, "customer_words": customer_wording}
         templates.globals |= {

@@ -8,9 +8,10 @@ from collections.abc import Mapping, Sequence
 from datetime import UTC, datetime
 from zoneinfo import ZoneInfo
 
-from fivenines_core.model import formatting
+from fivenines_core.model import formatting, uptime_wording
 from fivenines_core.model.part_scopes import typed_scope
 from fivenines_core.model.reasons import phrase_of
+from fivenines_core.model.uptime_wording import Figures
 from fivenines_core.wire.api_monitoring import Target
 
 THIN = "\u202f"
@@ -50,6 +51,11 @@ SCOPE_LABELS = {
 def percent(ratio: float | None) -> str:
     """Format an uptime or availability, or return a dash if it is unknown."""
     return NOTHING if ratio is None else _unbroken(formatting.uptime_percent(ratio))
+
+
+def uptime(figures: Figures, unknown: str = NOTHING) -> str:
+    """Format an uptime, or say that all requests failed."""
+    return _unbroken(uptime_wording.uptime_text(figures, unknown))
 
 
 def failed_percent(ratio: float | None) -> str:
@@ -144,10 +150,10 @@ def measured(watched_seconds: float) -> str:
     return "in 30 days" if watched_seconds >= FULL_PERIOD_SECONDS else f"in the {duration(watched_seconds)} measured"
 
 
-def downtime(seconds: float, *, is_estimate: bool = False) -> str:
+def downtime(seconds: float, *, is_estimate: bool = False, estimated_seconds: float = 0.0) -> str:
     """Format a downtime: ``down 4 min 10 s``, ``no downtime``. It is never rounded to nothing."""
     text = f"down {duration(seconds)}" if seconds >= 1 else "down under 1 s" if seconds else "no downtime"
-    return f"{text} (estimated)" if is_estimate else text
+    return f"{text} ({uptime_wording.estimated(estimated_seconds, seconds)})" if is_estimate else text
 
 
 def date(at: float, zone: str) -> str:

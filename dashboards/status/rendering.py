@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from dashboards.status import wording
 from dashboards.status.source import Snapshot
-from fivenines_core.model.formatting import objective_percent, uptime_percent
+from fivenines_core.model.formatting import objective_percent
 from fivenines_core.model.status_page import MAIN_PAGE, StatusPage
 from fivenines_core.wire.public_status import Service, Summary
 
@@ -31,7 +31,6 @@ def templates() -> "jinja2.Environment":
     )
     environment.globals |= {
         "wording": wording,
-        "uptime_percent": uptime_percent,
         "objective_percent": objective_percent,
     }
     return environment
@@ -92,7 +91,9 @@ def render_badge(service: Service, kind: str) -> bytes:
     else:
         is_met = service.uptime_meets_objective if service.has_uptime else service.meets_objective
         colour = "operational" if is_met else "disrupted"
-        value = uptime_percent(ratio) + (f" {wording.period(service)}" if service.watched_since else "")
-        value += " (estimated)" if service.uptime_estimated else ""
+        value = wording.headline_figure(service, ratio) + (
+            f" {wording.period(service)}" if service.watched_since else ""
+        )
+        value += " (estimated)" if service.uptime_estimated and not service.has_only_failures else ""
     badge = templates().get_template("badge.svg").render(name=service.title, colour=colour, value=value)
     return wording.printable(badge).encode()

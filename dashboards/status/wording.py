@@ -7,6 +7,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from datetime import date, datetime
 from zoneinfo import ZoneInfo
 
+from fivenines_core.model import uptime_wording
 from fivenines_core.model.formatting import duration, join_names, local_time, uptime_percent
 from fivenines_core.wire.public_status import Day, Exclusion, Incident, Maintenance, Notice, Outage, Service, Summary
 
@@ -106,8 +107,15 @@ def _downtime(seconds: float | None) -> str:
     return f"down {_length(seconds)}" if seconds else "no downtime"
 
 
+def headline_figure(service: Service, ratio: float) -> str:
+    """Format a service's :func:`headline_ratio`. Anybody may read a page, so it has no counts of requests."""
+    return uptime_wording.all_failed() if service.has_only_failures else uptime_percent(ratio)
+
+
 def figure_text(service: Service) -> str:
-    """Return the words after a service's percentage."""
+    """Return the words after a service's :func:`headline_figure`."""
+    if service.has_only_failures:
+        return period(service)
     name = "estimated uptime" if service.uptime_estimated else "uptime" if service.has_uptime else "availability"
     return f"{name} {period(service)}"
 
@@ -116,12 +124,17 @@ def downtime_text(service: Service) -> str:
     """Return a service's downtime, and the planned work that was left out of it."""
     planned = service.planned_downtime_seconds
     excluded = f", excluding {_length(planned)} of planned work" if planned else ""
-    return _downtime(service.downtime_seconds) + excluded
+    text = _downtime(service.downtime_seconds)
+    if service.estimated_downtime_seconds:
+        text += f" ({uptime_wording.estimated(service.estimated_downtime_seconds, service.downtime_seconds)})"
+    return text + excluded
 
 
 def day_text(day: Day, service: Service) -> str:
     """Describe one day's bar."""
-    if service.has_uptime:
+    if day.uptime == 0:
+        figure = f", {uptime_wording.all_failed()}, {_downtime(day.downtime_seconds)}"
+    elif service.has_uptime:
         figure = (
             "" if day.uptime is None else f", {uptime_percent(day.uptime)} uptime, {_downtime(day.downtime_seconds)}"
         )

@@ -24,6 +24,9 @@ UPTIME_COLUMNS = {
     "planned_downtime_seconds": "float64",
     "uptime_estimated": "bool",
     "excluded_downtime_seconds": "float64",
+    "estimated_downtime_seconds": "float64",
+    "failed_requests": "int64",
+    "has_only_failures": "bool",
 }
 PART_COLUMNS = {
     "service": "string",
@@ -46,6 +49,8 @@ DOWNTIME_COLUMNS = {
     "is_ongoing": "bool",
     "seen_by": "object",
     "excluded_downtime_seconds": "float64",
+    "estimated_downtime_seconds": "float64",
+    "failed_requests": "int64",
 }
 CONTRACT_COLUMNS = {
     "title": "string",
@@ -70,6 +75,9 @@ LINE_COLUMNS = {
     "credit_is_minimum": "bool",
     "credit_rests_on_estimate": "bool",
     "lacks_requests": "bool",
+    "estimated_downtime_seconds": "float64",
+    "failed_requests": "Int64",
+    "has_only_failures": "bool",
 }
 
 

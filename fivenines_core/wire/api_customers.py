@@ -20,7 +20,8 @@ class CustomerLine(msgspec.Struct, frozen=True, kw_only=True):
     """The figures of one of a customer's services or parts. Those that need data are None without any.
 
     ``time_left_seconds`` is negative once the target is missed. ``credit_percent`` is None if the contract has no
-    credits. ``credit_is_minimum`` means that the period is not over, or that too little of it was watched.
+    credits. ``credit_is_minimum`` means that the period is not over, that too little of it was watched, or that
+    the line ``has_only_failures``.
     """
 
     service: str
@@ -38,6 +39,10 @@ class CustomerLine(msgspec.Struct, frozen=True, kw_only=True):
     credit_rests_on_estimate: bool
     lacks_requests: bool = False
     """True for a part of which no request was counted. Its name may be misspelt, and any figure is that of the checks."""
+    estimated_downtime_seconds: float = 0.0
+    failed_requests: int | None = None
+    """None for a whole service, whose requests are those of all customers."""
+    has_only_failures: bool = False
 
 
 class SentVersion(msgspec.Struct, frozen=True, kw_only=True):

@@ -53,6 +53,8 @@ class Service(msgspec.Struct, frozen=True, kw_only=True):
     has_uptime: bool = False
     uptime: float | None = None
     uptime_estimated: bool = False
+    estimated_downtime_seconds: float = 0.0
+    has_only_failures: bool = False
     uptime_meets_objective: bool | None = None
     downtime_seconds: float | None = None
     planned_downtime_seconds: float = 0.0

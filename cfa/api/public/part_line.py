@@ -79,6 +79,8 @@ class PartLineBuilder:
             has_uptime=True,
             uptime=figures.uptime,
             uptime_estimated=figures.uptime_estimated,
+            estimated_downtime_seconds=figures.estimated_downtime_seconds,
+            has_only_failures=figures.has_only_failures,
             uptime_meets_objective=None if figures.uptime is None else figures.uptime >= objective,
             downtime_seconds=figures.downtime_seconds,
             planned_downtime_seconds=figures.planned_downtime_seconds,

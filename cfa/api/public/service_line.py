@@ -91,6 +91,8 @@ def service_line(
         has_uptime=row.has_uptime,
         uptime=row.uptime,
         uptime_estimated=row.uptime_estimated,
+        estimated_downtime_seconds=row.estimated_downtime_seconds,
+        has_only_failures=row.has_only_failures,
         uptime_meets_objective=None if row.uptime is None else row.uptime >= objective,
         downtime_seconds=row.downtime_seconds,
         planned_downtime_seconds=excused.planned_downtime_seconds,
@@ -142,6 +144,8 @@ def _incidents_of_parts(situation: Situation, name: str) -> set[str | None]:
 
 def _watched_since(row: Service, days: Sequence[public.Day], time_zone: str) -> date | None:
     """Return the first day with data if it is recent. If the board lacks it, the daily counts give it."""
+    if row.uptime is not None:  # a log's past reaches further back than the first probe
+        return first_day_if_recent(days, [day for day in days if day.uptime is not None])
     if row.watched_since is not None:
         return datetime.fromtimestamp(row.watched_since, ZoneInfo(time_zone)).date()
     return first_day_if_recent(days, [day for day in days if day.availability is not None])

@@ -117,11 +117,13 @@ def judge_line(name: str, timeline: Timeline, contract: ContractPeriod, lines: L
 
     downtime_seconds = figures.downtime_seconds or 0.0
     credit = sla.credit_percent(downtime_seconds, end - start)
-    measured_credit = sla.credit_percent(downtime_seconds - timeline.estimated_seconds(start, end), end - start)
+    measured_credit = sla.credit_percent(downtime_seconds - figures.estimated_downtime_seconds, end - start)
+    is_incomplete = lines.book.at < end or figures.watched_seconds < MIN_WATCHED * (end - start)
     return replace(
         line,
         credit_percent=credit,
-        credit_is_minimum=lines.book.at < end or figures.watched_seconds < MIN_WATCHED * (end - start),
+        # Without any success, nothing shows that the service worked between the failures.
+        credit_is_minimum=is_incomplete or figures.has_only_failures,
         credit_rests_on_estimate=measured_credit < credit,
     )
 
@@ -142,6 +144,8 @@ def _downtime_rows(
     rows = list(own_rows(line.service, outages, incidents))
     scattered_seconds = (line.downtime_seconds or 0.0) - sum(row.downtime_seconds for row in rows)
     if scattered_seconds >= MIN_SCATTERED_SECONDS:
+        estimated_seconds = line.estimated_downtime_seconds - sum(row.estimated_downtime_seconds for row in outages)
+        failed_requests = (line.failed_requests or 0) - sum(row.failed_requests for row in outages)
         rows.append(
             Downtime(
                 service=line.service,
@@ -150,6 +154,8 @@ def _downtime_rows(
                 ended_at=min(contract.period.end, now),
                 downtime_seconds=round(scattered_seconds, 3),
                 planned_downtime_seconds=0.0,
+                estimated_downtime_seconds=max(0.0, round(estimated_seconds, 3)),
+                failed_requests=max(0, failed_requests),  # an outage may have its count from another source
             )
         )
     return rows

@@ -1,5 +1,7 @@
 """Make a customer's row of the list from their report, and rank the rows (pure)."""
 
+from math import inf
+
 from cfa.reports.contracts.periods import ContractPeriod
 from cfa.reports.model.report import Report, ServiceUptime
 from fivenines_core.wire.api_customers import CustomerLine, CustomerRow
@@ -41,11 +43,16 @@ def _line(line: ServiceUptime) -> CustomerLine:
         credit_is_minimum=line.credit_is_minimum,
         credit_rests_on_estimate=line.credit_rests_on_estimate,
         lacks_requests=line.has_requests is False,
+        estimated_downtime_seconds=line.estimated_downtime_seconds,
+        failed_requests=line.failed_requests,
+        has_only_failures=line.has_only_failures,
     )
 
 
 def used_fraction(line: CustomerLine) -> float:
     """Return how much of the allowed downtime is used. Every target allows some."""
+    if line.has_only_failures:
+        return inf
     return (line.downtime_seconds or 0.0) / line.downtime_allowed_seconds
 
 
@@ -54,9 +61,10 @@ def is_at_risk(row: CustomerRow) -> bool:
     return any(used_fraction(line) >= AT_RISK for line in row.lines)
 
 
-def worst_first(row: CustomerRow) -> tuple[float, bool, bool, float, str]:
-    """Return a key that sorts by credit, then puts missed targets and lines without data first, and then by time used."""
+def worst_first(row: CustomerRow) -> tuple[bool, float, bool, bool, float, str]:
+    """Return a key that puts first: no success at all, a high credit, a missed target, no data, and much time used."""
+    has_only_failures = any(line.has_only_failures for line in row.lines)
     credit = max(line.credit_percent or 0.0 for line in row.lines)
     has_missed = any(line.uptime_verdict == "missed" for line in row.lines)
     has_data = all(line.uptime is not None and not line.lacks_requests for line in row.lines)
-    return -credit, not has_missed, has_data, -max(map(used_fraction, row.lines)), row.name
+    return not has_only_failures, -credit, not has_missed, has_data, -max(map(used_fraction, row.lines)), row.name

@@ -8,18 +8,37 @@ from fivenines_core.model.inventory import Inventory
 
 NOTABLE_DELAY = 0.05
 """The fraction of the allowed downtime from which the time between two probes matters."""
+DOWNTIME_NOTES = (
+    (
+        "Downtime comes from the outages of checks, and from failed requests where those are counted. In each five "
+        "minutes, the worst of checks, servers and clients counts. A partial outage counts with the share that failed. "
+        "Planned work, exclusions and slow responses do not count."
+    ),
+    (
+        "Five minutes of requests count with the share that failed, taken of at least 30 requests, but with at most "
+        "15 seconds. If at least 5 % failed in one of those minutes, they are counted in slots of ten seconds instead, "
+        "where that gives more."
+    ),
+    (
+        "A slot counts with its failed share of the time until the next request. That time is at most ten seconds if "
+        "no other slot of the five minutes has a failure, and otherwise at most a minute, within the five minutes."
+    ),
+    (
+        "If requests fail in five different minutes, at most an hour apart and with no success between them, all the "
+        "time from the first to the last counts. Silences of over a minute in that time are marked as estimated, as "
+        "is downtime for which there are only coarse counts, or only the requests of others."
+    ),
+    "An outage that hits everybody also counts for those who sent no request during it.",
+)
+ONLY_FAILURES_NOTE = "Five or more failed requests without any success in the whole period are always a miss."
 UPTIME_NOTES = (
     "Uptime is 1 − downtime ÷ watched time. Time that was not watched is neither up nor down.",
-    (
-        "Downtime is the length of the outages, including the very short ones (blips). Overlaps count once, and a "
-        "partial outage counts with the share that failed. Where real requests are counted, their scattered failures "
-        "count in the same way. Planned work and slow responses do not count."
-    ),
+    *DOWNTIME_NOTES,
     (
         "A service missed its objective if it was down for longer than the whole period allows. Otherwise it met it, "
         "provided that at least 90 % of the period was watched."
     ),
-    "“Estimated” means that, for some of the time, downtime was derived from five-minute counts of failed probes.",
+    ONLY_FAILURES_NOTE,
 )
 _SLA_NOTE = (
     "SLA view: for each five-minute interval (UTC), 1 − errors/requests, where errors are answers with 500 or 503 and "

@@ -74,10 +74,10 @@ def _with_budget(outage: Outage, of_service: Sequence[Outage], objective: float)
     return replace(outage, cost=replace(outage.cost, seconds=seconds, budget_seconds=budget_seconds))
 
 
-def least_budget_first(line: ServiceUptime) -> tuple[bool, float]:
+def least_budget_first(line: ServiceUptime) -> tuple[bool, bool, float]:
     """Return a key that sorts the worst service first, and removed ones last."""
     left = line.downtime_budget_remaining
-    return line.removed, 1.0 if left is None else left
+    return line.removed, not line.has_only_failures, 1.0 if left is None else left
 
 
 def _title_during(incident: ReportedIncident, row: DowntimeRow) -> str:
@@ -188,4 +188,6 @@ class _Join:
                 downtime_seconds=sum((row.downtime_seconds for row in own), 0.0),
                 planned_downtime_seconds=sum((row.planned_downtime_seconds for row in own), 0.0),
                 excluded_downtime_seconds=sum((row.excluded_downtime_seconds for row in own), 0.0),
+                estimated_downtime_seconds=sum((row.estimated_downtime_seconds for row in own), 0.0),
+                failed_requests=sum(row.failed_requests for row in own),
             )

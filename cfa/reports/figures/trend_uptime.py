@@ -17,7 +17,15 @@ from cfa.uptime.timeline import Uptime
 from fivenines_core.model.inventory import BUDGET_SECONDS
 from fivenines_core.wire.interval import interval_of
 
-_FIELDS = ("uptime", "downtime_seconds", "watched_seconds", "uptime_estimated")
+_FIELDS = (
+    "uptime",
+    "downtime_seconds",
+    "watched_seconds",
+    "uptime_estimated",
+    "estimated_downtime_seconds",
+    "failed_requests",
+    "has_only_failures",
+)
 _WEEK_FIELDS = (*_FIELDS, "uptime_verdict", "downtime_allowed_seconds", "downtime_budget_remaining")
 
 

@@ -4,15 +4,17 @@ from collections.abc import Iterable, Mapping
 from dataclasses import replace
 from typing import Any
 
+from cfa.reports.figures.accounting import DOWNTIME_NOTES, ONLY_FAILURES_NOTE
 from cfa.reports.model.incidents import ReportedIncident
 from cfa.reports.model.public_fields import DOWNTIME_FIELDS, EXCLUSION_FIELDS, PLACEHOLDERS, REPORT_FIELDS
-from cfa.reports.model.report import Downtime, Report
+from cfa.reports.model.report import Downtime, Report, ServiceUptime
 from cfa.uptime.timeline import ExclusionRow
+from fivenines_core.model.status_page import is_part
 
 
 def public_report(report: Report) -> Report:
     """Return the services' figures, the times of their outages, and the updates that were addressed to them."""
-    uptime = tuple(line for line in report.uptime if not line.removed)
+    uptime = tuple(replace(line, failed_requests=_own_failures(line)) for line in report.uptime if not line.removed)
     names = {line.service for line in uptime}
     skipped = {*(line.service for line in report.uptime), *report.names_from_data}
     totals = tuple(line for line in report.totals if line.scope_kind == "service" and line.scope not in skipped)
@@ -36,15 +38,13 @@ def public_report(report: Report) -> Report:
 
 def _method(goal: str) -> tuple[str, ...]:
     return (
-        (
-            "Downtime is the length of the outages; partial outages and scattered failed requests count with the share "
-            "that failed, while planned work, exclusions and slow responses do not count."
-        ),
+        *DOWNTIME_NOTES,
         "Uptime is the share of the watched time without downtime; time that was not watched is neither up nor down.",
         (
             f"The {goal} is missed if the downtime exceeds the time that it allows in the whole period, and is "
             "otherwise met, provided that at least 90 % of the period was watched."
         ),
+        ONLY_FAILURES_NOTE,
     )
 
 
@@ -52,7 +52,13 @@ def _public_row(row: Downtime, incidents: Mapping[str, ReportedIncident]) -> Dow
     # A whole service's row has all updates of its incident. A part's row has no incident, and only its own updates.
     if incident := incidents.get(row.incident or ""):
         row = replace(row, updates=incident.updates_for(row.service))
+    row = replace(row, failed_requests=_own_failures(row))
     return Downtime(**_values(row, DOWNTIME_FIELDS))
+
+
+def _own_failures(figures: ServiceUptime | Downtime) -> int | None:
+    """Return a part's failed requests. Those of a whole service would tell a customer how busy the others are."""
+    return figures.failed_requests if is_part(figures.service) else None
 
 
 def _values(source: object, names: Iterable[str]) -> dict[str, Any]:

@@ -70,6 +70,8 @@ class Outage:
     downtime_seconds: float | None = None
     planned_downtime_seconds: float | None = None
     excluded_downtime_seconds: float | None = None
+    estimated_downtime_seconds: float | None = None
+    failed_requests: int | None = None
     downtime_kind: str | None = None
     cost: Cost | None = None
 

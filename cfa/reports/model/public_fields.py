@@ -23,6 +23,8 @@ _OF_EACH_OUTAGE = (
     "downtime_seconds",
     "planned_downtime_seconds",
     "excluded_downtime_seconds",
+    "estimated_downtime_seconds",
+    "failed_requests",
 )
 DOWNTIME_FIELDS = (*_OF_EACH_OUTAGE, "kind", "is_ongoing", "updates")
 EXCLUSION_FIELDS = ("service", "began_at", "ended_at", "downtime_seconds", "public_reason")

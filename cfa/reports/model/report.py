@@ -278,6 +278,8 @@ class ServiceUptime(Uptime):
     credit_percent: float | None = None
     credit_is_minimum: bool = False
     credit_rests_on_estimate: bool = False
+    failed_requests: int | None = None  # type: ignore[assignment]
+    """None for a whole service in a public report, and in the reports of releases up to 0.4.0."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -302,6 +304,8 @@ class Downtime(DowntimeRow):
 
     caused_by: tuple[str, ...] = ()
     updates: tuple[str, ...] = ()
+    failed_requests: int | None = None  # type: ignore[assignment]
+    """None wherever that of its :class:`ServiceUptime` is."""
 
     @property
     def is_recorded(self) -> bool:
@@ -322,6 +326,8 @@ class Downtime(DowntimeRow):
             downtime_seconds=self.downtime_seconds,
             planned_downtime_seconds=self.planned_downtime_seconds,
             excluded_downtime_seconds=self.excluded_downtime_seconds,
+            estimated_downtime_seconds=self.estimated_downtime_seconds,
+            failed_requests=self.failed_requests,
             downtime_kind=self.kind,
         )
 

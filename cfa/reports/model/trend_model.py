@@ -28,6 +28,9 @@ class WeekTrend:
     downtime_seconds: float | None = None
     watched_seconds: float | None = None
     uptime_estimated: bool = False
+    estimated_downtime_seconds: float = 0.0
+    failed_requests: int = 0
+    has_only_failures: bool = False
     uptime_verdict: str | None = None
     downtime_allowed_seconds: float | None = None
     downtime_budget_remaining: float | None = None
@@ -150,6 +153,9 @@ class ServiceTrend:
     downtime_seconds: float | None = None
     watched_seconds: float | None = None
     uptime_estimated: bool = False
+    estimated_downtime_seconds: float = 0.0
+    failed_requests: int = 0
+    has_only_failures: bool = False
     downtime_budget: BudgetForecast | None = None
     downtime_blips: BlipCost | None = None
 

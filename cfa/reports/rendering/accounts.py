@@ -11,6 +11,7 @@ from cfa.reports.model.report import Downtime, Report, ServiceUptime
 from cfa.reports.model.sources import SourceHistory
 from cfa.reports.rendering import wording
 from cfa.reports.rendering.part_lines import parts_line, parts_of_outage
+from fivenines_core.model import uptime_wording
 from fivenines_core.model.formatting import join_names
 
 _WITHOUT_RECORD = {"estimated": "estimated from failed probes", "counted": "requests failed"}
@@ -129,7 +130,7 @@ def _row(row: Downtime, seconds: int, report: Report, incidents: Mapping[str, Re
         why = f"{join_names(map(report.title_of, row.caused_by))} {'were' if row.caused_by[1:] else 'was'} down"
     if row.parts:
         why += f"; it {'hit' if row.is_recorded else 'mainly hit'} {parts_of_outage(row, report)}"
-    remarks = []
+    remarks = uptime_wording.basis(row.failed_requests, row.estimated_downtime_seconds, row.downtime_seconds)
     if any(source != "checks" for source in row.seen_by):
         remarks.append(f"seen by {join_names(row.seen_by)}")
     if is_partial(row):

@@ -166,6 +166,8 @@ TABLES = {
             "planned_downtime_seconds",
             "downtime_kind",
             "excluded_downtime_seconds",
+            "estimated_downtime_seconds",
+            "failed_requests",
         ),
     ),
     "weeks": ExportedTable(
@@ -189,6 +191,9 @@ TABLES = {
             "downtime_allowed_seconds",
             "downtime_budget_remaining",
             "former_objective",
+            "estimated_downtime_seconds",
+            "failed_requests",
+            "has_only_failures",
         ),
     ),
     "locations": ExportedTable(
@@ -217,6 +222,9 @@ TABLES = {
             "credit_percent",
             "credit_is_minimum",
             "credit_rests_on_estimate",
+            "estimated_downtime_seconds",
+            "failed_requests",
+            "has_only_failures",
         ),
     ),
     "runs": ExportedTable(
@@ -244,6 +252,8 @@ TABLES = {
             "planned_downtime_seconds",
             "uptime_estimated",
             "excluded_downtime_seconds",
+            "estimated_downtime_seconds",
+            "has_only_failures",
         ),
     ),
     "exclusions": ExportedTable(

@@ -195,6 +195,8 @@ def _services_outcome(report: Report) -> str:
             return (
                 f"{report.title_of(line.service)} {line.uptime_verdict} its target of {wording.percent(line.objective)}"
             )
+        if line.has_only_failures:
+            return f"{report.title_of(line.service)} missed its objective, as {wording.uptime(line)}"
         return f"{report.title_of(line.service)} {line.uptime_verdict} its objective, with {wording.against(line.uptime, line.objective)} uptime"
     tally = Counter([*(line.uptime_verdict for line in current), *(wording.VERDICTS[line.verdict] for line in totals)])
     met, missed = tally["met"], tally["missed"]

@@ -8,6 +8,7 @@ from cfa.reports.contracts.rows import AT_RISK, used_fraction
 from cfa.reports.model.report import Report
 from cfa.reports.rendering import wording
 from cfa.uptime.timeline import ExclusionRow
+from fivenines_core.model import uptime_wording
 from fivenines_core.wire.api_customers import CustomerLine, CustomerRow
 
 MAX_CUSTOMERS = 25
@@ -45,7 +46,9 @@ def _at_risk(line: CustomerLine, target: float) -> str:
         f"{wording.exact(floor(line.downtime_allowed_seconds))} allowed",
     ]
     if line.uptime_estimated:
-        facts.insert(0, "estimated")
+        facts.insert(1, uptime_wording.estimated(line.estimated_downtime_seconds, line.downtime_seconds))
+    if line.has_only_failures:
+        facts.insert(0, uptime_wording.all_failed(line.failed_requests))
     if line.credit_percent:
         facts.append(f"credit {wording.credit(line)}")
     return f"{line.service} {verdict} {wording.percent(target)} ({', '.join(facts)})"

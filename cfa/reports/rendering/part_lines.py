@@ -49,7 +49,7 @@ def missed_parts_lines(report: Report, explained: Collection[str]) -> Iterator[t
     A service may meet its objective while a small tenant is down for an hour.
     """
     missed = [line for line in report.parts if line.uptime_verdict == "missed" and line.service not in explained]
-    missed.sort(key=lambda line: line.downtime_budget_remaining or 0.0)
+    missed.sort(key=lambda line: (not line.has_only_failures, line.downtime_budget_remaining or 0.0))
     services = list(dict.fromkeys(line.service for line in missed))
     for service in services[:MAX_SERVICES]:
         yield f"Within {report.title_of(service)}", parts_line(report, service)

@@ -86,10 +86,12 @@ def _verdict(report: Report, tone: Tone) -> str:
 
 def _figures(report: Report, line: ServiceUptime, durations: Durations) -> Iterator[Figure]:
     mark = " (estimated)" if line.uptime_estimated else ""
-    uptime = NO_DATA if line.uptime is None else wording.against(line.uptime, *durations.limits(line))
+    uptime = NO_DATA if line.uptime is None else wording.uptime(line, *durations.limits(line))
     downtime = NO_DATA if line.downtime_seconds is None else durations.downtime(line.downtime_seconds)
     yield Figure(f"Uptime{mark}", uptime, f"{wording.goal(report)} {wording.percent(line.objective)}")
     yield Figure(f"Downtime{mark}", downtime, f"{durations.allowed(line.objective)} allowed")
+    if line.failed_requests and not line.has_only_failures:
+        yield Figure("Failed requests", f"{line.failed_requests:,}")
     if line.credit_percent:
         remark = "rests on estimated downtime" if line.credit_rests_on_estimate else ""
         yield Figure("Credit", wording.credit(line), remark)
@@ -105,13 +107,17 @@ def _notes(line: ServiceUptime, durations: Durations) -> Iterator[str]:
     if line.uptime is None or line.downtime_seconds is None:
         yield "The service was not watched in this period."
         return
+    if line.has_only_failures:
+        yield "No request succeeded in this period, so the downtime may have been longer than the requests show."
 
     # Uptime is a share of the watched time, while the time allowed is a share of the whole period. So the uptime can be
     # below the objective or a credit tier although the downtime is within what that allows.
     seemingly_missed = [
         uptime
         for uptime, allowed_seconds in durations.limits(line).items()
-        if round(line.uptime - uptime, 12) < 0 and line.downtime_seconds <= allowed_seconds
+        if round(line.uptime - uptime, 12) < 0
+        and line.downtime_seconds <= allowed_seconds
+        and not line.has_only_failures
     ]
     watched = line.watched_seconds / durations.period_seconds
     if seemingly_missed or watched < 1 - NOTABLE_GAP:
@@ -123,5 +129,7 @@ def _notes(line: ServiceUptime, durations: Durations) -> Iterator[str]:
             f"Over that shorter time the uptime is below {limit}. What decides is the downtime, which is within the "
             f"{durations.allowed(max(seemingly_missed))} that {limit} allows in the whole period."
         )
-    if line.uptime_estimated:
+    if line.estimated_downtime_seconds:
+        yield f"Of the downtime, {durations.downtime(line.estimated_downtime_seconds)} is estimated."
+    elif line.uptime_estimated:
         yield "For some of the time there is no exact record, and the downtime is estimated from counts."

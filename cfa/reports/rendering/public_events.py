@@ -1,5 +1,6 @@
 """List a service's outages, exclusions and planned work for its customers (pure)."""
 
+from collections.abc import Sequence
 from typing import NamedTuple
 
 from cfa.reports.model.period import Period
@@ -7,15 +8,17 @@ from cfa.reports.model.report import Downtime, Report, ServiceUptime
 from cfa.reports.rendering import wording
 from cfa.reports.rendering.accounts import is_partial, is_scattered
 from cfa.reports.rendering.public_durations import Durations
+from fivenines_core.model import uptime_wording
 
 
 class Event(NamedTuple):
-    """One row. Its ``notes`` are what operators have written for customers."""
+    """One row. Its ``notes`` are what operators have written for customers, and ``basis`` what it rests on."""
 
     what: str
     when: str
     duration: str
     notes: tuple[str, ...] = ()
+    basis: str = ""
 
 
 def counted_events(report: Report, line: ServiceUptime, durations: Durations, most: int) -> list[Event]:
@@ -31,7 +34,7 @@ def counted_events(report: Report, line: ServiceUptime, durations: Durations, mo
     }
     for what, group in summed.items():
         if group:
-            events.append(Event(what, when="", duration=""))
+            events.append(Event(what, when="", duration="", basis=_basis(group)))
             seconds.append(sum(row.downtime_seconds for row in group))
     # The durations are filled in last, because they are rounded together so that they add up to the total.
     texts = durations.pieces(seconds, line.downtime_seconds or 0.0)
@@ -45,7 +48,16 @@ def _outage(row: Downtime, report: Report) -> Event:
     when = _times(row.began_at, row.ended_at, report.span)
     if row.is_ongoing:
         when += ", and not over then"
-    return Event(what, when, duration="", notes=row.updates)
+    return Event(what, when, duration="", notes=row.updates, basis=_basis([row]))
+
+
+def _basis(rows: Sequence[Downtime]) -> str:
+    remarks = uptime_wording.basis(
+        failed=sum(row.failed_requests or 0 for row in rows),
+        estimated_seconds=sum(row.estimated_downtime_seconds for row in rows),
+        downtime_seconds=sum(row.downtime_seconds for row in rows),
+    )
+    return ", ".join(remarks)
 
 
 def uncounted_events(report: Report, line: ServiceUptime, durations: Durations, most: int) -> list[Event]:

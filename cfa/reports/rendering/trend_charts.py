@@ -8,6 +8,7 @@ from math import ceil, sqrt
 from cfa.reports.figures.strip import SHADES, svg_text
 from cfa.reports.model.trend_model import WEEKDAYS, ServiceTrend, WeekTrend
 from cfa.reports.rendering import trend_wording, wording
+from fivenines_core.model import uptime_wording
 
 _WIDTH, _HEIGHT = 420, 132
 _LABEL_HEIGHT = 12
@@ -60,10 +61,12 @@ def _shade(week: WeekTrend, objective: float) -> str:
 
 def _tooltip(week: WeekTrend, objective: float) -> str:
     tooltip = f"{week.week}: {'no data' if week.headline is None else wording.against(week.headline, objective)}"
+    if week.has_only_failures:
+        tooltip = f"{week.week}: {uptime_wording.all_failed(week.failed_requests)}"
     if week.downtime_seconds:
         tooltip += f", down {trend_wording.downtime(week.downtime_seconds)}"
     if week.uptime_estimated:
-        tooltip += " (estimated)"
+        tooltip += f" ({uptime_wording.estimated(week.estimated_downtime_seconds, week.downtime_seconds)})"
     if week.is_below_so_far(objective):
         tooltip += "; below the objective, but watched too little for a verdict"
     if week.former_objective:

@@ -9,6 +9,7 @@ from zoneinfo import ZoneInfo
 from cfa.reports.figures.trend_counts import DAY_SECONDS
 from cfa.reports.model.trend_model import WEEKDAYS, BlipCost, Durations, ResponseTimes, ServiceTrend, Trends
 from cfa.reports.rendering.wording import against, budget, counted
+from fivenines_core.model import uptime_wording
 from fivenines_core.model.formatting import budget_percent, downtime_left, duration, join_names, percent
 from fivenines_core.model.inventory import BUDGET_SECONDS
 from fivenines_core.model.page_after import SHORT_OUTAGE_SECONDS
@@ -42,6 +43,8 @@ def headline(trend: ServiceTrend) -> str:
     if trend.downtime_seconds is None:
         return "uptime not known"
     down = f"down {downtime(trend.downtime_seconds)}" if trend.downtime_seconds else "no downtime"
+    if trend.has_only_failures:
+        return f"{uptime_wording.all_failed(trend.failed_requests)}, {down}"
     return f"{figure} uptime{' (estimated)' * trend.uptime_estimated}, {down}"
 
 

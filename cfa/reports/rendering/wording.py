@@ -8,7 +8,8 @@ from cfa.reports.model.incidents import Cost, Outage
 from cfa.reports.model.period import Period
 from cfa.reports.model.report import AvailabilityFigure, LatencyLine, LocationLine, Report, ServiceUptime, TotalLine
 from cfa.uptime.timeline import MIN_WATCHED
-from fivenines_core.model import formatting
+from fivenines_core.model import formatting, uptime_wording
+from fivenines_core.model.uptime_wording import Figures
 from fivenines_core.wire.api_customers import CustomerLine
 from fivenines_core.wire.series import LATENCY_BOUNDS_MS
 
@@ -116,7 +117,11 @@ def downtime(line: ServiceUptime, period: Period) -> str:
     """Return text such as ``down 17 min 10 s, 10 min 4 s allowed``."""
     if line.downtime_seconds is None:
         return "downtime not known"
-    down = f"down {exact(line.downtime_seconds)}{' (estimated)' * line.uptime_estimated}"
+    down = f"down {exact(line.downtime_seconds)}"
+    if line.uptime_estimated:
+        down += f" ({uptime_wording.estimated(line.estimated_downtime_seconds, line.downtime_seconds)})"
+    if line.failed_requests and not line.has_only_failures:
+        down += f" with {uptime_wording.failed_requests(line.failed_requests)}"
     has_gaps = line.uptime_verdict == "missed" and line.watched_seconds < MIN_WATCHED * (period.end - period.start)
     return down if line.removed else f"{down}, {allowed(line)} allowed" + f"; {_watched(line)}" * has_gaps
 
@@ -138,6 +143,13 @@ def against(ratio: float | None, *objectives: float) -> str:
     usual = formatting.uptime_percent(ratio)
     shown = round(float(usual.removesuffix(" %")) / 100, 10)
     return availability(ratio) if any(shown < round(objective, 10) <= ratio for objective in objectives) else usual
+
+
+def uptime(figures: Figures, *objectives: float) -> str:
+    """Format an uptime as :func:`against` does, or say that all requests failed."""
+    if figures.has_only_failures:
+        return uptime_wording.all_failed(figures.failed_requests)
+    return against(figures.uptime, *objectives)
 
 
 def goal(report: Report) -> str:

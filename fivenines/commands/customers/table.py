@@ -3,11 +3,11 @@
 from collections.abc import Iterator, Sequence
 from urllib.parse import urlencode
 
-from fivenines.commands.display.views import format_percent
 from fivenines.commands.shared.output import align_columns
 from fivenines_core.model import customer_wording
 from fivenines_core.model.formatting import objective_percent
 from fivenines_core.model.plain_text import one_line
+from fivenines_core.model.uptime_wording import uptime_text
 from fivenines_core.wire.api_customers import CustomerLine, CustomerList, CustomerRow
 
 HEADINGS = ("CUSTOMER", "TARGET", "UPTIME", "TIME LEFT", "CREDIT", "REPORT")
@@ -45,8 +45,8 @@ def _cells(row: CustomerRow, period: str) -> Iterator[tuple[str, ...]]:
 
 
 def _figures(row: CustomerRow, line: CustomerLine) -> tuple[str, str, str]:
-    uptime = "no data" if line.uptime is None else format_percent(line.uptime)
-    if line.uptime_estimated:
+    uptime = uptime_text(line)
+    if line.uptime_estimated and not line.has_only_failures:
         uptime = f"~{uptime}"
     if customer_wording.lacks_data(row, line):
         uptime += "?"

@@ -160,6 +160,8 @@ def _uptime_lines(row: Service) -> Iterator[Text]:
     verdict = row.uptime_verdict.replace("not_enough_watched", f"watched for only {duration(row.watched_seconds)}")
     allowed = duration(row.downtime_allowed_seconds or 0.0)
     yield _line(f"Objective: {objective_percent(row.objective)} allows {allowed} down in 30 days; {verdict}.")
+    if row.estimated_downtime_seconds:
+        yield _line(f"Estimated: {duration(row.estimated_downtime_seconds)} of the downtime.")
     if row.planned_downtime_seconds:
         yield _line(f"Not counted: {duration(row.planned_downtime_seconds)} down during planned work.")
     if row.excluded_downtime_seconds:

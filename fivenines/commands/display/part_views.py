@@ -9,7 +9,8 @@ from rich.text import Text
 
 from dashboards.console import part_wording
 from fivenines.commands.display.views import escape_for_terminal
-from fivenines_core.model.formatting import duration, local_time, objective_percent, uptime_percent
+from fivenines_core.model.formatting import duration, local_time, objective_percent
+from fivenines_core.model.uptime_wording import uptime_text
 from fivenines_core.wire.api_parts import Parts, PartWithOutages
 
 MAX_OUTAGES = 15
@@ -26,7 +27,7 @@ def parts_lines(parts: Parts | None) -> Iterator[Text]:
 
 def render_part(part: PartWithOutages, overflow_warning: str | None = None) -> RenderableType:
     """Render one part's figure, and the rows that add up to its downtime."""
-    uptime = "no data" if part.uptime is None else uptime_percent(part.uptime)
+    uptime = uptime_text(part)
     style = "bold red" if part.uptime_verdict == "missed" else "bold"
     lines: list[RenderableType] = [
         _line(f"{part.service}/{part.part}   {uptime}   {part_wording.verdict(part)}", style),
@@ -50,7 +51,8 @@ def _outage_rows(part: PartWithOutages) -> RenderableType:
     rows = Table.grid(padding=(0, 3))
     for outage in reversed(part.outages[:MAX_OUTAGES]):
         began = local_time(outage.began_at, part.time_zone, now=part.at)
-        rows.add_row(began, duration(outage.downtime_seconds), _line(part_wording.cause(outage)))
+        text = "; ".join([part_wording.cause(outage), *part_wording.basis(outage)])
+        rows.add_row(began, duration(outage.downtime_seconds), _line(text))
     return Padding.indent(rows, 2)
 
 

@@ -5,6 +5,7 @@ from collections.abc import Sequence
 from dashboards.console import jobs, overview
 from fivenines.commands.display.views import format_percent
 from fivenines_core.model.formatting import budget_left, downtime_left, duration, objective_percent
+from fivenines_core.model.uptime_wording import uptime_text
 from fivenines_core.wire.api_services import Service
 
 STATES = {
@@ -67,8 +68,9 @@ def _figures(service: Service, at: float) -> dict[str, str]:
         return cells | {"ratio": format_percent(service.availability), "budget": budget}
     if service.downtime_seconds is None or service.downtime_allowed_seconds is None:
         return cells
+    mark = "~" if service.uptime_estimated and not service.has_only_failures else ""
     return cells | {
-        "ratio": "~" * service.uptime_estimated + format_percent(service.uptime),
+        "ratio": mark + uptime_text(service),
         "down": duration(service.downtime_seconds),
         "budget": downtime_left(service.downtime_seconds, service.downtime_allowed_seconds),
     }

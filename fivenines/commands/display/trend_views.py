@@ -14,13 +14,14 @@ from cfa.reports.model.trend_model import WEEKDAYS, ServiceTrend, Trends, WeekTr
 from cfa.reports.rendering import trend_wording, wording
 from cfa.reports.rendering.trend_charts import heat
 from fivenines.commands.display.views import escape_for_terminal
+from fivenines_core.model.uptime_wording import all_failed
 
 BARS, SHADES = "▁▂▃▄▅▆▇█", "·░▒▓█"
 SPARK_WEEKS = 12
 MIN_NAME_WIDTH = 12
 MAX_WARNED_SERVICES = 10
 LABEL_WIDTH = 21
-ESTIMATED = "~ Estimated from five-minute counts where no outages were recorded."
+ESTIMATED = "~ Estimated for some of the time."
 
 
 def render_trends(trends: Trends, silent: Sequence[str], width: int) -> Iterator[Text]:
@@ -161,6 +162,8 @@ def _burn(week: WeekTrend, objective: float) -> float:
 
 
 def _figure(trend: ServiceTrend | WeekTrend, objective: float) -> str:
+    if trend.has_only_failures:
+        return all_failed(trend.failed_requests)
     return "~" * trend.uptime_estimated + wording.against(trend.headline, objective)
 
 
