@@ -18,8 +18,8 @@ from cfa.reports.generating.stored_incidents import load_incidents
 from cfa.reports.model.period import Period
 from cfa.services.live import LiveUptime
 from cfa.state.database import EngineDatabase
-from cfa.uptime.scattered import MAX_UNREAD_SECONDS
 from cfa.uptime.terms import TermsHistory
+from fivenines_core.model.late_counts import MAX_UNREAD_SECONDS
 from fivenines_core.wire.exclusion import LedgerExclusion
 
 MIN_KEPT_SECONDS = 30.0

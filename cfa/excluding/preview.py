@@ -15,6 +15,7 @@ from cfa.reports.generating.selection import SelectedLedger
 from cfa.reports.model.period import Period
 from cfa.services.ledgers import LedgerSource
 from cfa.services.reading import read_shares
+from cfa.services.request_reading import add_excused_places
 from cfa.uptime.book import UptimeBook, UptimeRecord
 from cfa.uptime.part_book import divided_services
 from cfa.uptime.terms import TermsHistory
@@ -56,8 +57,10 @@ async def changes_by(
         await read_shares(book, selected, period.start, counted_until)
         divided = services.intersection(divided_services(inventory))
         counts = await read_part_counts(selected, book, divided, period.start, counted_until)
+        proposed = UptimeBook(inventory, proposed_record, now, proposal.of_ledger, book.shares)
+        await add_excused_places(proposed, selected, period.start, counted_until)
         before = Lines(book, counts, period)
-        after = Lines(UptimeBook(inventory, proposed_record, now, proposal.of_ledger, book.shares), counts, period)
+        after = Lines(proposed, counts, period)
 
         for contract in contracts:
             if contract.period == period:

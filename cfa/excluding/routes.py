@@ -23,9 +23,9 @@ from cfa.reports.model.period import Period
 from cfa.services.live import LiveUptime
 from cfa.uptime.part_book import divided_services
 from cfa.uptime.record import RETENTION_SECONDS, FailingTime, RecordedOutage
-from cfa.uptime.scattered import MAX_UNREAD_SECONDS
 from fivenines_core.io.responses import RequestRejected, json_response
 from fivenines_core.model.inventory import BUDGET_SECONDS
+from fivenines_core.model.late_counts import MAX_UNREAD_SECONDS
 from fivenines_core.model.outage_id import OutageTime, parse_outage_id
 from fivenines_core.model.part_name import counted_form
 from fivenines_core.model.status_page import is_part

@@ -1,28 +1,28 @@
 """Read the counts of services' parts from a ledger (shell).
 
-A *part* is a tenant or a route, and the *ledger* is the collector's database of five-minute counts. Totals of the kind
-``tables`` are by service or part. Reading every interval of every part would be too much, so they are read twice:
-``summed`` gives one sum for each part, and ``failing`` gives only the intervals in which a part had failures.
+A *part* is a tenant or a route, and the *ledger* is the collector's database of counts. Reading every interval of every
+part would be too much. So only each part's sum is read, and the intervals in which it had failures. Its healthy
+intervals are looked up where a rule depends on them.
 """
 
-from collections import defaultdict
-from collections.abc import Collection
-from dataclasses import replace
+import asyncio
+from collections.abc import Collection, Iterable, Iterator
+from itertools import islice
 from math import ceil
 
-import numpy as np
-
+from cfa.services.chunks import chunk_seconds, split
 from cfa.services.ledgers import LedgerSource
-from cfa.services.reading import chunk_seconds, split
+from cfa.services.request_reading import read_failing_parts
 from cfa.uptime.book import UptimeBook
-from cfa.uptime.ledger.dead_runs import dead_runs, gaps_in
-from cfa.uptime.ledger.own_probes import counts_own_probes, without_own_probes
 from cfa.uptime.ledger.part_counts import PartCounts
-from cfa.uptime.unexplained import ACTIVE_SECONDS, active_time, unexplained_outages
-from fivenines_core.model.spans import Span
-from fivenines_core.wire.interval import interval_of, whole_intervals
-from fivenines_core.wire.observation import Vantage
-from fivenines_core.wire.totals import Totals, merge_totals
+from cfa.uptime.requests.counts import Requests
+from cfa.uptime.requests.everybody import WITNESSES, had_worked, hour_before, possible_total_outages
+from cfa.uptime.requests.runs import SURROUNDING_SECONDS
+from fivenines_core.model.spans import Span, insert
+from fivenines_core.wire.interval import whole_intervals
+
+DETAILED_CHUNK_SECONDS = 2 * 3_600
+"""All intervals of all parts are read for at most this long a time at once."""
 
 
 async def read_part_counts(
@@ -36,64 +36,66 @@ async def read_part_counts(
 
 
 async def add_part_counts(counts: PartCounts, ledger: LedgerSource, book: UptimeBook, start: float, end: float) -> None:
-    """Add the intervals that a period touches, which must be later than those that ``counts`` has."""
-    inventory = book.inventory
-    for since, until in split(interval_of(start), ceil(end), chunk_seconds(inventory, "checks")):
-        sums = await ledger.totals("tables", since, until, "summed")
-        if not len(sums.key):
-            continue
-        counts.add_sums(sums)
-        counts.add_dead_time((since, until), sums)
-        failing = await ledger.totals("tables", since, until, "failing")
-        # Servers count our own probes as requests. The totals by check say how many to take off.
-        if any(counts_own_probes(key, inventory) for key in failing.keys):
-            by_check = await ledger.totals("checks", since, until, "large")
-            failing = without_own_probes(_with_probes(failing, by_check), inventory, book.refused_times)
-        counts.add_failing(failing)
-    await _read_gaps(counts, ledger, book)
-    await _read_activity(counts, ledger, book, (start, end))
-
-
-async def _read_gaps(counts: PartCounts, ledger: LedgerSource, book: UptimeBook) -> None:
-    """Find out whether the parts that seem dead had a success between their failures.
-
-    A part seems dead if all its requests failed in several intervals. The ``failing`` totals do not show whether it
-    was idle or healthy in the gaps between those. A *line* is the index of one part's counts by one source.
-    """
-    lines_by_gap = defaultdict(list)
+    """Add the intervals that a period touches. The ``book`` must have the services' counts of that period."""
+    counts.read_at = ceil(book.at)
+    for chunk in _chunks(book, start, end):
+        counts.add_sums(chunk, await ledger.totals("tables", *chunk, "summed"))
+    for chunk in _chunks(book, start - SURROUNDING_SECONDS, min(end + SURROUNDING_SECONDS, book.at)):
+        counts.add_failing(await read_failing_parts(book, ledger, *chunk))
+    await _read_silences(counts, ledger)
     for service in counts.services:
-        for part in counts.parts_of(service):
-            for source, own in counts.requests_of(service, part).items():
-                line = counts.line_of(service, part, source)
-                gaps = [gap for run in dead_runs(own, book.revised_at) for gap in gaps_in(own, run)]
-                for gap in gaps:
-                    if counts.may_have_worked(line, gap):
-                        lines_by_gap[gap].append(line)
-    for gap, lines in lines_by_gap.items():
-        counts.add_gap(gap, lines, await _sums(ledger, book, gap))
+        await _find_total_outages(counts, ledger, book, service, (start, end))
 
 
-async def _read_activity(counts: PartCounts, ledger: LedgerSource, book: UptimeBook, period: Span) -> None:
-    """Find out which parts had requests around each outage that no part explains. Only they are charged for it."""
+def _chunks(book: UptimeBook, start: float, end: float) -> list[tuple[int, int]]:
+    return split(*whole_intervals(start, end), chunk_seconds(book.inventory, "checks"))
+
+
+async def _read_silences(counts: PartCounts, ledger: LedgerSource) -> None:
+    """Find out whether the parts that seem dead had a success between their failures."""
+    silences = {}
     times: list[Span] = []
-    for service in counts.services:
-        times += map(active_time, unexplained_outages(book, service, period))
-    _, end = period
-    if end >= book.at:  # the counts are kept for some minutes, in which another outage may begin
-        times.append(whole_intervals(book.at - ACTIVE_SECONDS, book.at))
-    # Of several times with the same start, the dictionary keeps the last, which is the one with the latest end.
-    latest_ends = dict(sorted(times))
-    for since, until in latest_ends.items():
-        counts.add_activity(since, await _sums(ledger, book, (since, until)))
+    for line, own in counts.silences_to_check():
+        if own:
+            silences[line] = own
+        for span in own:
+            insert(times, *span, max_gap=DETAILED_CHUNK_SECONDS / 4)
+        await asyncio.sleep(0)  # the alarm engine shares this event loop
+    for start, end in times:
+        for chunk in split(int(start), int(end), DETAILED_CHUNK_SECONDS):
+            counts.add_silences(chunk, await ledger.totals("tables", *chunk, "all"), silences)
 
 
-async def _sums(ledger: LedgerSource, book: UptimeBook, span: Span) -> Totals:
-    start, end = span
-    chunks = split(int(start), int(end), chunk_seconds(book.inventory, "checks"))
-    return merge_totals([await ledger.totals("tables", *chunk, "summed") for chunk in chunks])
+async def _find_total_outages(
+    counts: PartCounts, ledger: LedgerSource, book: UptimeBook, service: str, period: Span
+) -> None:
+    start, end = period
+    traffic = book.traffic(service)
+    for source, own in traffic.sources.items():
+        runs = possible_total_outages(own.requests, traffic.readable) if traffic.knows_parts(source) else []
+        for since, until in runs:
+            if since < end and start < until and await _is_total(ledger, book, service, source, (since, until)):
+                insert(counts.total_outages.setdefault((service, source), []), since, until)
 
 
-def _with_probes(failing: Totals, by_check: Totals) -> Totals:
-    """Add the canaries' rows. All keys of ``by_check`` are kept, as they show which probed routes the servers count."""
-    is_of_canary = np.array([key.vantage is Vantage.CANARY for key in by_check.keys], np.bool_)
-    return merge_totals([replace(failing, kind="checks"), by_check.take(is_of_canary[by_check.key])])
+async def _is_total(ledger: LedgerSource, book: UptimeBook, service: str, source: int, run: Span) -> bool:
+    """Return whether enough tenants fail in a run that had worked before it. All count, whoever is reported on."""
+    everybody = PartCounts([service], book.inventory.renames)
+    for chunk in _chunks(book, *run):
+        everybody.add_failing(await read_failing_parts(book, ledger, *chunk))
+
+    def failing() -> Iterator[tuple[str, Requests]]:
+        for part, requests in everybody.failing_parts(service, source):
+            _, failed = requests.counted_in(*run)
+            if failed:
+                yield part, requests
+
+    if not _are_enough(failing()):
+        return False
+    for chunk in _chunks(book, *hour_before(run)):
+        everybody.add_sums(chunk, await ledger.totals("tables", *chunk, "summed"))
+    return _are_enough(part for part, requests in failing() if had_worked(requests, run))
+
+
+def _are_enough(tenants: Iterable[object]) -> bool:
+    return len(list(islice(tenants, WITNESSES))) == WITNESSES

@@ -10,7 +10,7 @@ import logging
 import time
 from collections.abc import Sequence
 from copy import deepcopy
-from math import inf
+from math import ceil, inf
 from typing import NamedTuple
 
 import msgspec
@@ -20,13 +20,15 @@ from cfa.feeds.collector_client import CollectorClient
 from cfa.feeds.port import FeedUnavailable
 from cfa.incidents.maintenance import MaintenanceLog
 from cfa.services.ledgers import CombinedLedgers
-from cfa.services.reading import read_shares
+from cfa.services.reading import read_intervals
 from cfa.services.refresh import BackgroundRefresh
 from cfa.state.database import EngineDatabase
-from cfa.uptime.book import UptimeBook, UptimeRecord
+from cfa.uptime.book import KeptTraffic, UptimeBook, UptimeRecord
 from cfa.uptime.excuses import excluded_windows
 from cfa.uptime.ledger.estimate import LedgerShares
+from cfa.uptime.masks import Mask
 from cfa.uptime.record import MEMORY_SECONDS
+from cfa.uptime.requests.runs import SURROUNDING_SECONDS
 from fivenines_core.model.spans import Span, clip, subtract, union
 from fivenines_core.model.subject import service_of
 from fivenines_core.wire.exclusion import IncidentExclusion, LedgerExclusion
@@ -37,7 +39,7 @@ logger = logging.getLogger("cfa.api")
 REFRESH_SECONDS = 5.0
 """The ledger's exclusions are read at most this often."""
 COUNTS_REFRESH_SECONDS = 30.0
-"""The ledger's counts are read at most this often, unless their ``_Basis`` has changed."""
+"""The ledger's counts are read at most this often, unless requests fail or their ``_Basis`` has changed."""
 WAIT_SECONDS = 1.0
 """A request waits at most this long for a read. After that it gets the figures of the read before."""
 UNSEALED_SECONDS = 3 * INTERVAL_SECONDS
@@ -53,7 +55,7 @@ class _Basis(NamedTuple):
 
     exclusions: list[LedgerExclusion]
     has_counted_services: bool
-    """True if any service has real traffic, whose scattered failures are only in the ledger."""
+    """True if any service has real traffic, whose failures are only in the ledger."""
 
 
 class LiveUptime:
@@ -66,6 +68,9 @@ class LiveUptime:
         self.maintenance = MaintenanceLog()
         self._exclusions: list[LedgerExclusion] = []
         self._shares: LedgerShares | None = None
+        self._traffic: KeptTraffic = {}
+        self._masks: set[tuple[str, Mask]] = set()
+        """The masks whose parts and hosts were read with the counts, each with its service."""
         self._read: list[Span] = []
         """The times whose counts have been read, and will not change."""
         self._basis: _Basis | None = None
@@ -79,7 +84,7 @@ class LiveUptime:
         evaluated_until = self._engine.evaluator.at
         at = max(self._engine.now(), evaluated_until)
         record = self._record(interval_of(at - MEMORY_SECONDS), at)
-        return UptimeBook(self._engine.config.inventory, record, at, self._exclusions, self._shares)
+        return UptimeBook(self._engine.config.inventory, record, at, self._exclusions, self._shares, kept=self._traffic)
 
     async def record(self, since: float) -> UptimeRecord:
         """Return a copy of the record from ``since`` on, for a report. Older outages are read from the database."""
@@ -94,7 +99,9 @@ class LiveUptime:
 
     def _record(self, since: float, at: float) -> UptimeRecord:
         """Return the engine's record from ``since`` on, with the windows and incidents that do not count."""
-        windows = excluded_windows(self.maintenance.windows(since, at), self._engine.config.region)
+        windows = excluded_windows(
+            self.maintenance.windows(since - SURROUNDING_SECONDS, at), self._engine.config.region
+        )
         record = self._engine.evaluator.uptime_record(since, windows)
         return msgspec.structs.replace(record, excluded=self.maintenance.exclusions)
 
@@ -153,6 +160,7 @@ class LiveUptime:
             journal = await self._database.run(self._database.actions_after, self.maintenance.applied)
             # Another request may have added some of these actions while this one waited for the database.
             self.maintenance.extend([each for each in journal if each.number > self.maintenance.applied])
+            self._refresh.rest(0.0)  # an exclusion may need further counts
 
     async def _read_ledgers(self, ledgers: CombinedLedgers) -> None:
         try:
@@ -160,6 +168,18 @@ class LiveUptime:
             await self._read_counts(ledgers)
         except FeedUnavailable as error:
             logger.info("cannot read the ledger for the services' uptime: %s", error)
+
+    def _start_of_new(self, masks: set[tuple[str, Mask]]) -> float:
+        """Return the first interval that a new mask covers, or infinity. One that has merely gone on is not new."""
+        final_until = self._book_read_at - UNSEALED_SECONDS
+        known = {(service, mask.until(final_until)) for service, mask in self._masks}
+        new = (mask for service, mask in masks if (service, mask.until(final_until)) not in known)
+        return min((interval_of(mask.start) for mask in new), default=inf)
+
+    def _have_requests_failed(self, book: UptimeBook) -> bool:
+        """Return whether an incident has had failed requests that the last read may lack."""
+        times = (each for by_id in book.record.failing_times.values() for each in by_id.values())
+        return any(each.ended_at > self._book_read_at - COUNTS_REFRESH_SECONDS for each in times)
 
     async def _read_counts(self, ledgers: CombinedLedgers) -> None:
         """Read the ledger's intervals that are new or may have changed.
@@ -180,11 +200,16 @@ class LiveUptime:
         # These are the past times whose requests were read afterwards from a log or Prometheus. New ones force a read.
         read_back = deepcopy(evaluator.recorder.watched.read_back)
         is_unchanged = basis == self._basis and self._shares is not None and read_back == self._shares.read_back
-        if is_unchanged and time.monotonic() - self._read_ended_at < COUNTS_REFRESH_SECONDS:
+        book = self.book()
+        masks = {(service, mask) for service, own in book.limited_masks.items() for mask in own}
+        masked_from = self._start_of_new(masks)
+        is_recent = time.monotonic() - self._read_ended_at < COUNTS_REFRESH_SECONDS and not self._have_requests_failed(
+            book
+        )
+        if is_unchanged and is_recent and masked_from == inf:
             return
         already_read = self._read if basis == self._basis else []
 
-        book = self.book()
         start = book.record.since
         end = interval_of(book.at) + INTERVAL_SECONDS
         looks_back = basis.has_counted_services and time.monotonic() - self._looked_back_at >= LOOK_BACK_EVERY_SECONDS
@@ -196,17 +221,17 @@ class LiveUptime:
             for since, until in spans:
                 if until > read_until:
                     already_read = clip(already_read, start, max(interval_of(since), end - LOOK_BACK_SECONDS))
-        already_read = clip(already_read, start, self.counts_valid_until(self._book_read_at))
+        already_read = clip(already_read, start, min(masked_from, self.counts_valid_until(self._book_read_at)))
         needed: list[Span] = []
         if basis.has_counted_services:
             needed = [(start, end)]
         elif with_checks:
             needed = book.unrecorded(start, end)
 
-        # read_shares adds the new counts to ``book.shares``. No request sees this book, so none gets half-read counts.
+        # read_intervals adds the new counts to ``book.shares``. No request sees this book, so none gets half-read counts.
         book.shares = LedgerShares(inventory)
         for since, until in subtract(needed, already_read):
-            await read_shares(book, ledgers, int(since), int(until))
+            await read_intervals(book, ledgers, int(since), int(until))
         if self._shares is None:
             self._shares = LedgerShares(inventory)
         # Drop the counts that are too old, and those after ``final_until``, which have just been read again.
@@ -214,6 +239,9 @@ class LiveUptime:
         self._shares.keep(start, final_until)
         self._shares.merge(book.shares)
         self._shares.read_back = read_back
+        self._shares.read_at = ceil(book.at)
+        self._shares.parts_counted_until = book.record.parts_counted_until
+        self._masks = masks
 
         self._read = clip(union([*already_read, *needed]), start, end - UNSEALED_SECONDS)
         self._basis = basis

@@ -10,50 +10,26 @@ The engine's database holds the *record*: the outages to the second, the watched
 import contextlib
 import sqlite3
 import zlib
-from itertools import pairwise
 from pathlib import Path
 
 import msgspec
 
 from cfa.incidents.maintenance import MaintenanceLog
+from cfa.services.chunks import chunk_seconds, split
 from cfa.services.ledgers import LedgerSource
+from cfa.services.request_reading import add_requests
 from cfa.state.action_rows import read_actions
 from cfa.state.customer_rows import read_terms
 from cfa.state.outage_rows import read_outages
 from cfa.uptime.book import UptimeBook, UptimeRecord
 from cfa.uptime.excuses import excluded_windows
 from cfa.uptime.record import RecordedOutage, WatchedTime
+from cfa.uptime.requests.everybody import possible_total_outages
+from cfa.uptime.requests.runs import MAX_SILENCE_SECONDS, SURROUNDING_SECONDS
 from cfa.uptime.run_tally import RunTally
 from fivenines_core.io.read_only_database import connect_read_only
-from fivenines_core.model.inventory import Inventory
-from fivenines_core.wire.interval import INTERVAL_SECONDS
-from fivenines_core.wire.totals import KINDS, Totals
-
-CHUNK_BYTES = 10_000_000
-"""The size of the sums that one read should return. They are copied a few times, here and in the collector."""
-
-
-def chunk_seconds(inventory: Inventory, kind: str) -> int:
-    """Return the longest part of a day whose sums of this kind fit :data:`CHUNK_BYTES`, but at least an hour."""
-    checks = [check for service in inventory.services.values() for check in service.checks.values()]
-    # Each interval has one row for each key, a distinct thing that is counted. Sums by table have at most one key for
-    # each check. Sums by check have one key for each location of each check.
-    key_count = len(checks) if kind == "tables" else sum(len(inventory.locations_of(check)) for check in checks)
-    rows_per_hour = key_count * (3600 // INTERVAL_SECONDS)
-    row_bytes = 8 * (3 + len(KINDS[kind]))  # its key, start and version, and then its counts
-    for hours in (24, 12, 8, 6, 4, 3, 2):
-        if hours * rows_per_hour * row_bytes <= CHUNK_BYTES:
-            return hours * 3600
-    return 3600
-
-
-def split(start: int, end: int, seconds: int) -> list[tuple[int, int]]:
-    """Split ``[start, end)`` at the multiples of ``seconds``.
-
-    ``seconds`` divides a day, so no piece crosses midnight UTC, where the collector's daily history files end.
-    """
-    edges = range(start - start % seconds + seconds, end, seconds)
-    return list(pairwise((start, *edges, end))) if start < end else []
+from fivenines_core.wire.interval import INTERVAL_SECONDS, whole_intervals
+from fivenines_core.wire.totals import Totals
 
 
 async def add_totals(book: UptimeBook, ledger: LedgerSource, tables: Totals) -> None:
@@ -61,27 +37,54 @@ async def add_totals(book: UptimeBook, ledger: LedgerSource, tables: Totals) -> 
 
     These totals show in which intervals any check of a service failed. How much downtime that was depends on how many
     locations saw it. So the larger totals by check and location are read as well, but only for those intervals.
-    They are also read for the failing intervals of servers that count our own probes, so that those can be taken off.
     """
     if not len(tables.start):
         return
     start = int(tables.start.min())
     end = int(tables.start.max()) + INTERVAL_SECONDS
     all_failing = book.shares.add_tables(tables, book.unrecorded(start, end))
-    if not any(all_failing):
+    await add_requests(book, ledger, tables, start, end)
+    if not all_failing:
         return
     for since, until in split(start, end, chunk_seconds(book.inventory, "checks")):
-        failing = all_failing.between(since, until)
-        if any(failing):
+        if services := {service for service, at in all_failing if since <= at < until}:
             by_check = await ledger.totals("checks", since, until, "large")
             # unexplained_share leaves out the failures that belong to a recorded outage, so that none counts twice.
-            book.shares.add_checks(by_check, failing, book.unexplained_share, book.refused_times)
+            book.shares.add_checks(by_check, services, book.unexplained_share)
 
 
-async def read_shares(book: UptimeBook, ledger: LedgerSource, start: int, end: int) -> None:
+async def read_intervals(book: UptimeBook, ledger: LedgerSource, start: int, end: int) -> None:
     """Add the ledger's intervals that begin in ``[start, end)`` to the book."""
     for span in split(start, end, chunk_seconds(book.inventory, "tables")):
         await add_totals(book, ledger, await ledger.totals("tables", *span, "large"))
+
+
+async def read_shares(book: UptimeBook, ledger: LedgerSource, start: int, end: int) -> None:
+    """Add all counts that the figures of a period depend on to the book."""
+    await read_intervals(book, ledger, start, end)
+    await read_surroundings(book, ledger, start, end)
+
+
+async def read_surroundings(book: UptimeBook, ledger: LedgerSource, start: int, end: int) -> None:
+    """Add the hours around a period, so that a run of failures costs the same in whichever period it is asked for."""
+    services = [service for service in book.services() if book.counts_traffic(service)]
+    if not services:
+        return
+    since, until = whole_intervals(start - SURROUNDING_SECONDS, min(end + SURROUNDING_SECONDS, book.at))
+    await read_intervals(book, ledger, end, until)
+    await read_intervals(book, ledger, since, start)
+    # Whether a run is a total outage depends on the hour before it, however long ago that was.
+    while any(_has_run_through(book, service, since + MAX_SILENCE_SECONDS, start) for service in services):
+        await read_intervals(book, ledger, 2 * since - start, since)
+        since = 2 * since - start
+
+
+def _has_run_through(book: UptimeBook, service: str, start: float, end: float) -> bool:
+    for source in book.traffic(service).sources.values():
+        requests = source.requests.between(start - MAX_SILENCE_SECONDS, end + MAX_SILENCE_SECONDS)
+        if any(since <= start and end <= until for since, until in possible_total_outages(requests, source.readable)):
+            return True
+    return False
 
 
 # A snapshot is the engine's saved state. The next four types describe only those parts of it that uptime needs. The
@@ -145,7 +148,7 @@ def read_record(path: Path, region: str, since: float, now: float) -> UptimeReco
             terms = read_terms(database)
     except (sqlite3.Error, msgspec.DecodeError, zlib.error) as error:
         raise OSError(f"cannot read the outages in {path}: {error}") from error
-    windows = excluded_windows(maintenance.windows(since, now), region)
+    windows = excluded_windows(maintenance.windows(since - SURROUNDING_SECONDS, now), region)
     record = UptimeRecord(
         since=since,
         watched=stored.checks.watched,

@@ -1,8 +1,7 @@
 """Bring the engine's record, the ledger's counts and planned work together as each service's timeline (pure).
 
-Results are kept twice. The alarm engine's *record* holds outages to the second, and is used for all times at which the
-engine was running. The collector's database, the *ledger*, has only the counts of good and bad results for each
-five-minute interval. It is used for the other times, and for the failed requests that belong to no outage.
+The alarm engine's *record* holds the outages of checks to the second, and is used for all times at which the engine was
+running. The collector's database, the *ledger*, has the counts of probes for the other times, and all real requests.
 
 For example, if the engine was off from 10:00 to 11:00, that hour's downtime is estimated from the share of probes that
 failed in each of its twelve intervals. The rest of the day comes from the record.
@@ -13,6 +12,7 @@ requests were read afterwards from a log or Prometheus.
 
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
+from functools import cached_property
 from math import ceil, inf
 
 import msgspec
@@ -20,19 +20,20 @@ import msgspec
 from cfa.config.policy import SNAPSHOT_REST_SECONDS
 from cfa.incidents.silence import matches
 from cfa.uptime.evidence import UptimeEvidence
-from cfa.uptime.excuses import Excuse, excluded_spans, excused_incident, excused_times
+from cfa.uptime.excuses import Excuse, excused_incident, excused_times
 from cfa.uptime.ledger.estimate import CHECKS, CLIENTS, TABLE_PROBES, TRAFFIC_SOURCES, LedgerShares
 from cfa.uptime.ledger.interval_shares import NO_SHARES, IntervalShares
-from cfa.uptime.read_back import limits_of_service, measured_outside
+from cfa.uptime.masks import Mask
+from cfa.uptime.older_releases import failing_times_of
 from cfa.uptime.record import FailingTime, RecordedOutage, WatchedTime
 from cfa.uptime.run_tally import RunTally
 from cfa.uptime.terms import Terms
 from cfa.uptime.timeline import Timeline
+from cfa.uptime.traffic_book import TrafficBook, read_back_by, traffic_times
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.spans import Span, Stretch, clip, intersect, length, subtract, union
 from fivenines_core.wire.exclusion import IncidentExclusion, LedgerExclusion
 from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of, whole_intervals
-from fivenines_core.wire.marks import NEVER
 from fivenines_core.wire.traffic import ALL_SOURCES, EvidenceSource
 
 DOWN_SHARE = 0.5
@@ -40,6 +41,11 @@ DOWN_SHARE = 0.5
 
 If db is under maintenance and shop needs db, shop's downtime is planned only while db is down in this sense.
 """
+STALE_SECONDS = 120.0
+"""The running engine reads the ledger now and then. Time later than this after a read is unknown, and not flawless."""
+
+KeptTraffic = dict[str, tuple[object, TrafficBook]]
+"""Each service's requests with their downtime so far, and what that was computed from."""
 
 
 class UptimeRecord(msgspec.Struct, frozen=True, kw_only=True):
@@ -84,6 +90,8 @@ class UptimeBook:
         at: float,
         exclusions: Iterable[LedgerExclusion] = (),
         shares: LedgerShares | None = None,
+        *,
+        kept: KeptTraffic | None = None,
     ) -> None:
         self.inventory = inventory
         self.record = record
@@ -91,8 +99,9 @@ class UptimeBook:
         self.shares = shares or LedgerShares(inventory)
         self.has_ledger = shares is not None
         """False if the caller has yet to read the ledger."""
-        self._exclusions = list(exclusions)
-        self.excuses = excused_times(record.windows, self._exclusions, inventory.renames, at)
+        self._kept = {} if kept is None else kept
+        self.exclusions = list(exclusions)
+        self.excuses = excused_times(record.windows, self.exclusions, inventory.renames, at)
         self.excuses += [excused_incident(each, inventory.renames) for each in record.excluded]
         self._excuses_by_pattern: dict[str, list[Excuse]] = {}
         """The excuses by the pattern of their services. Each keeps only the rest of its scope, such as a zone."""
@@ -111,18 +120,6 @@ class UptimeBook:
         remaining_minutes = (upgraded_at, interval_end)
         self._never_estimated = union([*self._running, remaining_minutes])
         """The times for which the ledger's counts of checks are not used."""
-
-    @property
-    def revised_at(self) -> float:
-        """The time of the upgrade that changed how the ledger's counts are charged. Earlier counts keep their figures.
-
-        It is infinite for the record of an older release. Without any record, today's rules apply to all counts.
-        """
-        watched = self.record.watched
-        if watched.revised_at is not None:
-            return watched.revised_at
-        is_of_older_release = watched.running or watched.traffic
-        return inf if is_of_older_release else NEVER
 
     def services(self) -> list[str]:
         """Return the services that have an uptime, removed ones included. Those with a DynamoDB table have none."""
@@ -145,7 +142,7 @@ class UptimeBook:
         """Return all services that may have any downtime."""
         services = {self.inventory.renames.name(name) for name in self.record.outages}
         for name, sources in self.shares.services.items():
-            if any(counts.failures.size for counts in sources.values()):
+            if any(counts.failures.size or counts.requests.has_failures for counts in sources.values()):
                 services.add(name)
         return services
 
@@ -157,6 +154,9 @@ class UptimeBook:
     def _outages(self, service: str) -> list[RecordedOutage]:
         names = self.inventory.renames.all_names(service)
         return [outage for name in names for outage in self.record.outages.get(name, {}).values()]
+
+    def _outages_of_checks(self, service: str) -> list[RecordedOutage]:
+        return [outage for outage in self._outages(service) if outage.source == "checks"]
 
     # --- One service's timeline ---
 
@@ -176,42 +176,52 @@ class UptimeBook:
     def source_timeline(self, service: str, source: EvidenceSource, silent: Sequence[Span] = ()) -> Timeline:
         """Return a service's timeline by one source alone, which counted nothing in the ``silent`` times."""
         evidence = self.evidence(service, [source])
-        # An outage is on record before the ledger's counts of it have been read.
-        unknown = subtract(silent, union((each.started_at, each.ended_at) for each in evidence.outages))
-        return Timeline(replace(evidence, traffic_time=subtract(evidence.traffic_time, unknown)))
+        return Timeline(replace(evidence, traffic_time=subtract(evidence.traffic_time, silent)))
 
     def evidence(self, service: str, sources: Sequence[EvidenceSource]) -> UptimeEvidence:
         """Return what these sources know about a service."""
         names = self.inventory.renames.all_names(service)
-        outages = [each for each in self._outages(service) if each.source in sources and not _is_of_lone_client(each)]
         evidence = UptimeEvidence(
             service=service,
-            outages=outages,
+            outages=self._outages_of_checks(service) if "checks" in sources else [],
             excuses=self._excuses_of(names),
             checked_time=self._recorded_time(names) if "checks" in sources else [],
             estimated=self._estimated_shares(service) if "checks" in sources else NO_SHARES,
         )
         if not self._has_traffic(service, sources):
             return evidence
-        settings = self.inventory.services.get(service)
-        read_back = {source: _read_back_by([source], names, self.record.watched.read_back) for source in sources}
-        counted = self.shares.services.get(service, {})
-        requests = {source: counts for source, counts in counted.items() if TRAFFIC_SOURCES.get(source) in sources}
-        intervals_with_counts = union(span for counts in requests.values() for span in counts.watched)
+        watched, _ = self._traffic_times(service, sources)
         return replace(
             evidence,
-            requests=requests,
-            traffic_time=self._traffic_time(service, intervals_with_counts),
-            excluded_time=excluded_spans(self._exclusions, self.inventory.renames, service),
-            all_outages=self._outages(service),
-            late_time=union(span for name in names for span in self.record.watched.late.get(name, ())),
-            outages=[measured_outside(each, read_back[each.source]) for each in outages],
-            read_back_time=union(span for spans in read_back.values() for span in spans),
-            outage_limits=list(limits_of_service(settings.objective)) if settings else (),
-            revised_at=self.revised_at,
-            repeated_time=self.record.watched.repeated,
-            lone_client_time=self._lone_client_times(service),
+            requests=[own for own in self.traffic(service).sources.values() if own.source in sources],
+            traffic_time=clip(watched, self.record.since, min(self.at, self.shares.read_at + STALE_SECONDS)),
+            failing_times=self.failing_times(service),
         )
+
+    def traffic(self, service: str) -> TrafficBook:
+        """Return a service's requests by all sources, whether they count for its uptime or not."""
+        _, readable = self._traffic_times(service, ALL_SOURCES)
+        readable = clip(readable, -inf, min(ceil(self.at), self.shares.read_at))
+        older = [outage for outage in self._outages(service) if outage.source != "checks"]
+        basis = (self.shares, self.shares.revision, readable, len(older))
+        if service not in self._kept or self._kept[service][0] != basis:
+            settings = self.inventory.services.get(service)
+            traffic = TrafficBook(
+                self.inventory.renames.all_names(service),
+                self.shares.services.get(service, {}),
+                readable=readable,
+                labels=settings.part_labels if settings else {},
+                older=older,
+                watched=self.record.watched,
+            )
+            self._kept[service] = (basis, traffic)
+        return self._kept[service][1]
+
+    def failing_times(self, service: str) -> list[FailingTime]:
+        """Return when the engine saw a service's requests fail."""
+        names = self.inventory.renames.all_names(service)
+        times = [time for name in names for time in self.record.failing_times.get(name, {}).values()]
+        return [*failing_times_of(self._outages(service)), *times]
 
     def sources_of(self, service: str) -> Sequence[EvidenceSource]:
         """Return the sources that count for a service's uptime."""
@@ -243,29 +253,20 @@ class UptimeBook:
         times_with_counts = clip(counts.watched, self.record.since, self.at)
         return IntervalShares(subtract(times_with_counts, self._never_estimated), counts.failures)
 
-    def _traffic_time(self, service: str, intervals_with_counts: Sequence[Span]) -> list[Span]:
-        """Return the times in which a service's servers or clients were read.
-
-        The record has them to the second. An interval with counts of which it knows nothing is watched as a whole: its
-        counts came late, or under an older release.
-        """
+    def _traffic_times(self, service: str, sources: Sequence[EvidenceSource]) -> tuple[list[Span], list[Span]]:
+        """Return the times in which a service's requests were watched, and those in which they were readable."""
         names = self.inventory.renames.all_names(service)
-        recorded = union(span for name in names for span in self.record.watched.traffic.get(name, ()))
-        # A single second is the trace of a pushed count that did not say what time it covers.
-        recorded_intervals = union(whole_intervals(since, until) for since, until in recorded if until - since > 1)
-        unrecorded = subtract(intervals_with_counts, recorded_intervals)
-        watched = clip(union([*recorded, *unrecorded]), self.record.since, self.at)
+        counted = self.shares.services.get(service, {})
+        own = [counts for number, counts in counted.items() if TRAFFIC_SOURCES.get(number) in sources]
+        with_counts = union(span for counts in own for span in counts.watched)
+        watched, readable = traffic_times(self.record.watched, names, with_counts)
         if self.shares.read_back is None:
-            return watched
-        # Time that was read back would look flawless until its counts have come from the ledger too.
-        announced = _read_back_by(ALL_SOURCES, names, self.record.watched.read_back)
-        loaded = _read_back_by(ALL_SOURCES, names, self.shares.read_back)
-        return subtract(watched, subtract(announced, union([*loaded, *intervals_with_counts])))
+            return watched, readable
 
-    def _lone_client_times(self, service: str) -> list[Span]:
-        # A lone client is a small one that fails while all others work. Its failure is recorded with a share of 0.
-        of_clients = (outage for outage in self._outages(service) if outage.source == "clients")
-        return union(stretch.span for outage in of_clients for stretch in outage.stretches if stretch.share == 0)
+        # Time that was read back would look flawless until its counts have come from the ledger too.
+        announced = read_back_by(ALL_SOURCES, names, self.record.watched.read_back)
+        loaded = read_back_by(ALL_SOURCES, names, self.shares.read_back)
+        return subtract(watched, subtract(announced, union([*loaded, *with_counts]))), readable
 
     def _excuses_of(self, names: list[str]) -> list[Excuse]:
         """Return a service's own excuses, and the times in which work took down a service that it needs."""
@@ -288,9 +289,23 @@ class UptimeBook:
         for service in services:
             for outage in self._outages(self.inventory.renames.name(service)):
                 down += [stretch.span for stretch in outage.stretches if stretch.share >= DOWN_SHARE]
+            for time in self.failing_times(self.inventory.renames.name(service)):
+                if time.share >= DOWN_SHARE:
+                    down.append((time.started_at, time.ended_at))
         return clip(union(down), start, end)
 
     # --- For reading the ledger ---
+
+    @cached_property
+    def limited_masks(self) -> dict[str, list[Mask]]:
+        """Each service's masks that are limited to some parts, zones or hosts, whose failures must then be read."""
+        by_service = {}
+        for service in self._scraped | {name for name, own in self.inventory.services.items() if own.part_labels}:
+            outages = self._outages_of_checks(service)
+            evidence = UptimeEvidence(service=service, outages=outages, failing_times=self.failing_times(service))
+            masks = evidence.masks_of(self._excuses_of(self.inventory.renames.all_names(service)))
+            by_service[service] = [mask for mask in masks if mask.names_parts or mask.names_hosts]
+        return by_service
 
     def refused_times(self, service: str, route: str) -> list[Span]:
         """Return the intervals in which a route's probes failed with a status that servers count as good, like 401."""
@@ -337,11 +352,3 @@ class UptimeBook:
         # The interval in which the record began also has earlier results, so it counts as unrecorded.
         first_whole_interval = interval_of(record_began_at) + INTERVAL_SECONDS
         return subtract([(start, end)], clip(recorded_intervals, first_whole_interval, inf))
-
-
-def _is_of_lone_client(outage: RecordedOutage) -> bool:
-    return outage.source == "clients" and {stretch.share for stretch in outage.stretches} == {0}
-
-
-def _read_back_by(sources: Iterable[str], names: list[str], read_back: dict[str, dict[str, list[Span]]]) -> list[Span]:
-    return union(span for source in sources for name in names for span in read_back.get(name, {}).get(source, ()))

@@ -1,16 +1,14 @@
 """Hold everything that is known about a service, or about one of its parts (pure)."""
 
-from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, field
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass
 
-from cfa.config.policy import LONE_CLIENT_SHARE
 from cfa.uptime.excuses import Excuse
-from cfa.uptime.ledger.estimate import SourceCounts
 from cfa.uptime.ledger.interval_shares import NO_SHARES, IntervalShares
-from cfa.uptime.read_back import Limit
-from cfa.uptime.record import RecordedOutage
+from cfa.uptime.masks import Mask, lone_client_masks, masks_of
+from cfa.uptime.record import FailingTime, RecordedOutage
+from cfa.uptime.source_requests import SourceRequests
 from fivenines_core.model.spans import Span, union
-from fivenines_core.wire.marks import NEVER
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -19,35 +17,25 @@ class UptimeEvidence:
 
     service: str
     outages: Sequence[RecordedOutage] = ()
-    """Each source's own record of each outage."""
-    all_outages: Sequence[RecordedOutage] = ()
-    """The same, with the sources that do not count. They may still know whose requests have failed."""
-    inferred_outages: Sequence[RecordedOutage] = ()
-    """For a part, what it is taken to have had of the outages that do not name it (:mod:`cfa.uptime.part_outages`)."""
+    """The outages of its checks."""
     excuses: Sequence[Excuse] = ()
     """Planned work and exclusions. A scope is empty, unless it is limited to a zone, an address, a check or a part."""
     checked_time: Sequence[Span] = ()
     """The times in which the engine recorded the results of checks."""
     estimated: IntervalShares = NO_SHARES
     """The failed probes of the other times."""
-    requests: Mapping[int, SourceCounts] = field(default_factory=dict)
-    """The failed requests in the ledger, by source."""
+    requests: Sequence[SourceRequests] = ()
     traffic_time: Sequence[Span] = ()
     """The times in which servers or clients were read."""
-    excluded_time: Sequence[Span] = ()
-    """The times of the ledger's exclusions."""
-    repeated_time: Sequence[Span] = ()
-    """The times that passed twice, because the clock was set back."""
-    late_time: Sequence[Span] = ()
-    """The times whose failed requests were counted only afterwards."""
-    read_back_time: Sequence[Span] = ()
-    outage_limits: Sequence[Limit] = ()
-    """The times that were read afterwards from a log or Prometheus, and what is an outage in them."""
-    revised_at: float = NEVER
-    """Before this upgrade, neither standing errors beside an outage nor dead parts were charged."""
-    lone_client_time: Sequence[Span] = ()
-    lone_client_share: float = LONE_CLIENT_SHARE
-    """The times in which a lone client failed, and the largest share of these requests that it can have made."""
+    failing_times: Sequence[FailingTime] = ()
+    """When the engine saw its requests fail."""
+
+    def masks_of(self, excuses: Iterable[Excuse]) -> list[Mask]:
+        """Return the masks of some of its excuses, and those of lone clients."""
+        masks = list(lone_client_masks(self.failing_times))
+        for excuse in excuses:
+            masks += masks_of(excuse, self.outages, self.failing_times)
+        return masks
 
     @property
     def probed_time(self) -> Sequence[Span]:
@@ -58,11 +46,6 @@ class UptimeEvidence:
     def watched_time(self) -> Sequence[Span]:
         """The times in which any source had results."""
         return _joined(self.probed_time, self.traffic_time)
-
-    @property
-    def wholly_excused_time(self) -> list[Span]:
-        """The times in which no failure counts."""
-        return union((excuse.start, excuse.end) for excuse in self.excuses if excuse.is_for_everything)
 
     @property
     def planned_time(self) -> list[Span]:

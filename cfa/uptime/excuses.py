@@ -14,10 +14,8 @@ import msgspec
 
 from cfa.incidents.maintenance import Window
 from cfa.incidents.silence import matches
-from cfa.uptime.record import RecordedOutage
 from fivenines_core.model.outage_id import parse_outage_id
 from fivenines_core.model.renames import Renames
-from fivenines_core.model.spans import Span, union
 from fivenines_core.model.subject import owner_of, service_of, with_owner
 from fivenines_core.wire.exclusion import IncidentExclusion, LedgerExclusion
 
@@ -59,11 +57,6 @@ class Excuse(msgspec.Struct, frozen=True):
     def is_for_everything(self) -> bool:
         """True if it covers every failure of its time."""
         return not self.scope and self.incident is None
-
-    def concerns(self, outage: RecordedOutage) -> bool:
-        """Return whether an outage has the right time and incident, whatever its scope."""
-        is_during = self.start < outage.ended_at and outage.started_at < self.end
-        return is_during and (self.incident is None or outage.incident == self.incident)
 
     def covers(self, scope: Mapping[str, str]) -> bool:
         """Return whether the ``scope`` of a failure lies inside the scope of this excuse."""
@@ -125,17 +118,6 @@ def excused_incident(exclusion: IncidentExclusion, renames: Renames) -> Excuse:
 def _part_named(name: str, renames: Renames) -> str | None:
     """Return the current name of a part such as ``api/acme``, or None if ``name`` is not that of a part."""
     return renames.name(name) if service_of(name) else None
-
-
-def excluded_spans(exclusions: Iterable[LedgerExclusion], renames: Renames, service: str) -> list[Span]:
-    """Return the times of the exclusions that may apply to some of a service's real requests."""
-    spans = []
-    for exclusion in exclusions:
-        scope = _scope_of(exclusion.where, renames)
-        is_of_one_check = "endpoint" in scope
-        if exclusion.in_force and not is_of_one_check and matches("service", scope.get("service", "*"), service):
-            spans.append((exclusion.start, exclusion.end))
-    return union(spans)
 
 
 def _belong_together(window: Excuse, exclusion: LedgerExclusion) -> bool:

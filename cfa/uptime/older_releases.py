@@ -1,23 +1,140 @@
-"""Keep the scattered failures from before an upgrade as release 86820ba9 has reported them (pure).
+"""Convert the outages of traffic that releases up to 0.4.0 have recorded into today's shapes (pure).
 
-It let every outage, however mild, explain the intervals near it, and so charged no standing errors there.
+Such an outage keeps its seconds. Its intervals get slots with steady requests, of which the recorded share fails, and
+the rules then arrive at the recorded downtime. These slots stand in for the failed requests that the outage has noted as
+its own, or for all if it has noted none.
 """
 
-from collections.abc import Sequence
+from collections import defaultdict
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+from typing import NamedTuple
 
 import numpy as np
 
-from cfa.uptime.ledger.interval_shares import START, Failures, IntervalShares
-from cfa.uptime.scattered import less_charged, without_explained
-from fivenines_core.model.spans import Stretch
+from cfa.uptime.masks import UNNAMED_CLIENT
+from cfa.uptime.record import FailedRequests, FailingTime, RecordedOutage
+from cfa.uptime.requests.counts import Requests, Slots, divided
+from cfa.uptime.requests.downtime import Array, Downtime, overlap_seconds, slot_times, spans_of
+from cfa.uptime.requests.rules import MIN_REQUESTS, intervals_of
+from fivenines_core.model.late_counts import LATE_SECONDS
+from fivenines_core.model.spans import Span, Stretch, added_up, intersect, seconds_between, subtract, union
+from fivenines_core.wire.interval import INTERVAL_SECONDS
+from fivenines_core.wire.slots import SLOT_SECONDS, SLOTS_PER_INTERVAL
 
 
-def with_earlier_figures(
-    today: Failures, revised_at: float, counted: IntervalShares, outages: Sequence[Stretch], charged: Sequence[Stretch]
-) -> Failures:
-    """Return ``today``'s failures from the upgrade on, and before it those that the older rules leave of ``counted``."""
-    earlier = IntervalShares(counted.watched, counted.failures[:, counted.failures[START] < revised_at])
-    if not earlier.failures.size:
-        return today
-    as_reported = less_charged(without_explained(earlier, outages), charged).failures
-    return np.concatenate([as_reported, today[:, today[START] >= revised_at]], axis=1)
+class _Record(NamedTuple):
+    """One subject's share of an outage."""
+
+    stretches: Sequence[Stretch]
+    failed: Sequence[FailedRequests]
+
+
+def failing_times_of(outages: Sequence[RecordedOutage]) -> Iterator[FailingTime]:
+    """Yield the times of a service's recorded outages of traffic."""
+    for outage in outages:
+        if outage.source == "checks" or not outage.stretches:
+            continue
+        # A lone client's failure was recorded with a share of 0.
+        for number, (start, end) in enumerate(union(each.span for each in outage.stretches if not each.share)):
+            yield FailingTime(
+                id=f"{outage.id} {number}",
+                service=outage.service,
+                source=outage.source,
+                started_at=start,
+                ended_at=end,
+                lone_client=UNNAMED_CLIENT,
+            )
+        if outage.seconds and not outage.is_blip:
+            yield FailingTime(
+                id=outage.id,
+                service=outage.service,
+                source=outage.source,
+                started_at=outage.started_at,
+                ended_at=outage.ended_at,
+                incident=outage.incident,
+                is_ongoing=outage.is_ongoing,
+                share=outage.seconds / (outage.ended_at - outage.started_at),
+                parts=_parts_of(outage, outages),
+            )
+
+
+def _parts_of(outage: RecordedOutage, outages: Sequence[RecordedOutage]) -> dict[str, Span]:
+    """Return the parts to which an outage was limited. For a balancer's, the other source knows them."""
+    witnesses = [outage]
+    if not outage.knows_parts:
+        witnesses = [each for each in outages if each.knows_parts and each.overlaps(outage)]
+    if not all(each.is_limited_to_parts for each in witnesses):
+        return {}
+    return {part: (own[0].start, own[-1].end) for each in witnesses for part, own in each.parts.items() if own}
+
+
+class RecordedTraffic:
+    """A service's recorded outages at one source. The counts know better for the times that were ``read_back``."""
+
+    def __init__(self, outages: Sequence[RecordedOutage], readable: Sequence[Span], read_back: Sequence[Span]) -> None:
+        self._readable = readable
+        self._read_back = read_back
+        self._of_service = [_Record(outage.stretches, outage.failed) for outage in outages if outage.seconds]
+        self._of_parts: dict[str, list[_Record]] = defaultdict(list)
+        for outage in outages:
+            for part, stretches in outage.parts.items():
+                self._of_parts[part].append(_Record(stretches, outage.failed_by_part.get(part, ())))
+
+    def parts_in(self, period: Span) -> Iterator[str]:
+        """Yield the parts that have recorded downtime in a period."""
+        for part, records in self._of_parts.items():
+            if any(seconds_between(record.stretches, *period) for record in records):
+                yield part
+
+    def of_service(self, counted: Requests) -> Requests:
+        """Return the service's requests with the slots of its outages."""
+        return self._with_slots(counted, self._of_service) if self._of_service else counted
+
+    def of_part(self, part: str, counted: Requests) -> Requests:
+        """Return a part's requests with the slots of the outages that name it."""
+        return self._with_slots(counted, self._of_parts[part]) if part in self._of_parts else counted
+
+    def _with_slots(self, counted: Requests, records: Sequence[_Record]) -> Requests:
+        measured = subtract(self._readable, self._read_back)
+        recorded = added_up(stretch for record in records for stretch in record.stretches)
+        stretches = [Stretch(*span, each.share) for each in recorded for span in intersect([each.span], measured)]
+        noted = [each for record in records for each in record.failed if not each.is_everything]
+        with_all = intersect(union(span for record in records for span in _times_with_all(record)), measured)
+        intervals = intervals_of([*(each.span for each in stretches), *((each.start, each.end) for each in noted)])
+        intervals = np.union1d(intervals, np.intersect1d(intervals_of(with_all), counted.sums.starts))
+
+        # In the interval of the upgrade, real slots follow the recorded time.
+        real = Requests(slots=counted.slots).by_slot(intervals, self._readable)
+        times = slot_times(intervals)
+        lengths = overlap_seconds(self._readable, times, times + SLOT_SECONDS)
+        shares = divided(Downtime.of_stretches(stretches).seconds_in(times, times + SLOT_SECONDS), lengths).round(6)
+        is_older = (lengths > 0) & ((np.cumsum(real.good + real.failed, axis=1) == 0) | (shares > 0))
+
+        undated = Requests(sums=counted.sums).by_slot(intervals, self._readable)
+        good = undated.good.sum(axis=1)
+        failed = undated.failed.sum(axis=1)
+        has_all = overlap_seconds(with_all, intervals, intervals + INTERVAL_SECONDS) > 0
+        own = np.where(has_all, failed, _noted_in(intervals, noted))
+        others = (failed - own).round(2).clip(0)
+
+        # The outage keeps its number of failures too, unless that leaves too few requests for a share to count in full.
+        per_slot = np.where(own * shares.sum(axis=1) > 0, divided(own, shares.sum(axis=1)), good / SLOTS_PER_INTERVAL)
+        per_slot = np.maximum(per_slot, divided(np.array(MIN_REQUESTS), is_older.sum(axis=1)))
+        requests = per_slot[:, None] * is_older
+        shares += (1 - shares) * (others / np.maximum(good + others, MIN_REQUESTS))[:, None]
+        slots = Slots(intervals, real.good + requests * (1 - shares), real.failed + requests * shares, real.is_late)
+        worked = counted.worked or spans_of(intervals)  # expired counts do not show that nothing succeeded
+        return replace(counted.replaced_by(Requests(slots=slots)), worked=worked)
+
+
+def _times_with_all(record: _Record) -> list[Span]:
+    """Return the times in whose intervals a record stands in for all failures."""
+    if not record.failed:
+        return [(start, end + LATE_SECONDS) for start, end, share in record.stretches if share]
+    return [(each.start, each.end) for each in record.failed if each.is_everything]
+
+
+def _noted_in(intervals: Array, noted: Sequence[FailedRequests]) -> Array:
+    rows = intervals.searchsorted([each.start for each in noted], "right") - 1
+    return np.bincount(rows, [each.requests for each in noted], len(intervals))

@@ -4,6 +4,7 @@ A part's evidence is that of its service, with the part's own failed requests in
 of checks, planned work and watched time apply to it as they do to the service.
 """
 
+from collections import defaultdict
 from collections.abc import Collection, Iterator
 from dataclasses import dataclass, fields, replace
 from math import inf
@@ -12,19 +13,22 @@ from msgspec import structs
 
 from cfa.incidents.silence import matches
 from cfa.uptime.book import UptimeBook
-from cfa.uptime.dead_parts import dead_outages
 from cfa.uptime.evidence import UptimeEvidence
 from cfa.uptime.excuses import Excuse
 from cfa.uptime.ledger.estimate import TRAFFIC_SOURCES
-from cfa.uptime.ledger.part_counts import PartCounts, PartRequests
-from cfa.uptime.part_outages import TrafficOutages
-from cfa.uptime.read_back import limits_of_part, outage_shares, shares_of_part
-from cfa.uptime.record import RecordedOutage
-from cfa.uptime.scattered import MAX_UNREAD_SECONDS
+from cfa.uptime.ledger.part_counts import PartCounts
+from cfa.uptime.record import FailingTime
+from cfa.uptime.requests.counts import Place, Requests
+from cfa.uptime.requests.rules import NOTHING_SHARED, Shared
+from cfa.uptime.requests.runs import SURROUNDING_SECONDS
+from cfa.uptime.source_requests import SourceRequests
 from cfa.uptime.timeline import Timeline, Uptime
-from cfa.uptime.unexplained import active_time, on_top_of, unexplained_outages
 from fivenines_core.model.inventory import Inventory
-from fivenines_core.model.spans import Span, seconds_between
+from fivenines_core.model.late_counts import LATE_SECONDS
+from fivenines_core.model.spans import Span, clip, seconds_between
+
+UNCOUNTED = Requests()
+"""The requests of a part that a source has not counted."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -63,81 +67,94 @@ class PartBook:
         self._settings = book.inventory.services[service]
         self._names = book.inventory.renames.all_names(service)
         self._sources = book.sources_of(service)
+        self._traffic = book.traffic(service)
         evidence = book.evidence(service, self._sources)
-        # An outage just outside the period may explain failures that were counted inside it.
-        since = period[0] - MAX_UNREAD_SECONDS
-        until = period[1] + MAX_UNREAD_SECONDS
-        near = [outage for outage in evidence.outages if since <= outage.ended_at and outage.started_at <= until]
-        self._of_traffic = TrafficOutages([each for each in near if each.source != "checks"], evidence.requests)
+
+        since = period[0] - SURROUNDING_SECONDS
+        until = period[1] + SURROUNDING_SECONDS
+        self._readable = clip(self._traffic.readable, since, min(until, counts.read_at))
         self._shared = replace(
             evidence,
-            outages=[each for each in near if each.source == "checks"],
-            outage_limits=list(limits_of_part(self._settings.objective)),
+            outages=[each for each in evidence.outages if since <= each.ended_at and each.started_at <= until],
+            failing_times=[
+                each for each in evidence.failing_times if since <= each.ended_at and each.started_at <= until
+            ],
         )
-        self._read_back_outages = {
-            source: outage_shares(own, evidence.read_back_time, evidence.outage_limits)
-            for source, own in evidence.requests.items()
-        }
-        self._unexplained = list(unexplained_outages(book, service, period))
-        self._needs_requests = period[1] > book.revised_at and not self._have_checks_failed()
-        """True if a part without requests has no uptime.
+        self._needs_requests = not self._have_checks_failed()
+        """True if a part without requests has no uptime. An outage of the checks hits every part."""
 
-        It gets the uptime of the checks if they have failed, which hits every part, or if the period ended before the
-        upgrade that brought this rule.
-        """
+        # While a failure goes on, the balancer may be ahead of the source that knows the parts.
+        counted_until = (book.record.parts_counted_until | book.shares.parts_counted_until).get(service, inf)
+        self._of_everybody: dict[int, Shared] = {}
+        self._hosts: dict[tuple[int, str], dict[Place, Requests]] = defaultdict(dict)
+        for number in filter(self._traffic.knows_parts, self._traffic.sources):
+            lost = self._traffic.lost_for(number, self._sources, evidence.masks_of([]), counted_until)
+            self._of_everybody[number] = Shared(
+                counts.total_outages.get((service, number), ()), lost.between(since, until)
+            )
+            for place, requests in self._traffic.sources[number].places.items():
+                if place.host is not None:
+                    self._hosts[number, place.part][place] = requests
+
+        self._named = {part for older in self._traffic.older.values() for part in older.parts_in(period)}
+        """The parts that have recorded downtime. Their counts may have expired."""
 
     def parts(self) -> Collection[str]:
-        """Return the parts that had requests in the period. An outage may name one before the ledger is read."""
-        named = (part for part in self._of_traffic.naming if self._is_named(part))
-        return {*self._counts.parts_of(self._settings.name), *named}
+        """Return the parts that had requests in the period."""
+        return {*self._counts.parts_of(self._settings.name), *self._named}
 
     def has_requests(self, part: str) -> bool:
         """Return whether a part is among the :meth:`parts`."""
-        return part in self._counts.parts_of(self._settings.name) or self._is_named(part)
-
-    def _is_named(self, part: str) -> bool:
-        outages = self._of_traffic.naming.get(part, ())
-        return any(seconds_between(outage.parts[part], *self.period) for outage in outages)
+        return bool(self._counts.sums_of(self._settings.name, part)) or part in self._named
 
     def timeline(self, part: str) -> Timeline:
         """Return a part's timeline, which is valid within the period."""
-        counted = self._counts.requests_of(self._settings.name, part)
-        requests = {source: own for source, own in counted.items() if TRAFFIC_SOURCES[source] in self._sources}
-        has_requests = bool(requests) or self._is_named(part)
-        if not self.has_requests(part) and self._needs_requests:
+        has_requests = self.has_requests(part)
+        if not has_requests and self._needs_requests:
             return Timeline(UptimeEvidence(service=self._settings.name))  # a misspelt name must not show 100 %
-        # A part has four kinds of outages of traffic. ``measured`` ones name it. ``inferred`` ones do not, and are
-        # charged in proportion to its failed requests. ``dead`` ones are times in which its few requests all failed.
-        # ``unexplained`` ones were seen only by a source that knows no parts, such as a load balancer.
-        measured = self._of_traffic.measured_for(part)
-        inferred = self._of_traffic.inferred_for(part, requests)
-        dead = list(dead_outages(requests, measured, self._shared))
-        unexplained = [on_top_of([*measured, *inferred, *dead], outage) for outage in self._unexplained_for(part)]
+        requests = list(self._requests_of(part)) if has_requests else []
         evidence = replace(
             self._shared,
-            outages=[*self._shared.outages, *measured, *dead, *unexplained],
-            inferred_outages=inferred,
             excuses=list(self._excuses_of(part)),
-            requests={
-                source: shares_of_part(own, self._read_back_outages.get(source, {}))
-                for source, own in requests.items()
-                if own.starts.size
-            },
-            traffic_time=self._shared.traffic_time if has_requests or unexplained else (),
-            lone_client_share=1.0,  # a small client may make all the requests of one tenant
+            requests=requests,
+            traffic_time=self._shared.traffic_time if requests else (),
+            failing_times=list(self._failing_times_of(part)),
         )
         return Timeline(evidence)
+
+    def _requests_of(self, part: str) -> Iterator[SourceRequests]:
+        counted = self._counts.requests_of(self._settings.name, part)
+        for number, source in TRAFFIC_SOURCES.items():
+            requests = self._traffic.older[number].of_part(part, counted.get(number, UNCOUNTED))
+            shared = self._of_everybody.get(number, NOTHING_SHARED)
+            if source not in self._sources:
+                # It does not count, but it still shows which of a balancer's failures were everybody's.
+                requests = UNCOUNTED
+                shared = Shared(lost=shared.lost)
+            if requests is not UNCOUNTED or shared.total_outages or shared.lost:
+                yield SourceRequests(
+                    source=source,
+                    service_names=self._names,
+                    requests=requests,
+                    readable=self._readable,
+                    places=self._hosts.get((number, part), {}),
+                    shared=shared,
+                )
+
+    def _failing_times_of(self, part: str) -> Iterator[FailingTime]:
+        """Yield everybody's times, and this part's own. To a part, its own failure is one of the whole."""
+        for time in self._shared.failing_times:
+            if not time.parts:
+                yield time
+            elif part in time.parts:
+                start, end = time.parts[part]
+                is_ongoing = time.is_ongoing and time.ended_at - end <= LATE_SECONDS
+                yield structs.replace(time, started_at=start, ended_at=end, is_ongoing=is_ongoing, parts={}, share=0.0)
 
     def _have_checks_failed(self) -> bool:
         outages = (outage for outage in self._shared.outages if not outage.is_blip)
         is_recorded = any(seconds_between(outage.stretches, *self.period) for outage in outages)
         return is_recorded or self._shared.estimated.seconds_in([self.period]) > 0
-
-    def _unexplained_for(self, part: str) -> Iterator[RecordedOutage]:
-        for outage in self._unexplained:
-            since, _ = active_time(outage)
-            if self._counts.was_active(self._settings.name, part, since):
-                yield outage
 
     def _excuses_of(self, part: str) -> Iterator[Excuse]:
         """Yield the work on the service, and that on this part. To a part, work on it is work on the whole."""
@@ -151,10 +168,10 @@ class PartBook:
         """Return a part's figures, judged against the service's objective."""
         settings = self._settings
         figures = self.timeline(part).uptime(*self.period, settings.objective)
-        counted = self._counts.requests_of(settings.name, part)
+        counted = self._counts.sums_of(settings.name, part)
         bad, good = max(((own.bad, own.good) for own in counted.values()), default=(0, 0))
         return PartUptime(
-            **{field.name: getattr(figures, field.name) for field in fields(Uptime)},
+            **{field.name: getattr(figures, field.name) for field in fields(Uptime) if field.name != "failed_requests"},
             service=settings.name,
             label=self._label_of(counted),
             part=part,
@@ -163,7 +180,7 @@ class PartBook:
             failed_requests=bad,
         )
 
-    def _label_of(self, counted: dict[int, PartRequests]) -> str:
+    def _label_of(self, counted: Collection[int]) -> str:
         """Return the label of a source that counts the part. Servers may count by route, and clients by tenant."""
         labels = self._settings.part_labels
         own = [labels.get(TRAFFIC_SOURCES[source]) for source in sorted(counted)]

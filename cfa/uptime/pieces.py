@@ -1,8 +1,7 @@
-"""Cut recorded outages into pieces that are excused or unexcused, and count no failure twice (pure).
+"""Cut the recorded outages of checks into pieces that are excused or unexcused, and count no moment twice (pure).
 
 A *stretch* is a time with the *share* of the service that failed in it. It is *excused* if planned work or an exclusion
-covers it. Checks, servers and clients each have their own record of an outage. Records that name the same source in
-``adds_to`` are about different requests, such as those of two tenants, so their shares add up.
+covers it.
 """
 
 from collections import deque
@@ -10,10 +9,9 @@ from collections.abc import Iterable, Iterator, Sequence
 from itertools import pairwise
 from typing import NamedTuple
 
-from cfa.uptime.counted_downtime import SAME_FAULT_FACTOR
 from cfa.uptime.evidence import UptimeEvidence
 from cfa.uptime.excuses import Excuse
-from cfa.uptime.record import RecordedOutage
+from cfa.uptime.record import FailingTime, RecordedOutage
 from fivenines_core.model.spans import Span, Stretch, clip, subtract
 
 
@@ -34,23 +32,28 @@ class Piece(NamedTuple):
         return [Piece(Stretch(start, end, self.stretch.share), self.outage, self.excuse) for start, end in spans]
 
 
-def split_at_excuses(
-    outages: Sequence[RecordedOutage], downtime: Sequence[Sequence[Stretch]], evidence: UptimeEvidence
-) -> list[Piece]:
-    """Return the ``downtime`` of each of the ``outages`` as pieces.
+def pieces_of(evidence: UptimeEvidence) -> list[Piece]:
+    """Return the worst piece of each moment in which the checks had results, in order."""
+    if not evidence.outages:
+        return []
+    kept = []
+    for span, simultaneous in _moments(_split_at_excuses(evidence)):
+        # Work on one address does not excuse another's failure at the same time, so an unexcused piece comes first.
+        worst = max(simultaneous, key=lambda piece: (not piece.is_excused, piece.stretch.share))
+        kept += worst.cut_to([span])
+    return kept
 
-    An excuse that is limited to a zone, an address, a check or a part covers only the outages that lie within its scope.
-    Where an exclusion overlaps planned work, the time is planned work.
-    """
+
+def _split_at_excuses(evidence: UptimeEvidence) -> list[Piece]:
+    """Return all outages as pieces. Where an exclusion overlaps planned work, the time is planned work."""
     # Planned work has no note, so it comes first.
     excuses = sorted(evidence.excuses, key=lambda excuse: excuse.note is not None)
+    probed_time = evidence.probed_time
     pieces = []
-    for outage, stretches in zip(outages, downtime, strict=True):
-        covering = [excuse for excuse in excuses if excuse.concerns(outage) and excuse.covers(outage.scope)]
-        for stretch in stretches:
-            if stretch.share == 0 and outage.source != "checks":
-                continue  # only a lone client failed
-            spans = [stretch.span]
+    for outage in evidence.outages:
+        covering = [excuse for excuse in excuses if _covers(excuse, outage, evidence.failing_times)]
+        for stretch in outage.stretches:
+            spans = clip(probed_time, *stretch.span)
             for excuse in covering:
                 excused = clip(spans, excuse.start, excuse.end)
                 pieces += Piece(stretch, outage, excuse).cut_to(excused)
@@ -59,20 +62,15 @@ def split_at_excuses(
     return pieces
 
 
-def worst_at_each_moment(pieces: Sequence[Piece]) -> list[Piece]:
-    """Return what counts of the pieces, in order. Those that still overlap have the same start and end, and add up."""
-    kept = []
-    for span, simultaneous in _moments(pieces):
-        unexcused = _worst([piece for piece in simultaneous if not piece.is_excused])
-        excused = [piece for piece in simultaneous if piece.is_excused]
-        # Work on one address does not excuse another's failure at the same time, so only the unexcused piece is kept.
-        # Two tenants' failures are about different requests, and both stay.
-        if unexcused:
-            source = unexcused[0].outage.adds_to
-            excused = [piece for piece in excused if source and piece.outage.adds_to == source]
-        for piece in (*unexcused, *_worst(excused)):
-            kept += piece.cut_to([span])
-    return kept
+def _covers(excuse: Excuse, outage: RecordedOutage, failing_times: Sequence[FailingTime]) -> bool:
+    """Return whether an outage has an excuse's time, scope and incident."""
+    if not (excuse.start < outage.ended_at and outage.started_at < excuse.end and excuse.covers(outage.scope)):
+        return False
+    if excuse.incident is None or outage.incident:
+        return excuse.incident in (None, outage.incident)
+    # While some requests fail, so do some probes. Those blips have no incident, but belong to that of the requests.
+    own = (time for time in failing_times if time.incident == excuse.incident)
+    return any(time.started_at <= outage.ended_at and outage.started_at <= time.ended_at for time in own)
 
 
 def _moments(pieces: Sequence[Piece]) -> Iterator[tuple[Span, list[Piece]]]:
@@ -85,28 +83,3 @@ def _moments(pieces: Sequence[Piece]) -> Iterator[tuple[Span, list[Piece]]]:
         begun = [piece for piece in begun if piece.stretch.end > start]
         if begun:
             yield (start, end), begun
-
-
-def _worst(simultaneous: list[Piece]) -> list[Piece]:
-    """Return the worst single piece, or the pieces of the source whose failures add up to more."""
-    if len(simultaneous) <= 1:
-        return simultaneous
-    # A view is one measurement of this moment: all pieces that add up within a source, or else a single piece.
-    views: dict[str | int, list[Piece]] = {}
-    for number, piece in enumerate(simultaneous):
-        views.setdefault(piece.outage.adds_to or number, []).append(piece)
-    worst = max(views.values(), key=_share)
-    share = min(1.0, _share(worst))
-    # A balancer has one record for all tenants. If a source that tells tenants apart saw nearly as much, its pieces are
-    # used instead, scaled to the balancer's share. Each tenant's fault then keeps its own row.
-    if not worst[0].outage.knows_parts:
-        by_part = [view for view in views.values() if view[0].outage.failed and view[0].outage.knows_parts]
-        worst = next((view for view in by_part if SAME_FAULT_FACTOR * _share(view) >= share), worst)
-    if _share(worst) == share:
-        return worst
-    factor = share / _share(worst)
-    return [piece._replace(stretch=piece.stretch._replace(share=piece.stretch.share * factor)) for piece in worst]
-
-
-def _share(pieces: Iterable[Piece]) -> float:
-    return sum(piece.stretch.share for piece in pieces)

@@ -1,28 +1,32 @@
 """Sum a service's downtime, and compute its uptime and budget in time; every view takes them from here (pure).
 
-:mod:`cfa.uptime.corrections` decides what counts as downtime.
+:mod:`cfa.uptime.charges` decides what counts as downtime.
 """
 
 from bisect import bisect_left, bisect_right
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from functools import cached_property
 from math import inf
-from typing import Literal, NamedTuple
+from typing import Literal
 
-from cfa.uptime.corrections import LedgerDowntime, charge
+from cfa.uptime.charges import Charges, charge
 from cfa.uptime.evidence import UptimeEvidence
-from cfa.uptime.pieces import Piece
-from cfa.uptime.same_outage import SameOutage, same_outages
-from cfa.uptime.scattered import LATE_SECONDS
+from cfa.uptime.excuses import Excuse
+from cfa.uptime.masks import masks_of
+from cfa.uptime.pieces import Piece, pieces_of
+from cfa.uptime.requests.runs import LASTING_FAILURES
+from cfa.uptime.rows import DowntimeRow, Rows, Seconds, Stages
 from fivenines_core.model.contracts import allowed_seconds
-from fivenines_core.model.formatting import failed_percent
-from fivenines_core.model.spans import Span, Stretch, clip, length, union
-from fivenines_core.wire.traffic import EvidenceSource
+from fivenines_core.model.late_counts import LATE_SECONDS
+from fivenines_core.model.spans import Span, Stretch, clip, intersect, length, union
+from fivenines_core.wire.slots import whole_slots
 
 MIN_WATCHED = 0.9
 """An objective counts as met only if at least this fraction of the period was watched."""
-RowKind = Literal["outage", "blip", "estimated", "counted"]
+SHORTEST_DAY_SECONDS = 23 * 3_600
+"""A shorter time, such as a step of a graph, keeps its percentage even if all its requests failed."""
+
 Verdict = Literal["met", "missed", "not_enough_watched"]
 
 
@@ -56,31 +60,6 @@ class Uptime:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class DowntimeRow:
-    """The part of one outage that lies in a period. A service's rows add up to its downtime.
-
-    The kind ``counted`` is a run of five-minute intervals with scattered failed requests. ``estimated`` comes from such
-    intervals too: from failed probes, unless its ``summary`` says otherwise. The other kinds are recorded, and have the
-    sources that they were ``seen_by``. ``parts`` are the tenants or routes that it hit, if it spared the others.
-    """
-
-    service: str
-    kind: RowKind
-    began_at: float
-    ended_at: float
-    downtime_seconds: float
-    planned_downtime_seconds: float
-    excluded_downtime_seconds: float = 0.0
-    incident: str | None = None
-    summary: str = ""
-    is_ongoing: bool = False
-    seen_by: tuple[EvidenceSource, ...] = ()
-    parts: tuple[str, ...] = ()
-    estimated_downtime_seconds: float = 0.0
-    failed_requests: int = 0
-
-
-@dataclass(frozen=True, slots=True, kw_only=True)
 class ExclusionRow:
     """The downtime that one exclusion takes out of a period. Customers never see ``incident``, ``by`` or ``reason``."""
 
@@ -94,50 +73,36 @@ class ExclusionRow:
     reason: str = ""
 
 
-class _Downtime(NamedTuple):
-    """Seconds of downtime."""
-
-    unexcused: float
-    planned: float
-    excluded: float
-
-
 class Timeline:
     """The watched time and the downtime of one service, or of one of its parts."""
 
     def __init__(self, evidence: UptimeEvidence) -> None:
         self.service = evidence.service
-        self.watched = evidence.watched_time
         self.planned = evidence.planned_time
-        self._excuses = evidence.excuses
-        self._estimated_times = (evidence.estimated.watched, evidence.read_back_time)
-        self._late_time = evidence.late_time
-        self._charges = charge(evidence)
+        self._evidence = evidence
+        self._pieces = pieces_of(evidence)
+        # An excuse without a note is planned work.
+        self._work = [excuse for excuse in evidence.excuses if excuse.note is None]
+        everything = self._charge([])
+        unplanned = self._charge(self._work) if self._work else everything
+        unexcused = self._charge(evidence.excuses) if len(self._work) < len(evidence.excuses) else unplanned
+        self._stages = Stages(everything, unplanned, unexcused)
+
+        self.watched = evidence.watched_time
+        # A log's silence is not watched, unless it is downtime.
+        for _, downtime in everything.by_source:
+            if downtime.estimated_seconds:
+                self.watched = union([*self.watched, *downtime.spans()])
+
+    def _charge(self, excuses: Sequence[Excuse]) -> Charges:
+        return charge(self._evidence, self._pieces, excuses)
 
     def _between(self, start: float, end: float) -> Iterator[Piece]:
         """Yield the recorded pieces in a period, cut off at its edges."""
-        first = bisect_right(self._charges.pieces, start, key=lambda piece: piece.stretch.end)
-        stop = bisect_left(self._charges.pieces, end, key=lambda piece: piece.stretch.start)
-        for (since, until, share), outage, excuse in self._charges.pieces[first:stop]:
+        first = bisect_right(self._pieces, start, key=lambda piece: piece.stretch.end)
+        stop = bisect_left(self._pieces, end, key=lambda piece: piece.stretch.start)
+        for (since, until, share), outage, excuse in self._pieces[first:stop]:
             yield Piece(Stretch(max(start, since), min(end, until), share), outage, excuse)
-
-    def _downtime(self, start: float, end: float) -> _Downtime:
-        """Return a period's downtime from the ledger's counts and the recorded outages together, to the millisecond."""
-        sums = [self._ledger_seconds(shares, start, end) for shares in self._charges.from_ledger]
-        sums.append(_recorded_seconds(self._between(start, end)))
-        return _Downtime(
-            unexcused=round(sum(each.unexcused for each in sums), 3),
-            planned=round(sum(each.planned for each in sums), 3),
-            excluded=round(sum(each.excluded for each in sums), 3),
-        )
-
-    def _ledger_seconds(self, shares: LedgerDowntime, start: float, end: float) -> _Downtime:
-        unexcused = shares.unexcused.seconds_in([(start, end)])
-        total = shares.total.seconds_in([(start, end)])
-        excluded = sum(
-            (_excused_in(shares, clip(each.spans, start, end)) for each in self._charges.excluded_times), 0.0
-        )
-        return _Downtime(unexcused, planned=max(0.0, total - unexcused - excluded), excluded=excluded)
 
     def uptime(self, start: float, end: float, objective: float) -> Uptime:
         """Return the figures of a period, which may end in the future."""
@@ -145,19 +110,23 @@ class Timeline:
         allowed = allowed_seconds(objective, end - start)
         if not watched:
             return Uptime(uptime_verdict="not_enough_watched", downtime_allowed_seconds=allowed)
-        down, planned_down, excluded_down = self._downtime(start, end)
+        by_stage = (stage.seconds_in(start, end) for stage in self._stages)
+        down, planned_down, excluded_down = Seconds.of(by_stage, self._between(start, end), digits=3)
+        estimated = round(self.estimated_seconds(start, end), 3)
+        failed = self._stages.unexcused.failed_in(start, end)
+        has_only_failures = failed >= LASTING_FAILURES and self._lacks_any_success(start, end)
 
         # Downtime above the allowance misses the objective, however little was watched. Downtime within it proves
         # nothing unless most of the period was watched.
         verdict: Verdict
-        if down > allowed:
+        if down > allowed or has_only_failures:
             verdict = "missed"
         elif watched >= MIN_WATCHED * (end - start):
             verdict = "met"
         else:
             verdict = "not_enough_watched"
         return Uptime(
-            uptime=max(0.0, 1.0 - down / watched),
+            uptime=0.0 if has_only_failures else max(0.0, 1.0 - down / watched),
             uptime_verdict=verdict,
             downtime_seconds=down,
             downtime_allowed_seconds=allowed,
@@ -166,94 +135,96 @@ class Timeline:
             planned_seconds=length(clip(self.planned, start, end)) if self.planned else 0,
             planned_downtime_seconds=planned_down,
             excluded_downtime_seconds=excluded_down,
-            uptime_estimated=self._is_estimated(start, end),
+            uptime_estimated=bool(estimated or clip(self._evidence.estimated.watched, start, end)),
+            estimated_downtime_seconds=estimated,
+            failed_requests=failed,
+            has_only_failures=has_only_failures,
         )
 
-    def _is_estimated(self, start: float, end: float) -> bool:
-        if any(times and clip(times, start, end) for times in self._estimated_times):
-            return True
-        return self.estimated_seconds(start, end) > 0
+    def _lacks_any_success(self, start: float, end: float) -> bool:
+        if end - start < SHORTEST_DAY_SECONDS:
+            return False
+        return not any(
+            intersect(clip(each.readable, start, end), each.requests.worked) for each in self._evidence.requests
+        )
 
     def estimated_seconds(self, start: float, end: float) -> float:
         """Return the downtime of a period that is an estimate."""
-        estimates = (shares.unexcused for shares in self._charges.from_ledger if shares.kind == "estimated")
-        of_ledger = sum(shares.seconds_in([(start, end)]) for shares in estimates)
-        pieces = (
-            piece for piece in self._between(start, end) if piece.outage.estimate or self._was_counted_late(piece)
-        )
-        return of_ledger + _recorded_seconds(pieces).unexcused
-
-    def _was_counted_late(self, piece: Piece) -> bool:
-        return piece.outage.source != "checks" and bool(clip(self._late_time, *piece.stretch.span))
+        charges = self._stages.unexcused
+        of_requests = charges.of_requests.between(start, end)
+        return charges.of_probes.seconds_in([(start, end)]) + of_requests.estimated_seconds
 
     def awaits_counts_from(self) -> float:
         """Return the time after which failing traffic has not been counted yet, or infinity if none fails now.
 
-        Counts lag behind the checks, so a lack of downtime after this time is no recovery. An open outage that has not
-        grown for twice ``LATE_SECONDS`` is not waited for.
+        Counts lag behind the checks, so a lack of downtime after this time is no recovery.
         """
         now = self.watched[-1][1] if self.watched else inf
-        ends = (outage.ended_at for outage in self._charges.outages if outage.is_ongoing and outage.source != "checks")
-        return max((end for end in ends if now - end <= 2 * LATE_SECONDS), default=inf)
+        ends = [time.ended_at for time in self._evidence.failing_times if time.is_ongoing]
+        # A failure that has not grown for so long is not waited for.
+        if not ends or now - max(ends) > 2 * LATE_SECONDS:
+            return inf
+        return min([max(ends), *(each.readable[-1][1] for each in self._evidence.requests if each.readable)])
 
     def stretches(self, start: float, end: float) -> list[Stretch]:
-        """Return the unexcused downtime of a period, in order. Scattered failures may lie on top of an outage."""
-        return sorted([*self.outage_stretches(start, end), *self.ledger_stretches("counted", start, end)])
+        """Return the unexcused downtime of a period, in order. That of requests may lie on top of that of checks."""
+        return self._stretches(start, end, of_requests=[(start, end)])
 
     def outage_stretches(self, start: float, end: float) -> list[Stretch]:
         """Return the unexcused downtime of a period without the scattered failures, in order."""
-        recorded = [piece.stretch for piece in self._between(start, end) if not piece.is_excused]
-        return sorted([*recorded, *self.ledger_stretches("estimated", start, end)])
+        return self._stretches(start, end, of_requests=clip(self._rows.outage_times, start, end))
 
-    def ledger_stretches(self, kind: str, start: float, end: float) -> Iterator[Stretch]:
-        """Yield the unexcused downtime of a period that is ``estimated``, or ``counted``."""
-        for shares in self._charges.from_ledger:
-            if shares.kind == kind:
-                yield from shares.unexcused.stretches([(start, end)])
+    def _stretches(self, start: float, end: float, of_requests: Sequence[Span]) -> list[Stretch]:
+        charges = self._stages.unexcused
+        stretches = [piece.stretch for piece in self._between(start, end) if not piece.is_excused]
+        stretches += charges.of_probes.stretches([(start, end)])
+        stretches += charges.of_requests.within(of_requests).stretches()
+        return sorted(stretches)
 
     @cached_property
-    def _outage_of_record(self) -> dict[str, SameOutage]:
-        return same_outages(self._charges.outages)
+    def _rows(self) -> Rows:
+        return Rows(self._evidence, self._stages)
 
     def rows(self, start: float, end: float) -> list[DowntimeRow]:
         """Return the outages and the scattered failures of a period in order, including those that are excused."""
         rows = self.outage_rows(start, end)
-        for shares in self._charges.from_ledger:
-            if shares.kind == "counted":
-                rows += self._ledger_rows(shares, start, end)
+        if self._evidence.requests:
+            rows += self._rows.of_scattered(start, end)
         return sorted(rows, key=lambda row: row.began_at)
 
     def outage_rows(self, start: float, end: float) -> list[DowntimeRow]:
         """Return the :meth:`rows` without the scattered failures, of which a month may have thousands."""
-        by_outage: dict[SameOutage, list[Piece]] = {}
-        for piece in self._between(start, end):
-            by_outage.setdefault(self._outage_of_record[piece.outage.id], []).append(piece)
-        rows = [self._row(outage, pieces) for outage, pieces in by_outage.items()]
-        for shares in self._charges.from_ledger:
-            if shares.kind == "estimated":
-                rows += self._ledger_rows(shares, start, end)
+        rows = [*self._rows.of_outages(self._between(start, end), start, end), *self._rows.of_probes(start, end)]
         return sorted(rows, key=lambda row: row.began_at)
 
     def exclusions(self, start: float, end: float) -> list[ExclusionRow]:
         """Return the exclusions that take downtime out of a period. One for a part is listed only for that part."""
         rows = []
-        for excuse in self._excuses:
-            # An excuse without a note is planned work, and the key ``table`` limits one to a part.
-            if excuse.note is None or "table" in excuse.scope:
+        applied = list(self._work)
+        after = self._stages.unplanned
+        for excuse in self._evidence.excuses:
+            masks = masks_of(excuse, self._evidence.outages, self._evidence.failing_times)
+            # The key ``table`` limits an excuse to a part.
+            if excuse.note is None or "table" in excuse.scope or not masks:
                 continue
+            applied.append(excuse)
+            before = after
+            after = self._charge(applied)
             recorded = [piece.stretch for piece in self._between(start, end) if piece.excuse is excuse]
-            intervals = next((each.spans for each in self._charges.excluded_times if each.excuse is excuse), ())
-            intervals = clip(intervals, start, end)
-            seconds = sum(stretch.seconds for stretch in recorded)
-            seconds += sum(_excused_in(shares, intervals) for shares in self._charges.from_ledger)
-            if not round(seconds, 3):
+            seconds = (
+                sum(each.seconds for each in recorded) + before.seconds_in(start, end) - after.seconds_in(start, end)
+            )
+            if round(seconds, 3) <= 0:
                 continue
-            times = [stretch.span for stretch in recorded] or intervals
+            masked = union(whole_slots(mask.start, mask.end) for mask in masks)
+            inside = clip(masked, start, end)
+            times = union([*(each.span for each in recorded), *before.of_requests.within(inside).spans()])
+            times = times or inside or masked
             rows.append(
                 ExclusionRow(
                     service=self.service,
-                    began_at=max(excuse.start, min(since for since, _ in times)),
-                    ended_at=min(excuse.end, max(until for _, until in times)),
+                    began_at=max(excuse.start, times[0][0]),
+                    ended_at=min(excuse.end, times[-1][1]),
                     downtime_seconds=round(seconds, 3),
                     public_reason=excuse.note.public_reason,
                     incident=excuse.incident,
@@ -262,72 +233,6 @@ class Timeline:
                 )
             )
         return sorted(rows, key=lambda row: row.began_at)
-
-    def _ledger_rows(self, shares: LedgerDowntime, start: float, end: float) -> Iterator[DowntimeRow]:
-        """Yield a row for each run of consecutive intervals with failures."""
-        failed_intervals = shares.total.stretches([(start, end)])
-        for since, until in union(stretch.span for stretch in failed_intervals):
-            down, planned, excluded = self._ledger_seconds(shares, since, until)
-            yield DowntimeRow(
-                service=self.service,
-                kind=shares.kind,
-                summary=shares.summary,
-                began_at=since,
-                ended_at=until,
-                downtime_seconds=round(down, 6),
-                planned_downtime_seconds=round(planned, 6),
-                excluded_downtime_seconds=round(excluded, 6),
-            )
-
-    def _row(self, outage: SameOutage, pieces: Sequence[Piece]) -> DowntimeRow:
-        """Sum the pieces of one outage. Its times are those of its unexcused part, if it has one."""
-        main = outage.main
-        unexcused = [piece for piece in pieces if not piece.is_excused]
-        dated = unexcused or pieces
-        seconds = _recorded_seconds(pieces)
-        kind: RowKind = "blip" if main.is_blip else "outage"
-        return DowntimeRow(
-            service=self.service,
-            kind="estimated" if main.estimate == "dead" else kind,
-            began_at=dated[0].stretch.start,
-            ended_at=dated[-1].stretch.end,
-            downtime_seconds=round(seconds.unexcused, 6),
-            planned_downtime_seconds=round(seconds.planned, 6),
-            excluded_downtime_seconds=round(seconds.excluded, 6),
-            incident=outage.incident,
-            summary=self._summary(outage, dated),
-            is_ongoing=any(record.is_ongoing for record in outage.records),
-            seen_by=outage.seen_by,
-            parts=outage.parts,
-        )
-
-    def _summary(self, outage: SameOutage, pieces: Sequence[Piece]) -> str:
-        main = outage.main
-        if main.estimate or not main.failed:
-            return main.summary
-        # The row may have several tenants' records, or only some of a balancer's, so the share is computed anew.
-        watched_seconds = length(clip(self.watched, pieces[0].stretch.start, pieces[-1].stretch.end))
-        share = sum(piece.stretch.seconds for piece in pieces) / watched_seconds
-        summary = f"{failed_percent(round(share, 9))} of requests failed"
-        return f"an estimated {summary}" if any(map(self._was_counted_late, pieces)) else summary
-
-
-def _recorded_seconds(pieces: Iterable[Piece]) -> _Downtime:
-    unexcused = 0.0
-    planned = 0.0
-    excluded = 0.0
-    for piece in pieces:
-        if piece.excuse is None:
-            unexcused += piece.stretch.seconds
-        elif piece.excuse.note is None:
-            planned += piece.stretch.seconds
-        else:
-            excluded += piece.stretch.seconds
-    return _Downtime(unexcused, planned, excluded)
-
-
-def _excused_in(shares: LedgerDowntime, spans: Sequence[Span]) -> float:
-    return max(0.0, shares.total.seconds_in(spans) - shares.unexcused.seconds_in(spans))
 
 
 def _budget_remaining(down_seconds: float, budget_seconds: float) -> float:

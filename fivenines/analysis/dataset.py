@@ -19,12 +19,12 @@ from cfa.reports.model.period import Period
 from cfa.services.reading import read_shares
 from cfa.uptime.book import UptimeBook
 from cfa.uptime.part_book import PartUptime, divided_services, part_uptimes
-from cfa.uptime.scattered import MAX_UNREAD_SECONDS
 from cfa.uptime.terms import TermsHistory
 from fivenines.analysis.frames import CountFrames, outage_frame
 from fivenines.analysis.uptime_frames import customer_frame, downtime_frame, part_frame, steps_of, uptime_frame
 from fivenines.clients.records import Records
 from fivenines_core.model.inventory import BUDGET_SECONDS
+from fivenines_core.model.late_counts import MAX_UNREAD_SECONDS
 from fivenines_core.model.spans import Span
 from fivenines_core.wire.api_customers import CustomerRow
 from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of

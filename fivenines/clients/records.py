@@ -22,6 +22,7 @@ from cfa.reports.model.incidents import ReportedIncident
 from cfa.services.ledgers import LedgerSource
 from cfa.services.reading import read_record
 from cfa.uptime.book import UptimeRecord
+from cfa.uptime.requests.runs import SURROUNDING_SECONDS
 from collector.config import CollectorConfig
 from collector.history.manifest import ManifestError
 from collector.history.reading import History
@@ -101,6 +102,8 @@ class Records:
     @contextlib.asynccontextmanager
     async def open_ledger(self, span: tuple[int, int] | None = None) -> AsyncIterator[LedgerSource]:
         """Yield the source of counts. If only a ``span`` of time will be read, it opens faster."""
+        if span:
+            span = (span[0] - SURROUNDING_SECONDS, span[1] + SURROUNDING_SECONDS)
         try:
             if self.counts is None:
                 async with open_collectors(self.config) as collectors:

@@ -18,7 +18,7 @@ from msgspec import structs
 from cfa.reports.figures.trend_counts import DAY_SECONDS, TrendCounts
 from cfa.reports.generating.compute import read_days
 from cfa.reports.generating.job_process import run_in_child
-from cfa.services.reading import add_totals, read_shares
+from cfa.services.reading import add_totals, read_intervals, read_surroundings
 from cfa.uptime.book import UptimeBook, UptimeRecord
 from collector.config import CollectorConfig
 from fivenines.clients.records import Records
@@ -42,7 +42,10 @@ async def fill_counts(
     async with records.open_ledger((counts.until - 1, counts.until + INTERVAL_SECONDS)) as ledger:
         book = UptimeBook(records.config.inventory, record, now, await ledger.excluded_times())
         if counts.until == interval_of(now):  # uptime is counted up to now, and so includes the running interval
-            await read_shares(book, ledger, counts.until, counts.until + INTERVAL_SECONDS)
+            await read_intervals(book, ledger, counts.until, counts.until + INTERVAL_SECONDS)
+    for edge in (counts.since, counts.until):
+        async with records.open_ledger((edge, edge)) as ledger:
+            await read_surroundings(book, ledger, edge, edge)
     seconds = counts.until - counts.since
     if not isinstance(records.counts, CollectorConfig) or seconds < MIN_SHARED_SECONDS or (os.cpu_count() or 1) < 2:
         await _add_span(records, counts, book, (counts.since, counts.until), progress)
@@ -63,9 +66,9 @@ async def fill_counts(
 
 
 def _book_for_child(book: UptimeBook, start: int, end: int) -> UptimeBook:
-    """Return a book with shares of its own. Only an estimate needs the outages, which are slow to copy."""
-    record = book.record if book.unrecorded(start, end) else structs.replace(book.record, outages={})
-    return UptimeBook(book.inventory, record, book.at)
+    """Return a book with shares of its own. Only estimates and excuses need the outages, which are slow to copy."""
+    record = book.record if book.unrecorded(start, end) or book.excuses else structs.replace(book.record, outages={})
+    return UptimeBook(book.inventory, record, book.at, book.exclusions)
 
 
 async def _add_span(

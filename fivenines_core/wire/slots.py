@@ -7,6 +7,7 @@ Slots travel as totals of the kind ``slots``, with a row for each subject, sourc
 up. A part's row has a table such as ``api/acme``, and the service's own row has ``api/``.
 """
 
+from math import ceil
 from typing import Any
 
 import numpy as np
@@ -40,6 +41,11 @@ lie in the interval before.
 """
 LATE_FAILED = SLOT_COLUMNS.index("late_failed")
 """The failures in the slots that come from samples of over 70 seconds, so that their times are only an estimate."""
+
+
+def whole_slots(since: float, until: float) -> tuple[float, float]:
+    """Widen a time to the borders of the slots that it touches."""
+    return since // SLOT_SECONDS * SLOT_SECONDS, ceil(until / SLOT_SECONDS) * SLOT_SECONDS
 
 
 def has_bad_minute(good: NDArray[Any], failed: NDArray[Any]) -> NDArray[np.bool_]:

@@ -15,8 +15,9 @@ from cfa.incidents.incident import Incident, outages_in
 from cfa.incidents.maintenance import Window
 from cfa.incidents.silence import ExpandScope
 from cfa.services.open_incidents import is_note
-from cfa.uptime.scattered import LATE_SECONDS
-from cfa.uptime.timeline import DowntimeRow, Timeline
+from cfa.uptime.rows import DowntimeRow
+from cfa.uptime.timeline import Timeline
+from fivenines_core.model.late_counts import LATE_SECONDS
 from fivenines_core.model.spans import Span, clip, insert, subtract, union
 from fivenines_core.model.subject import owner_of
 from fivenines_core.wire.incident import UNCONFIRMED_ENDS

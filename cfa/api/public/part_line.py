@@ -29,7 +29,8 @@ from cfa.incidents.incident import Incident
 from cfa.incidents.maintenance import Window
 from cfa.parts.state import part_state
 from cfa.uptime.book import DOWN_SHARE
-from cfa.uptime.timeline import DowntimeRow, Uptime
+from cfa.uptime.rows import DowntimeRow
+from cfa.uptime.timeline import Uptime
 from fivenines_core.model.inventory import BUDGET_SECONDS
 from fivenines_core.model.page_after import page_after
 from fivenines_core.model.spans import Span, insert, subtract, union

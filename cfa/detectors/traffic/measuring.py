@@ -17,7 +17,8 @@ import numpy as np
 from cfa.detectors.traffic.count_table import Array, CountTable
 from cfa.detectors.traffic.recent_counts import JOINED_SECONDS, SAME_FAULT_FACTOR
 from cfa.statistics.shares import evidence_of_difference
-from cfa.uptime.part_outages import TOTAL_SHARE
+
+TOTAL_SHARE = 0.98
 from cfa.uptime.record import FailedRequests
 from fivenines_core.model.late_counts import GAP_SECONDS, portions
 from fivenines_core.model.spans import Span, Stretch, clip, length, stretches_between

@@ -20,7 +20,8 @@ from cfa.detectors.traffic.recent_counts import KEPT_SECONDS
 from cfa.detectors.traffic.report import WHOLE
 from cfa.detectors.traffic.source import SourceTraffic
 from cfa.detectors.traffic.subjects import Subjects
-from cfa.uptime.part_outages import STRAY_FRACTION
+
+STRAY_FRACTION = 0.1
 from fivenines_core.model.spans import Span, Stretch, added_up, stretches_between
 from fivenines_core.wire.marks import NEVER, Timestamp
 from fivenines_core.wire.traffic import UNSPLIT, TrafficSource

@@ -15,7 +15,8 @@ from cfa.reports.figures.sources import source_histories
 from cfa.reports.model.incidents import Outage, ReportedIncident
 from cfa.reports.model.report import Downtime, Report, ServiceUptime
 from cfa.uptime.book import UptimeBook
-from cfa.uptime.timeline import DowntimeRow, ExclusionRow
+from cfa.uptime.rows import DowntimeRow
+from cfa.uptime.timeline import ExclusionRow
 from fivenines_core.model.contracts import allowed_seconds
 from fivenines_core.model.inventory import BUDGET_SECONDS
 from fivenines_core.model.spans import clip, union

@@ -16,7 +16,7 @@ from cfa.reports.model.report import Downtime, Report, ServiceUptime
 from cfa.uptime.book import UptimeBook
 from cfa.uptime.ledger.part_counts import PartCounts
 from cfa.uptime.part_book import PartBook
-from cfa.uptime.timeline import DowntimeRow
+from cfa.uptime.rows import DowntimeRow
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.spans import clip
 from fivenines_core.model.subject import owner_of, part_of

@@ -8,7 +8,7 @@ from dataclasses import replace
 
 from cfa.reports.model.report import Downtime, Report
 from cfa.uptime.book import UptimeBook
-from cfa.uptime.timeline import DowntimeRow
+from cfa.uptime.rows import DowntimeRow
 
 
 def without_work_on_parts(report: Report, book: UptimeBook) -> Report:

@@ -39,6 +39,7 @@ from cfa.reports.model.sla import (
 from cfa.reports.rendering.layout import counts_requests
 from cfa.services.budget import full_budgets
 from cfa.uptime.book import UptimeBook, UptimeRecord
+from cfa.uptime.ledger.request_rows import Counted
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.subject import owner_of
 from fivenines_core.wire.codec import IntervalRow, UnobservedRow
@@ -131,7 +132,8 @@ def build_report(
     book = UptimeBook(terms.inventory, record or UptimeRecord(), now)
     if len(tables.start):
         failing = book.shares.add_tables(tables, book.unrecorded(min(period.start, bins.trends.since), now))
-        book.shares.add_checks(sum_rows("checks", rows), failing, book.unexplained_share, book.refused_times)
+        book.shares.add_checks(sum_rows("checks", rows), {service for service, _ in failing}, book.unexplained_share)
+        book.shares.add_requests(Counted.without_slots(tables))
     return assemble_report(terms, aggregator, bins, incidents, book)
 
 

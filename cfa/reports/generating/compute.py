@@ -43,8 +43,9 @@ from cfa.reports.model.incidents import ReportedIncident
 from cfa.reports.model.period import Period
 from cfa.reports.model.report import Report
 from cfa.reports.model.trend_model import DEFAULT_WEEKS
+from cfa.services.chunks import chunk_seconds, split
 from cfa.services.ledgers import LedgerSource
-from cfa.services.reading import add_totals, chunk_seconds, split
+from cfa.services.reading import add_totals, read_surroundings
 from cfa.uptime.book import UptimeBook, UptimeRecord
 from cfa.uptime.terms import TermsHistory
 from fivenines_core.model.part_detail import PartDetail
@@ -156,6 +157,7 @@ async def _read_period(
             latency = await _read_latency_and_locations(ledger, bins, start, end)
             aggregator.add_latency(latency)
             bins.add(latency)
+    await read_surroundings(book, ledger, period.start, bins.until)
     return aggregator, bins
 
 

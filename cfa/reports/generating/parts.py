@@ -11,8 +11,8 @@ from cfa.parts.reading import read_part_counts
 from cfa.reports.figures.failing_parts import with_failing_parts
 from cfa.reports.figures.summary import ReportBins, TimeBins
 from cfa.reports.model.report import Report
+from cfa.services.chunks import chunk_seconds, split
 from cfa.services.ledgers import LedgerSource
-from cfa.services.reading import chunk_seconds, split
 from cfa.uptime.book import UptimeBook
 from cfa.uptime.ledger.part_counts import PartCounts
 from cfa.uptime.part_book import PartBook, divided_services, part_uptimes

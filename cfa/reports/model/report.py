@@ -14,7 +14,8 @@ from cfa.reports.model.sla import Verdict
 from cfa.reports.model.sources import SourceHistory
 from cfa.reports.model.trend_model import Trends, WeekTrend
 from cfa.uptime.part_book import PartUptime
-from cfa.uptime.timeline import DowntimeRow, ExclusionRow, Uptime
+from cfa.uptime.rows import DowntimeRow
+from cfa.uptime.timeline import ExclusionRow, Uptime
 from fivenines_core.model.contracts import CreditTier
 from fivenines_core.model.status_page import is_part
 from fivenines_core.wire.api_customers import CustomerLine, CustomerRow

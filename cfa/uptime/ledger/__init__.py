@@ -1,4 +1,4 @@
-"""Turn the counts of the ledger, the collector's database, into the failed share of each five-minute interval.
+"""Hold what uptime needs from the ledger, the collector's database of counts.
 
-``estimate`` does that for services, and ``part_counts`` for their parts. ``interval_shares`` holds the result.
+``estimate`` has the services' counts, and ``part_counts`` those of their parts. Both take requests from ``request_rows``.
 """

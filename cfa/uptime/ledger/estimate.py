@@ -4,19 +4,18 @@ The counts are ``Totals`` from the ledger, the collector's database. Each row of
 counted and by whom. ``totals.keys`` lists the distinct keys, and the array ``totals.key`` holds each row's index into
 that list. A *share* is the fraction of an interval's probes or requests that failed.
 
-The shares of servers and clients are the basis of :mod:`cfa.uptime.scattered`. The outages of checks are recorded to
-the second by the alarm engine, so their shares are only an estimate for the *unrecorded* times, such as when the engine
-was not running. The estimate is the share of the worst check, counting only failures that enough locations saw.
+Servers' and clients' requests are kept for :mod:`cfa.uptime.requests`. The outages of checks are recorded to the second
+by the alarm engine, so their shares are only an estimate for the *unrecorded* times, such as when the engine was not
+running. The estimate is the share of the worst check, counting only failures that enough locations saw.
 
 Totals are read in two passes. Totals by table show when services were watched and when any check failed; for a check,
-the "table" is its service. The larger totals by check are then needed only for the times with failures: to tell
-the locations apart, and to take the probes of a route off the servers' counts.
+the "table" is its service. The larger totals by check are then needed only for the times with failures.
 """
 
 from collections import defaultdict
-from collections.abc import Callable, Iterator, Sequence
-from dataclasses import dataclass, field
-from math import ceil
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass, field, replace
+from math import ceil, inf
 from typing import NamedTuple
 
 import numpy as np
@@ -25,15 +24,17 @@ from numpy.typing import NDArray
 from cfa.statistics.counting import good_and_bad
 from cfa.uptime.ledger.count_grid import count_grids, shares_at_quorum
 from cfa.uptime.ledger.interval_shares import NO_FAILURES, START, Failures, are_inside, worst_shares
-from cfa.uptime.ledger.own_probes import RefusedTimes, counts_own_probes, without_own_probes
+from cfa.uptime.ledger.request_rows import Counted, request_rows, successful_intervals
+from cfa.uptime.requests.counts import Place, Requests
+from cfa.uptime.requests.downtime import spans_of
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.spans import Span, Stretch, clip, insert
-from fivenines_core.model.subject import is_check, service_of_key
+from fivenines_core.model.subject import is_check, part_of, service_of_key
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 from fivenines_core.wire.observation import Vantage
 from fivenines_core.wire.service_points import SOURCES
-from fivenines_core.wire.totals import Ints, TotalKey, Totals
-from fivenines_core.wire.traffic import TrafficSource
+from fivenines_core.wire.totals import TotalKey, Totals
+from fivenines_core.wire.traffic import UNSPLIT, TrafficSource
 
 CHECKS = 0
 """A *source* says who counted, as an index into ``SOURCES``. This one is checks; the others are request counters."""
@@ -43,8 +44,6 @@ CLIENTS = (2, 3)
 TRAFFIC_SOURCES: dict[int, TrafficSource] = {SERVERS: "servers", **dict.fromkeys(CLIENTS, "clients")}
 TABLE_PROBES = -1
 """An extra source for canaries that probe DynamoDB tables, because ``SOURCES`` does not tell these from checks."""
-MIN_REQUESTS = 30
-"""An interval's failed requests are divided by at least this, so that a lone failure does not cost five minutes."""
 
 Unexplained = Callable[[str, Stretch, float], float]
 """A function that returns the failed share of the unrecorded part of a time, after allowing for recorded outages.
@@ -61,43 +60,31 @@ class _Series(NamedTuple):
     source: int
 
 
-class FailingIntervals(NamedTuple):
-    """The services, each with the start of an interval, whose failures can only be judged with totals by check."""
-
-    of_checks: list[tuple[str, int]]
-    of_probed_servers: list[tuple[str, int]]
-
-    def between(self, start: int, end: int) -> "FailingIntervals":
-        """Return those that begin in ``[start, end)``."""
-        return FailingIntervals(
-            [(service, at) for service, at in self.of_checks if start <= at < end],
-            [(service, at) for service, at in self.of_probed_servers if start <= at < end],
-        )
-
-
 @dataclass(slots=True)
 class SourceCounts:
     """The watched times and the failures of one service from one source.
 
-    Each read appends its failures to ``chunks``. An array of failures has a column for each failed interval, with the
-    interval's start in row ``START`` and its share in row ``SHARE``.
+    For checks, each read appends its failures to ``chunks``. An array of failures has a column for each failed interval,
+    with the interval's start in row ``START`` and its share in row ``SHARE``. The other fields are for real requests.
     """
 
     watched: list[Span] = field(default_factory=list)
     chunks: list[Failures] = field(default_factory=lambda: [NO_FAILURES])
-    flagged: Failures = field(default_factory=lambda: NO_FAILURES)
-    """The part of the servers' or clients' failures that the ledger has flagged as excluded."""
-    requests: Failures = field(default_factory=lambda: NO_FAILURES)
-    """The servers' or clients' failed intervals again, with the number of all requests in place of the share."""
+    request_chunks: list[Requests] = field(default_factory=list)
+    places: dict[Place, Requests] = field(default_factory=dict)
+    """The failures of single parts and hosts, for the times in which an excuse is limited to some."""
+    has_parts: bool = False
 
-    @classmethod
-    def of_requests(cls, starts: Ints, requests: Ints, failed: Ints, flagged: Ints) -> "SourceCounts":
-        """Return the failures of servers or clients, given their counts in some intervals."""
-        return cls(
-            chunks=[_failed_shares(starts, failed, requests)],
-            flagged=_failed_shares(starts, flagged, requests),
-            requests=np.array([starts[failed > 0], requests[failed > 0]], np.float64),
-        )
+    @property
+    def requests(self) -> Requests:
+        """All chunks of requests as one."""
+        if len(self.request_chunks) > 1:
+            self.request_chunks = [Requests.joined(self.request_chunks)]
+        return self.request_chunks[0] if self.request_chunks else Requests()
+
+    def add_place(self, place: Place, requests: Requests) -> None:
+        """Add some failures of a part or host."""
+        self.places[place] = Requests.joined([self.places[place], requests]) if place in self.places else requests
 
     @property
     def failures(self) -> Failures:
@@ -109,10 +96,10 @@ class SourceCounts:
     def add(self, other: "SourceCounts") -> None:
         """Add what was read for a different period."""
         self.chunks += other.chunks
-        if other.flagged.size:
-            self.flagged = worst_shares([self.flagged, other.flagged])
-        if other.requests.size:
-            self.requests = worst_shares([self.requests, other.requests])
+        self.request_chunks += other.request_chunks
+        self.has_parts |= other.has_parts
+        for place, requests in other.places.items():
+            self.add_place(place, requests)
         for start, end in other.watched:
             insert(self.watched, start, end)
 
@@ -120,8 +107,9 @@ class SourceCounts:
         """Forget everything outside ``[start, end)``."""
         self.watched = clip(self.watched, start, end)
         self.chunks = [_beginning_in(self.failures, start, end)]
-        self.flagged = _beginning_in(self.flagged, start, end)
-        self.requests = _beginning_in(self.requests, start, end)
+        self.request_chunks = [requests.between(start, end) for requests in self.request_chunks]
+        places = {place: requests.between(start, end) for place, requests in self.places.items()}
+        self.places = {place: requests for place, requests in places.items() if requests.has_failures}
 
 
 def _beginning_in(failures: Failures, start: float, end: float) -> Failures:
@@ -141,8 +129,14 @@ class LedgerShares:
 
         It is set only in the running engine, whose record may gain such times before their counts are loaded here.
         """
+        self.read_at = inf
+        self.parts_counted_until: dict[str, float] = {}
+        """In the running engine, when these were loaded, and until when each service had been counted by part then."""
+        self.revision = 0
+        """It grows with each change, so that what was computed from the counts can be kept until then."""
 
     def _counts(self, service: str, source: int) -> SourceCounts:
+        self.revision += 1
         sources = self.services.setdefault(service, {})
         if source not in sources:
             sources[source] = SourceCounts()
@@ -156,20 +150,21 @@ class LedgerShares:
 
     def keep(self, start: float, end: float) -> None:
         """Forget everything outside ``[start, end)``."""
+        self.revision += 1
         for sources in self.services.values():
             for counts in sources.values():
                 counts.keep(start, end)
 
-    # --- Totals by table: when each service was watched, and the failures of its request counters ---
+    # --- Totals by table: when each service was watched ---
 
-    def add_tables(self, totals: Totals, unrecorded: Sequence[Span]) -> FailingIntervals:
-        """Add totals by table, and return the failures that are left for :meth:`add_checks`.
+    def add_tables(self, totals: Totals, unrecorded: Sequence[Span]) -> list[tuple[str, int]]:
+        """Add totals by table, and return each service and interval whose failed probes are left for :meth:`add_checks`.
 
         The counts of checks are used only in the ``unrecorded`` times.
         """
         series_of_keys = [self._series_of(key, with_checks=bool(unrecorded)) for key in totals.keys]
         all_series = list(dict.fromkeys(series for series in series_of_keys if series))
-        failing = FailingIntervals([], [])
+        failing: list[tuple[str, int]] = []
         if not all_series:
             return failing
 
@@ -192,15 +187,8 @@ class LedgerShares:
 
         has_failed = has_data & (bad[:unused_row] > 0)
         for row in np.flatnonzero(is_of_checks & has_failed.any(axis=1)).tolist():
-            failing.of_checks.extend((all_series[row].service, start) for start in starts[has_failed[row]].tolist())
+            failing.extend((all_series[row].service, start) for start in starts[has_failed[row]].tolist())
 
-        probed = (key for key in totals.keys if counts_own_probes(key, self._inventory))
-        with_own_probes = {_Series(self._service_of(key), SERVERS) for key in probed}
-        for series, counts in _failed_requests(totals, series_of_keys):
-            if series in with_own_probes:
-                failing.of_probed_servers.extend((series.service, int(start)) for start in counts.failures[START])
-            else:
-                self._counts(*series).add(counts)
         return failing
 
     def _add_watched(self, series: _Series, start: int, end: int) -> None:
@@ -243,30 +231,56 @@ class LedgerShares:
         shortest = min(intervals, default=1.0)  # the default is rounded up to one interval
         return ceil(shortest / INTERVAL_SECONDS) * INTERVAL_SECONDS
 
-    # --- Totals by check: the estimated failures of checks, and the failures of servers that count our probes ---
+    # --- Real requests ---
 
-    def add_checks(
-        self, totals: Totals, failing: FailingIntervals, unexplained: Unexplained, refused_times: RefusedTimes
-    ) -> None:
-        """Add the failures that :meth:`add_tables` has left, from totals by check.
+    def _traffic_keys(self, counted: Sequence[Totals]) -> dict[TotalKey, _Series]:
+        series = {key: self._series_of(key, with_checks=False) for totals in counted for key in totals.keys}
+        return {key: own for key, own in series.items() if own and own.source in TRAFFIC_SOURCES}
+
+    def has_failed_requests(self, totals: Totals) -> bool:
+        """Return whether any service's servers or clients have counted a failure."""
+        keys = self._traffic_keys([totals])
+        if not keys:
+            return False
+        _, bad = good_and_bad(totals)
+        return any(totals.keys[number] in keys for number in np.unique(totals.key[bad > 0]))
+
+    def add_requests(self, counted: Counted) -> None:
+        """Add the requests of whole services."""
+        keys = self._traffic_keys([counted.totals, counted.slots])
+        if not keys:
+            return
+        lines = {series: line for line, series in enumerate(set(keys.values()))}
+        line_of = {key: lines[series] for key, series in keys.items()}
+        # A service has slots of its own, under the empty part. Those of its parts repeat some of them.
+        rows = request_rows(counted, line_of, {key: line_of[key] for key in keys if not part_of(key.table or "")})
+        successes = successful_intervals(counted.real, line_of)
+        for series, line in lines.items():
+            worked = spans_of(successes[line]) if line in successes else []
+            self._counts(*series).request_chunks.append(replace(rows.of_line(line), worked=worked))
+        for key, series in keys.items():
+            self._counts(*series).has_parts |= part_of(key.table or "") not in ("", UNSPLIT, key.table)
+
+    def add_places(self, service: str, counted: Counted) -> None:
+        """Add the failures of a service's parts. Totals of the kind ``hosts`` give them for each host."""
+        lines: dict[tuple[_Series, Place], int] = {}
+        line_of = {}
+        for key, series in self._traffic_keys([counted.totals, counted.slots]).items():
+            part = part_of(key.table or "")
+            if series.service == service and part:
+                place = Place(part, key.zone or "", key.host) if isinstance(key.host, str) else Place(part)
+                line_of[key] = lines.setdefault((series, place), len(lines))
+        rows = request_rows(counted, line_of, line_of)
+        for (series, place), line in lines.items():
+            self._counts(*series).add_place(place, rows.of_line(line))
+
+    # --- Totals by check: the estimated failures of checks ---
+
+    def add_checks(self, totals: Totals, services: set[str], unexplained: Unexplained) -> None:
+        """Add the failures that :meth:`add_tables` has left of some services, from totals by check.
 
         ``unexplained`` takes off the failed probes that recorded outages already account for.
         """
-        if failing.of_checks:
-            self._estimate_checks(totals, {service for service, _ in failing.of_checks}, unexplained)
-        if failing.of_probed_servers:
-            real_requests = without_own_probes(totals, self._inventory, refused_times)
-            self._add_probed_servers(
-                real_requests, {_Series(service, SERVERS) for service, _ in failing.of_probed_servers}
-            )
-
-    def _add_probed_servers(self, totals: Totals, wanted: set[_Series]) -> None:
-        series_of_keys = [self._series_of(key, with_checks=False) for key in totals.keys]
-        for series, counts in _failed_requests(totals, series_of_keys):
-            if series in wanted:
-                self._counts(*series).add(counts)
-
-    def _estimate_checks(self, totals: Totals, services: set[str], unexplained: Unexplained) -> None:
         # Collect each check's keys, as indexes into ``totals.keys``. A key's ``endpoint`` is the name of its check.
         keys_by_check = defaultdict(list)
         for number, key in enumerate(totals.keys):
@@ -297,36 +311,6 @@ class LedgerShares:
         if failures:
             one_column_each = np.array(failures).T
             self._counts(service, CHECKS).chunks.append(one_column_each)
-
-
-def _failed_requests(
-    totals: Totals, series_of_keys: Sequence[_Series | None]
-) -> Iterator[tuple[_Series, SourceCounts]]:
-    """Yield each series of servers or clients that has failures, with those failures."""
-    keys_by_series = defaultdict(list)
-    for number, series in enumerate(series_of_keys):
-        if series and series.source not in (CHECKS, TABLE_PROBES):
-            keys_by_series[series].append(number)
-    if not keys_by_series:
-        return
-    good, bad = good_and_bad(totals)
-    flagged = bad * np.array([key.excluded for key in totals.keys])[totals.key]
-    rows_of_key = totals.rows_by_key()
-    for series, keys in keys_by_series.items():
-        rows = np.concatenate([rows_of_key[key] for key in keys])
-        if not bad[rows].any():
-            continue
-        starts, interval_of_rows = np.unique(totals.start[rows], return_inverse=True)
-        requests = np.bincount(interval_of_rows, good[rows] + bad[rows])
-        failed = np.bincount(interval_of_rows, bad[rows])
-        excluded = np.bincount(interval_of_rows, flagged[rows])
-        yield series, SourceCounts.of_requests(starts, requests, failed, excluded)
-
-
-def _failed_shares(starts: Ints, failed: Ints, requests: Ints) -> Failures:
-    """Return the intervals with failed requests, each with its share."""
-    shares = failed / np.maximum(requests, MIN_REQUESTS)
-    return np.array([starts[shares > 0], shares[shares > 0]])
 
 
 def _is_of_check(key: TotalKey) -> bool:

@@ -94,25 +94,11 @@ def columns_between(failures: Failures, start: float, end: float) -> range:
     return range(first, stop)
 
 
-def value_at(failures: Failures, start: float) -> float:
-    """Return the share of the interval that begins at ``start``, or zero if it has no column."""
-    column = failures[START].searchsorted(start)
-    is_listed = column < failures.shape[1] and failures[START, column] == start
-    return float(failures[SHARE, column]) if is_listed else 0.0
-
-
 def are_inside(times: NDArray[np.int64], spans: Sequence[Span]) -> NDArray[np.bool_]:
     """Return for each time whether it lies in one of the spans: it does if an odd number of their edges precede it."""
     edges_passed = np.searchsorted(np.ravel(spans), times, side="right")
     inside: NDArray[np.bool_] = edges_passed % 2 == 1
     return inside
-
-
-def at_most(failures: Failures, limits: Failures) -> Failures:
-    """Return failures with no higher share than in ``limits``. An interval that is missing there is dropped."""
-    starts, own, of_limits = np.intersect1d(failures[START], limits[START], assume_unique=True, return_indices=True)
-    shares = np.minimum(failures[SHARE, own], limits[SHARE, of_limits])
-    return np.array([starts[shares > 0], shares[shares > 0]])
 
 
 def worst_shares(several: Sequence[Failures]) -> Failures:

@@ -4,5 +4,6 @@ Nothing here knows of detectors, pages or incidents, or of when the counts were 
 its parts, an *interval* is five minutes, and a *slot* is ten seconds.
 
 ``counts`` holds one subject's requests at one source. ``rules`` turns them into ``downtime``, with the help of ``runs``.
-``everybody`` finds what counts for every tenant, and ``worst`` chooses among the sources.
+Before that, ``masking`` takes off excused failures. ``everybody`` finds what counts for every tenant, and ``worst``
+chooses among the sources.
 """

@@ -12,6 +12,14 @@ from fivenines_core.wire.interval import INTERVAL_SECONDS
 from fivenines_core.wire.slots import BAD_MINUTE_PERCENT, SLOT_SECONDS, SLOTS_PER_INTERVAL
 
 
+class Place(NamedTuple):
+    """A part of a service, or that part as one host counts it."""
+
+    part: str
+    zone: str = ""
+    host: str | None = None
+
+
 class Sums(NamedTuple):
     """Requests without slots. Each array has an entry for each interval, in order."""
 
@@ -82,6 +90,16 @@ class Requests:
             slots=in_order([each.slots for each in several]),
             worked=union(span for each in several for span in each.worked),
         )
+
+    def replaced_by(self, other: "Requests") -> "Requests":
+        """Return a copy in which the intervals of ``other`` take the place of its own."""
+        sums = rows_of(self.sums, ~np.isin(self.sums.starts, other.intervals))
+        return Requests(in_order([other.sums, sums]), in_order([other.slots, self.slots]), self.worked)
+
+    @property
+    def intervals(self) -> Array:
+        """The starts of all its intervals."""
+        return np.union1d(self.slots.starts, self.sums.starts)
 
     @property
     def has_failures(self) -> bool:

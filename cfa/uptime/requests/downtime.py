@@ -59,10 +59,29 @@ class Downtime:
         until = np.minimum(own.end, end)
         return Downtime(since, until, own.seconds, own.estimated).scaled((until - since) / (own.end - own.start))
 
+    def within(self, spans: Iterable[Span]) -> "Downtime":
+        """Return the downtime of several periods."""
+        inside = [own for span in spans if (own := self.between(*span))]
+        return Downtime.joined(inside) if inside else NO_DOWNTIME
+
+    @property
+    def span(self) -> Span:
+        """The time from the first stretch to the last."""
+        return float(self.start[0]), float(self.end[-1])
+
+    def spans(self) -> list[Span]:
+        """Return the times that have downtime."""
+        return _unbroken(self.start, self.end)
+
     @property
     def total_seconds(self) -> float:
         """All of the downtime."""
         return float(self.seconds.sum()) if self else 0.0
+
+    @property
+    def estimated_seconds(self) -> float:
+        """All of the downtime that is an estimate."""
+        return float(self.estimated.sum()) if self else 0.0
 
     @property
     def shares(self) -> Array:
@@ -89,6 +108,18 @@ NO_DOWNTIME = Downtime.of_stretches([])
 def slot_times(intervals: Array) -> Array:
     """Return the start of each slot of some intervals, indexed by ``[interval, slot]``."""
     return np.asarray(intervals[:, None] + SLOT_OFFSETS)
+
+
+def spans_of(intervals: Array) -> list[Span]:
+    """Return the times of some intervals, whose starts are given in order."""
+    return _unbroken(intervals, intervals + INTERVAL_SECONDS)
+
+
+def _unbroken(starts: Array, ends: Array) -> list[Span]:
+    if not starts.size:
+        return []
+    has_gap = starts[1:] > ends[:-1]
+    return list(zip(starts[np.append(True, has_gap)].tolist(), ends[np.append(has_gap, True)].tolist(), strict=True))
 
 
 def overlap_seconds(spans: Sequence[Span], starts: Array, ends: Array) -> Array:

@@ -105,7 +105,7 @@ def _slot_by_slot(
     measured[slots.is_late | (is_bad & ~has_slots)] = 0.0
     is_down = seconds > 0
     by_slot = Downtime(starts[is_down], ends[is_down], seconds[is_down], (seconds - measured)[is_down])
-    return _with_sharp_edges(cut_to(by_slot, counting))
+    return _with_sharp_edges(_cut_to(by_slot, counting))
 
 
 def _until_next_request(slots: Slots) -> Array:
@@ -139,7 +139,7 @@ def _placed(seconds: Array, near: Array, room: Array) -> Array:
     return np.asarray(first + room_left * divided(rest, room_left.sum(axis=1, keepdims=True)).clip(max=1))
 
 
-def cut_to(by_slot: Downtime, counting: Sequence[Span]) -> Downtime:
+def _cut_to(by_slot: Downtime, counting: Sequence[Span]) -> Downtime:
     """Shorten the slots of which only a piece counts, such as the one that is still running. Their seconds stay."""
     since, until = np.array(counting, float).reshape(-1, 2).T
     start = np.maximum(by_slot.start, since[until.searchsorted(by_slot.start, "right")])

@@ -15,6 +15,8 @@ MAX_SILENCE_SECONDS = 3_600
 LASTING_FAILURES = 5
 LASTING_MINUTES = 5
 """A run is *lasting* if it has this many failures, in this many different minutes."""
+SURROUNDING_SECONDS = LASTING_MINUTES * MAX_SILENCE_SECONDS
+"""The counts of this time before and after a period show whether a run at its edge is lasting."""
 
 
 class Runs(NamedTuple):

@@ -25,7 +25,7 @@ def worst_source(sources: Sequence[Downtime], of_checks: Sequence[Stretch] = ())
 
 def _worst_in_each_interval(sources: Sequence[Downtime]) -> Downtime:
     # Of equally bad sources the first is chosen, which should be the one that has measured the most.
-    sources = sorted(sources, key=lambda source: source.estimated.sum())
+    sources = sorted(sources, key=lambda source: source.estimated_seconds)
     intervals = np.unique(np.concatenate([source.intervals for source in sources]))
     worst = np.argmax([source.seconds_in(intervals, intervals + INTERVAL_SECONDS) for source in sources], axis=0)
     return Downtime.joined(

@@ -14,11 +14,11 @@ from msgspec import structs
 from cfa.excluding.preview import Proposal, changes_by
 from cfa.reports.generating.customers import record_needed_from
 from cfa.reports.model.period import Period
-from cfa.uptime.scattered import MAX_UNREAD_SECONDS
 from fivenines.clients.records import Records
 from fivenines.commands.display.exclusion_preview import preview_text
 from fivenines.commands.shared.progress import spinner
 from fivenines.config import Config
+from fivenines_core.model.late_counts import MAX_UNREAD_SECONDS
 from fivenines_core.model.subject import owner_of
 from fivenines_core.wire.api_exclusions import Change, Preview
 from fivenines_core.wire.exclusion import LedgerExclusion

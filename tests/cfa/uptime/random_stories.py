@@ -30,6 +30,7 @@ def played(seed: int) -> TrueStory:
         is_at_balancer = not hit and "clients" in every and choose.random() < 0.5
         fails_checks = not hit and share == 1 and choose.random() < 0.5
         faults.append(Fault(start, end, share, hit, retries, is_at_balancer, fails_checks))
+    faults += _surges(random.Random(f"surges {seed}"), parts)
     # Nobody knows whose requests a balancer has lost, so none of them can be excluded.
     may_exclude = not any(fault.is_at_balancer for fault in faults)
     excluded = choose.choice(parts) if may_exclude and choose.random() < 0.25 else None
@@ -41,10 +42,24 @@ def played(seed: int) -> TrueStory:
     return story.play_until(SECONDS)
 
 
+def _surges(choose: random.Random, parts: list[str]) -> list[Fault]:
+    """Return a burst in which one tenant's many requests fail within two seconds, an overload, both or neither."""
+    surges = []
+    if choose.random() < 0.3:
+        start = choose.randrange(200, 1_300)
+        surges.append(Fault(start, start + 2, parts=(choose.choice(parts),), retries=30))
+    if choose.random() < 0.3:
+        start = choose.randrange(200, 1_100)
+        surges.append(Fault(start, start + choose.choice([60, 200]), share=choose.choice([0.3, 0.6]), retries=3))
+    return surges
+
+
 async def errors(story: TrueStory) -> dict[str, float]:
-    """Return each figure's error as a multiple of what is allowed: a tenth, or ten seconds."""
+    """Return each figure's error as a multiple of what is allowed: a tenth, ten seconds or one sample."""
     shown = await story.downtime()
-    return {name: (shown[name] - true) / max(10, true / 10) for name, true in story.truth.items()}
+    return {
+        name: (shown[name] - true) / max(10, true / 10, *story.every.values()) for name, true in story.truth.items()
+    }
 
 
 async def main(first: int, stop: int) -> None:

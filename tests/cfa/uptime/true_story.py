@@ -1,6 +1,6 @@
 """Random requests through the real engine and the ledger's sums, beside the downtime that they truly amount to."""
 
-from collections import Counter, defaultdict
+from collections import Counter
 from dataclasses import dataclass
 
 import numpy as np
@@ -10,15 +10,13 @@ from cfa.services.reading import read_shares
 from cfa.uptime.book import UptimeBook
 from cfa.uptime.excuses import Excuse
 from cfa.uptime.part_book import PartBook
-from fivenines_core.model.late_counts import by_interval
-from fivenines_core.wire.codec import IntervalRow
 from fivenines_core.wire.interval import interval_of
 from fivenines_core.wire.observation import OperationClass, Outcome
 from fivenines_core.wire.series import FeedEntry, PartReadings, ScrapeState, Series
-from fivenines_core.wire.totals import sum_rows
 from fivenines_core.wire.traffic import UNSPLIT
 from tests.cfa.detectors.checks.story import Story
 from tests.cfa.detectors.traffic.story import COUNTED, ROLES
+from tests.cfa.uptime.counted_ledger import CountedLedger
 from tests.cfa.world import START
 
 SERVICE = "api"
@@ -57,7 +55,7 @@ class TrueStory(Story):
         self._uncounted = {source: np.zeros((2, len(self.parts)), int) for source in ROLES}
         self._counted_until = dict.fromkeys(ROLES, 0)
         self._phases = {source: self._random.integers(seconds) for source, seconds in self.every.items()}
-        self._ledger = defaultdict(Counter)
+        self._ledger = CountedLedger()
         self.truth = Counter()
 
     def play_until(self, second: int) -> "TrueStory":
@@ -115,9 +113,7 @@ class TrueStory(Story):
         )
         self._uncounted[source][:] = 0
         self._counted_until[source] = self.second + 1
-        for reading in parts.readings():
-            for portion in by_interval(reading):
-                self._ledger[portion.series, interval_of(portion.at)].update(portion.counts)
+        self._ledger.add(parts.readings())
         if counts:
             self._receive(source, by_part=(parts,))
 
@@ -128,24 +124,13 @@ class TrueStory(Story):
             self.evaluator.step(FeedEntry(cursor=0, received_at=at, host="c", zone="", vantage=vantage, **fields))
         )
 
-    async def totals(self, kind, start, end, parts):
-        """Respond as the ledger does."""
-        rows = [
-            IntervalRow(
-                series=series, start=at, version=1, counts=counts, excluded=series.table == f"api/{self.excluded}"
-            )
-            for (series, at), counts in self._ledger.items()
-            if start <= at < end and (parts != "failing" or counts[Outcome.SERVER_FAULT])
-        ]
-        return sum_rows(kind, rows)
-
     async def rows(self) -> dict[str, list]:
         """Return the rows of downtime of the service, and of each part."""
         period = (interval_of(START), int(START) + self.second)
         windows = [Excuse(*period, {"table": f"api/{self.excluded}"})] if self.excluded else []
         book = UptimeBook(self.config.cfa.inventory, self.evaluator.uptime_record(period[0], windows), period[1])
-        await read_shares(book, self, *period)
-        parts = PartBook(book, await read_part_counts(self, book, [SERVICE], *period), SERVICE, period)
+        await read_shares(book, self._ledger, *period)
+        parts = PartBook(book, await read_part_counts(self._ledger, book, [SERVICE], *period), SERVICE, period)
         timelines = {SERVICE: book.timeline(SERVICE)} | {part: parts.timeline(part) for part in self.parts}
         return {name: timeline.rows(*period) for name, timeline in timelines.items()}
 

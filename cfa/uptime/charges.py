@@ -1,0 +1,60 @@
+"""Work out a subject's downtime by all its sources, with any choice of its excuses (pure).
+
+An excuse is worth the difference that it makes. So the downtime is computed without any, with the planned work, and
+with the exclusions too.
+"""
+
+from collections.abc import Sequence
+from math import inf
+from typing import NamedTuple
+
+from cfa.uptime.evidence import UptimeEvidence
+from cfa.uptime.excuses import Excuse
+from cfa.uptime.ledger.interval_shares import NO_SHARES, IntervalShares
+from cfa.uptime.pieces import Piece
+from cfa.uptime.requests.downtime import NO_DOWNTIME, Downtime
+from cfa.uptime.requests.worst import worst_source
+from cfa.uptime.source_requests import Charged
+from fivenines_core.model.spans import added_up, union
+
+
+class Charges(NamedTuple):
+    """The downtime that the ledger's counts add to the recorded outages of checks."""
+
+    of_probes: IntervalShares = NO_SHARES
+    """The estimate for the times in which no checks were recorded."""
+    of_requests: Downtime = NO_DOWNTIME
+    by_source: Sequence[Charged] = ()
+    """What each source of requests amounts to by itself."""
+
+    def seconds_in(self, start: float, end: float) -> float:
+        """Return the downtime of a period."""
+        return self.of_probes.seconds_in([(start, end)]) + self.of_requests.between(start, end).total_seconds
+
+    def requests_in(self, start: float, end: float) -> tuple[float, float]:
+        """Return the good and the failed requests of a failing time, by the source with the most failures."""
+        counts = [each.requests.counted_in(start, end) for each in self.by_source if each.requests.has_failures]
+        return max(counts, key=lambda good_and_failed: good_and_failed[1], default=(0.0, 0.0))
+
+    def failed_in(self, start: float, end: float) -> int:
+        """Return the failed requests of a period, by the source with the most."""
+        _, failed = self.requests_in(start, end)
+        return round(failed)
+
+
+def charge(evidence: UptimeEvidence, pieces: Sequence[Piece], excuses: Sequence[Excuse]) -> Charges:
+    """Return what counts with these of the ``excuses``. ``pieces`` are the recorded outages of checks."""
+    of_probes = evidence.estimated
+    if not (of_probes.failures.size or evidence.requests):
+        return Charges()  # most of ten thousand services have only checks
+
+    masks = evidence.masks_of(excuses)
+    if of_probes.failures.size:
+        of_probes = of_probes.outside(union((mask.start, mask.end) for mask in masks if not (mask.scope or mask.part)))
+    by_source = [source.charged(masks) for source in evidence.requests]
+    downtimes = [each.downtime for each in by_source]
+    if not any(downtimes):
+        return Charges(of_probes, NO_DOWNTIME, by_source)
+    recorded = [piece.stretch for piece in pieces if piece.excuse is None or piece.excuse not in excuses]
+    of_checks = added_up([*recorded, *of_probes.stretches([(-inf, inf)])])
+    return Charges(of_probes, worst_source(downtimes, of_checks), by_source)

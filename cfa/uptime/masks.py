@@ -1,0 +1,68 @@
+"""Say whose failed requests an excuse covers, and when (pure)."""
+
+import glob
+from collections.abc import Iterable, Iterator, Mapping
+from typing import NamedTuple
+
+from cfa.incidents.silence import matches
+from cfa.uptime.excuses import Excuse
+from cfa.uptime.record import FailingTime, RecordedOutage
+from fivenines_core.wire.traffic import VANTAGE_OF
+
+
+class Mask(NamedTuple):
+    """A time in which the failed requests within an excuse's ``scope`` do not count, or only those of one ``part``."""
+
+    start: float
+    end: float
+    scope: tuple[tuple[str, str], ...] = ()
+    part: str | None = None
+
+    def covers(self, scope: Mapping[str, str]) -> bool:
+        """Return whether the ``scope`` of some requests lies inside that of this mask."""
+        return all(key in scope and matches(key, pattern, scope[key]) for key, pattern in self.scope)
+
+    def until(self, at: float) -> "Mask":
+        """Return a copy that ends at this time at the latest."""
+        return self._replace(end=min(self.end, at))
+
+    @property
+    def names_parts(self) -> bool:
+        """True if it is limited to some tenants or routes."""
+        return self.part is not None or "table" in dict(self.scope)
+
+    @property
+    def names_hosts(self) -> bool:
+        """True if it is limited to some zones or hosts."""
+        return any(key in ("zone", "host") for key, _ in self.scope)
+
+
+def masks_of(excuse: Excuse, outages: Iterable[RecordedOutage], failing_times: Iterable[FailingTime]) -> list[Mask]:
+    """Return the masks of an excuse. An excluded incident is its times and its tenants."""
+    scope = tuple(excuse.scope.items())
+    if excuse.incident is None:
+        return [Mask(excuse.start, excuse.end, scope)] if excuse.start < excuse.end else []
+
+    masks = [Mask(each.started_at, each.ended_at, scope) for each in outages if each.incident == excuse.incident]
+    for time in failing_times:
+        if time.incident != excuse.incident or time.lone_client is not None:
+            continue
+        if time.parts:
+            masks += [Mask(start, end, scope, part) for part, (start, end) in time.parts.items()]
+        else:
+            masks.append(Mask(time.started_at, time.ended_at, scope))
+    return [mask.until(excuse.end) for mask in masks if mask.start < min(mask.end, excuse.end)]
+
+
+UNNAMED_CLIENT = ""
+"""Releases up to 0.4.0 did not record which client had failed alone, so all clients are masked in its time."""
+
+
+def lone_client_masks(failing_times: Iterable[FailingTime]) -> Iterator[Mask]:
+    """Yield the masks of the clients that failed alone. Their failures are no downtime, not even excused one."""
+    for time in failing_times:
+        if time.lone_client is not None:
+            scope = {"vantage": VANTAGE_OF[time.source].value}
+            if time.lone_client != UNNAMED_CLIENT:
+                scope["host"] = glob.escape(time.lone_client)
+            yield Mask(time.started_at, time.ended_at, tuple(scope.items()))

@@ -1,0 +1,76 @@
+"""Find the failures of requests that count for every tenant, also for an idle one (pure).
+
+The code calls a source without tenants the *balancer*, and one that knows them the *servers*, whichever they really are.
+"""
+
+from collections.abc import Sequence
+
+import numpy as np
+
+from cfa.uptime.requests.counts import Requests, divided
+from cfa.uptime.requests.downtime import NO_DOWNTIME, Downtime, overlap_seconds, slot_times, spans_of
+from cfa.uptime.requests.rules import downtime_of, intervals_of
+from cfa.uptime.requests.runs import runs_in
+from fivenines_core.model.late_counts import GAP_SECONDS
+from fivenines_core.model.spans import Span, clip, union
+from fivenines_core.wire.interval import interval_of
+from fivenines_core.wire.slots import SLOT_SECONDS
+
+WITNESSES = 3
+WORKED_SECONDS = 3_600
+"""A run of the whole service is a *total outage* if this many tenants fail in it that had worked in this time before."""
+MIN_LOST_SHARE = 0.01
+"""A balancer's milder failures are not compared with those of the servers."""
+
+
+def possible_total_outages(of_service: Requests, readable: Sequence[Span]) -> list[Span]:
+    """Return the runs of a whole service that have enough failures for a total outage."""
+    runs = runs_in(of_service.by_slot(of_service.detailed_intervals, readable), of_service.worked, readable)
+    return runs.spans(runs.failures >= WITNESSES)
+
+
+def hour_before(run: Span) -> Span:
+    """Return the whole intervals in which a tenant's success shows that it had worked before a run."""
+    start, _ = run
+    return interval_of(start) - WORKED_SECONDS, interval_of(start)
+
+
+def had_worked(tenant: Requests, run: Span) -> bool:
+    """Return whether a tenant had a success in the :func:`hour_before` a run, or between that and the run."""
+    start, _ = run
+    good, _ = tenant.counted_in(interval_of(start), start)
+    return good > 0 or bool(clip(tenant.worked, *hour_before(run)))
+
+
+def lost_downtime(balancer: Requests, servers: Requests, readable: Sequence[Span]) -> Downtime:
+    """Return the downtime from the failures that a balancer has counted beyond those of the servers.
+
+    If it sees 60 % fail and the servers 20 %, then half of what the servers would have answered was lost.
+    """
+    seen = downtime_of(balancer, readable)
+    failing = seen.take(seen.shares > MIN_LOST_SHARE).spans()
+    if not failing:
+        return NO_DOWNTIME
+
+    # The two date a request differently, so their numbers are compared over each whole failure and its surroundings.
+    failures = union((start - GAP_SECONDS, end + GAP_SECONDS) for start, end in failing)
+    undated = servers.sums.starts[np.isin(servers.sums.starts, intervals_of(failing))]
+    failures = union([*failures, *spans_of(undated)])
+    intervals = intervals_of(failures)
+    times = slot_times(intervals)
+    is_compared = overlap_seconds(failures, times, times + SLOT_SECONDS) > 0
+    starts = times[is_compared]
+    ends = starts + SLOT_SECONDS
+    lengths = overlap_seconds(readable, starts, ends)
+    failure_of_slots = np.searchsorted([end for _, end in failures], starts, "right")
+
+    more = balancer.by_slot(intervals, readable).failed - servers.by_slot(intervals, readable).failed
+    more = more[is_compared] * lengths / SLOT_SECONDS
+    lost = np.bincount(failure_of_slots, more)
+    lost[lost.round() <= 1] = 0.0  # a single request may have been counted just outside
+    confirmed = divided(lost, np.bincount(failure_of_slots, more.clip(0)))[failure_of_slots]
+
+    explained = downtime_of(servers, readable).seconds_in(starts, ends)
+    shares = divided((seen.seconds_in(starts, ends) - explained).clip(0), (lengths - explained).round(6))
+    seconds = shares * confirmed * lengths
+    return Downtime(starts, ends, seconds, estimated=seconds).take(seconds > 0)

@@ -1,0 +1,88 @@
+"""Take excused failures off a subject's requests, before any rule applies (pure).
+
+They become successes, so that the failures of everybody else keep their share. All times here are whole slots, and
+arrays are indexed by ``[interval, slot]``.
+"""
+
+from collections.abc import Sequence
+from math import ceil
+
+import numpy as np
+
+from cfa.uptime.requests.counts import Requests, Slots, Sums, common_rows, divided, rows_of
+from cfa.uptime.requests.downtime import Array, overlap_seconds, slot_times
+from cfa.uptime.requests.rules import intervals_of
+from fivenines_core.model.late_counts import GAP_SECONDS
+from fivenines_core.model.spans import Span, union
+from fivenines_core.wire.interval import INTERVAL_SECONDS
+from fivenines_core.wire.slots import SLOT_SECONDS, has_bad_minute
+
+MAX_SLOTS_APART = ceil(GAP_SECONDS / SLOT_SECONDS)
+"""Two sources can date the same request this differently."""
+
+
+def without_times(requests: Requests, masked: Sequence[Span], readable: Sequence[Span]) -> Requests:
+    """Return the requests without any failure in the ``masked`` times."""
+    slots = requests.by_slot(np.intersect1d(intervals_of(masked), requests.intervals), readable)
+    return _less(requests, slots, _failed_in(masked, slots, requests))
+
+
+def without_places(
+    requests: Requests, places: Sequence[tuple[Requests, Sequence[Span]]], readable: Sequence[Span]
+) -> Requests:
+    """Return the requests without the failures that some tenants, zones or hosts had, each in its own masked times."""
+    times = union(span for _, masked in places for span in masked)
+    intervals = intervals_of((start - INTERVAL_SECONDS, end + INTERVAL_SECONDS) for start, end in times)
+    slots = requests.by_slot(intervals, readable)
+    excused = np.zeros(slots.failed.shape)
+    for place, masked in places:
+        rows, own = common_rows(intervals, place.slots.starts)
+        excused[rows] += place.slots.failed[own] * _is_in(masked, intervals[rows])
+
+        # Failures without slots are taken to be those that the subject had in the masked time, as far as it had any.
+        rows, own = common_rows(intervals, place.sums.starts)
+        possible = _failed_in(masked, rows_of(slots, rows), requests)
+        excused[rows] += possible * divided(place.sums.failed[own], possible.sum(axis=1)).clip(max=1)[:, None]
+
+    has_slots = np.isin(intervals, requests.slots.starts)[:, None]
+    nearest = _nearest_failures(slots.failed, wanted=excused * has_slots)
+    return _less(requests, slots, nearest + excused * ~has_slots)
+
+
+def _is_in(masked: Sequence[Span], intervals: Array) -> Array:
+    times = slot_times(intervals)
+    return overlap_seconds(masked, times, times + SLOT_SECONDS) > 0
+
+
+def _failed_in(masked: Sequence[Span], slots: Slots, requests: Requests) -> Array:
+    """Return the most that can have failed in masked slots. An outage whose slots are missing is blamed on them first."""
+    is_undated = has_bad_minute(slots.good, slots.failed) & ~np.isin(slots.starts, requests.slots.starts)
+    most = np.where(is_undated[:, None], slots.good + slots.failed, slots.failed)
+    return np.asarray(most * _is_in(masked, slots.starts))
+
+
+def _nearest_failures(failed: Array, wanted: Array) -> Array:
+    """Find the ``wanted`` failures among the ``failed``. A balancer has a tenant's a little earlier or later."""
+    left = failed.copy()
+    for distance in sorted(range(-MAX_SLOTS_APART, MAX_SLOTS_APART + 1), key=abs):
+        taken = np.minimum(left, np.roll(wanted, distance))
+        left -= taken
+        wanted = wanted - np.roll(taken, -distance)
+    return np.asarray(failed - left)
+
+
+def _less(requests: Requests, slots: Slots, excused: Array) -> Requests:
+    """Return the requests with the ``excused`` failures of some of their ``slots`` turned into successes."""
+    is_changed = excused.any(axis=1) & slots.failed.any(axis=1)
+    has_slots = np.isin(slots.starts, requests.slots.starts)
+    by_slot = Slots(slots.starts, *_moved(slots.good, slots.failed, excused), slots.is_late)
+    sums = Sums(slots.starts, *_moved(slots.good.sum(axis=1), slots.failed.sum(axis=1), excused.sum(axis=1)))
+    return requests.replaced_by(
+        Requests(rows_of(sums, is_changed & ~has_slots), rows_of(by_slot, is_changed & has_slots))
+    )
+
+
+def _moved(good: Array, failed: Array, excused: Array) -> tuple[Array, Array]:
+    # A hundredth of a failure that is left over comes from rounding the slots.
+    left = np.where((excused > 0) & (failed - excused < 0.01), 0.0, failed - excused)
+    return good + (failed - left), left

@@ -1,0 +1,193 @@
+"""List a subject's downtime as rows: one for each outage, and one for each time of scattered failures (pure)."""
+
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import dataclass, replace
+from math import ceil, floor
+from typing import Literal, NamedTuple
+
+import numpy as np
+
+from cfa.uptime.charges import Charges
+from cfa.uptime.episodes import SIMILAR_FRACTION, Episode, episodes_of
+from cfa.uptime.evidence import UptimeEvidence
+from cfa.uptime.pieces import Piece
+from cfa.uptime.requests.downtime import Downtime, spans_of
+from cfa.uptime.requests.worst import worst_source
+from fivenines_core.model.formatting import failed_percent
+from fivenines_core.model.spans import Span, clip, subtract, union
+from fivenines_core.wire.slots import SLOT_SECONDS
+from fivenines_core.wire.traffic import ALL_SOURCES, EvidenceSource
+
+RowKind = Literal["outage", "blip", "estimated", "counted"]
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class DowntimeRow:
+    """The part of one outage that lies in a period. A service's rows add up to its downtime.
+
+    The kind ``counted`` is a run of five-minute intervals with scattered failed requests. ``estimated`` has no incident
+    and is mostly an estimate: from failed probes, unless its ``summary`` says otherwise. A ``blip`` is a failure of checks
+    that was too short to page. ``parts`` are the tenants or routes that it hit, if it is known to have spared the others.
+    """
+
+    service: str
+    kind: RowKind
+    began_at: float
+    ended_at: float
+    downtime_seconds: float
+    planned_downtime_seconds: float
+    excluded_downtime_seconds: float = 0.0
+    incident: str | None = None
+    summary: str = ""
+    is_ongoing: bool = False
+    seen_by: tuple[EvidenceSource, ...] = ()
+    parts: tuple[str, ...] = ()
+    estimated_downtime_seconds: float = 0.0
+    failed_requests: int = 0
+
+
+class Stages(NamedTuple):
+    """The charges without any excuse, with the planned work excused, and with the exclusions too."""
+
+    everything: Charges
+    unplanned: Charges
+    unexcused: Charges
+
+
+class Seconds(NamedTuple):
+    """Seconds of downtime."""
+
+    unexcused: float
+    planned: float
+    excluded: float
+
+    @classmethod
+    def of(cls, by_stage: Iterable[float], pieces: Iterable[Piece] = (), digits: int = 6) -> "Seconds":
+        """Return the sum of the seconds in each of the :class:`Stages`, and of some pieces of checks' outages."""
+        everything, unplanned, unexcused = by_stage
+        planned = everything - unplanned
+        excluded = unplanned - unexcused
+        for piece in pieces:
+            if piece.excuse is None:
+                unexcused += piece.stretch.seconds
+            elif piece.excuse.note is None:
+                planned += piece.stretch.seconds
+            else:
+                excluded += piece.stretch.seconds
+        return cls(*(max(0.0, round(seconds, digits)) for seconds in (unexcused, planned, excluded)))
+
+
+class Rows:
+    """The rows of one service or part. ``outage_times`` are the times in which failed requests are not scattered."""
+
+    def __init__(self, evidence: UptimeEvidence, stages: Stages) -> None:
+        self._evidence = evidence
+        self._stages = stages
+        requests = worst_source([each.downtime for each in stages.everything.by_source])
+        self._episodes = episodes_of(evidence.outages, evidence.failing_times, requests, stages.everything.failed_in)
+        self.outage_times = union(span for episode in self._episodes for span in episode.spans)
+
+    def of_outages(self, pieces: Iterable[Piece], start: float, end: float) -> Iterator[DowntimeRow]:
+        """Yield the outages of a period, given its ``pieces``."""
+        by_outage = defaultdict(list)
+        for piece in pieces:
+            by_outage[piece.outage.id].append(piece)
+        for episode in self._episodes:
+            own = [piece for outage in episode.of_checks for piece in by_outage.get(outage.id, ())]
+            spans = clip(episode.spans, start, end)
+            if own or self._stages.everything.of_requests.within(spans):
+                yield self._of_episode(episode, own, spans)
+
+    def of_probes(self, start: float, end: float) -> Iterator[DowntimeRow]:
+        """Yield a row for each run of intervals with failed probes, in the times for which no checks were recorded."""
+        for span in union(each.span for each in self._stages.everything.of_probes.stretches([(start, end)])):
+            seconds = Seconds.of(stage.of_probes.seconds_in([span]) for stage in self._stages)
+            yield self._row("estimated", span, seconds, estimated_seconds=seconds.unexcused)
+
+    def of_scattered(self, start: float, end: float) -> Iterator[DowntimeRow]:
+        """Yield a row for each run of intervals with scattered failures."""
+        times = subtract([(start, end)], self.outage_times)
+        by_stage = [stage.of_requests.within(times) for stage in self._stages]
+        intervals = np.unique(np.concatenate([downtime.intervals for downtime in by_stage]))
+        spans = clip(spans_of(intervals), start, end)
+        if not spans:
+            return
+        sums = [downtime.seconds_in(*np.array(spans).T).tolist() for downtime in by_stage]
+        for span, *of_span in zip(spans, *sums, strict=True):
+            own = by_stage[-1].between(*span)
+            dated = own or by_stage[0].between(*span) or by_stage[1].between(*span)
+            failed = sum(self._stages.unexcused.failed_in(*time) for time in clip(times, *span))
+            yield self._row("counted", dated.span, Seconds.of(of_span), own.estimated_seconds, failed)
+
+    def _row(
+        self, kind: RowKind, span: Span, seconds: Seconds, estimated_seconds: float, failed: int = 0
+    ) -> DowntimeRow:
+        began_at, ended_at = span
+        return DowntimeRow(
+            service=self._evidence.service,
+            kind=kind,
+            began_at=began_at,
+            ended_at=ended_at,
+            downtime_seconds=seconds.unexcused,
+            planned_downtime_seconds=seconds.planned,
+            excluded_downtime_seconds=seconds.excluded,
+            estimated_downtime_seconds=round(estimated_seconds, 6),
+            failed_requests=failed,
+        )
+
+    def _of_episode(self, episode: Episode, pieces: Sequence[Piece], spans: Sequence[Span]) -> DowntimeRow:
+        """Sum one outage. Its times are those of its unexcused part, if it has one."""
+        by_stage = [stage.of_requests.within(spans) for stage in self._stages]
+        everything, _, unexcused = by_stage
+        seconds = Seconds.of((downtime.total_seconds for downtime in by_stage), pieces)
+        times = _times([piece for piece in pieces if not piece.is_excused], unexcused) or _times(pieces, everything)
+        span = (times[0][0], times[-1][1])
+        failed = sum(self._stages.unexcused.failed_in(*time) for time in spans)
+        described = self._stages.unexcused if seconds.unexcused else self._stages.everything
+        return replace(
+            self._row(_kind(episode, everything), span, seconds, unexcused.estimated_seconds, failed),
+            incident=episode.incident,
+            summary=_summary_of_checks(episode, everything) or _summary_of_requests(described, span),
+            is_ongoing=episode.is_ongoing,
+            seen_by=self._seen_by(episode),
+            parts=episode.parts,
+        )
+
+    def _seen_by(self, episode: Episode) -> tuple[EvidenceSource, ...]:
+        sources = {outage.source for outage in episode.of_checks} | {time.source for time in episode.of_requests}
+        if not sources:
+            charged = zip(self._evidence.requests, self._stages.everything.by_source, strict=True)
+            sources = {own.source for own, (_, downtime) in charged if downtime.within(episode.spans)}
+        return tuple(source for source in ALL_SOURCES if source in sources)
+
+
+def _times(pieces: Iterable[Piece], requests: Downtime) -> list[Span]:
+    return union([*(piece.stretch.span for piece in pieces), *requests.spans()])
+
+
+def _kind(episode: Episode, requests: Downtime) -> RowKind:
+    if episode.is_blip:
+        return "blip"
+    is_recorded = episode.of_checks or episode.of_requests
+    return "outage" if is_recorded or 2 * requests.estimated_seconds <= requests.total_seconds else "estimated"
+
+
+def _summary_of_checks(episode: Episode, beyond_checks: Downtime) -> str:
+    """Return how the checks failed, if they saw at least half of an outage."""
+    outages = [outage for outage in episode.of_checks if outage.is_blip == episode.is_blip]
+    if not outages or (not episode.is_blip and sum(each.seconds for each in outages) < beyond_checks.total_seconds):
+        return ""
+    return max(outages, key=lambda outage: outage.seconds).summary
+
+
+def _summary_of_requests(charges: Charges, span: Span) -> str:
+    start, end = span
+    # The first and the last slot also have the successes from before and after.
+    inner = (ceil(start / SLOT_SECONDS) * SLOT_SECONDS, floor(end / SLOT_SECONDS) * SLOT_SECONDS)
+    good, failed = charges.requests_in(*(inner if inner[0] < inner[1] else span))
+    downtime = charges.of_requests.between(start, end)
+    share = failed / (good + failed) if failed else 0.0
+    if share < SIMILAR_FRACTION * downtime.estimated_seconds / (end - start):
+        return "estimated from requests that failed for everybody"
+    return f"{failed_percent(round(share, 6))} of requests failed" if share else ""

@@ -1,0 +1,79 @@
+"""Apply excuses to one subject's requests at one source, and keep the downtime that results (pure)."""
+
+from collections import defaultdict
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass, field
+from typing import NamedTuple
+
+from cfa.uptime.masks import Mask
+from cfa.uptime.requests.counts import Place, Requests
+from cfa.uptime.requests.downtime import Downtime
+from cfa.uptime.requests.masking import without_places, without_times
+from cfa.uptime.requests.rules import NOTHING_SHARED, Shared, downtime_of
+from fivenines_core.model.spans import Span, subtract, union
+from fivenines_core.wire.observation import OperationClass
+from fivenines_core.wire.slots import whole_slots
+from fivenines_core.wire.traffic import VANTAGE_OF, TrafficSource
+
+
+class Charged(NamedTuple):
+    """The requests without their excused failures, and the downtime that they amount to."""
+
+    requests: Requests
+    downtime: Downtime
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class SourceRequests:
+    """Everything that a subject's downtime by one source is computed from."""
+
+    source: TrafficSource
+    service_names: Sequence[str]
+    """The service's present and former names, by any of which an excuse may name a part."""
+    requests: Requests
+    readable: Sequence[Span]
+    places: Mapping[Place, Requests]
+    """The failures of single parts, zones and hosts, for the times in which an excuse is limited to some."""
+    shared: Shared = NOTHING_SHARED
+    _results: dict[frozenset[Mask], Charged] = field(default_factory=dict, init=False)
+
+    def charged(self, masks: Sequence[Mask]) -> Charged:
+        """Return what counts with these masks."""
+        # A running window grows each second. Cut off, it gives the same key until new counts are read.
+        until = self.readable[-1][1] if self.readable else 0.0
+        key = frozenset(mask.until(until) for mask in masks if mask.start < until)
+        if key not in self._results:
+            self._results[key] = self._charge(list(key))
+        return self._results[key]
+
+    def _charge(self, masks: Sequence[Mask]) -> Charged:
+        requests = self.requests
+        masked = self._times([mask for mask in masks if mask.part is None], [{}])
+        if places := list(self._masked_places(masks, masked)):
+            requests = without_places(requests, places, self.readable)
+        if masked:
+            requests = without_times(requests, masked, self.readable)
+        return Charged(requests, downtime_of(requests, self.readable, masked, self.shared))
+
+    def _masked_places(self, masks: Sequence[Mask], wholly: Sequence[Span]) -> Iterator[tuple[Requests, list[Span]]]:
+        """Yield each place's requests, with the times in which it is masked and nothing larger is."""
+        by_part = defaultdict(list)
+        for mask in masks:
+            by_part[mask.part].append(mask)
+        for place, requests in self.places.items():
+            own = [*by_part[None], *by_part[place.part]]
+            scopes = [{"table": f"{name}/{place.part}"} for name in self.service_names]
+            of_part = self._times(own, scopes)
+            if place.host is None:
+                times = subtract(of_part, wholly)
+            else:
+                of_host = self._times(own, [scope | {"zone": place.zone, "host": place.host} for scope in scopes])
+                times = subtract(of_host, of_part)
+            if times:
+                yield requests, times
+
+    def _times(self, masks: Sequence[Mask], scopes: Sequence[dict[str, str]]) -> list[Span]:
+        """Return the slots of the masks that cover this source's requests in any of the scopes."""
+        of_source = {"vantage": VANTAGE_OF[self.source].value, "operation": OperationClass.CHECK.value}
+        covering = (mask for mask in masks if any(mask.covers(scope | of_source) for scope in scopes))
+        return union(whole_slots(mask.start, mask.end) for mask in covering)
