@@ -16,7 +16,6 @@ from dashboards.console.excluding import exclusion_choices, outage_choices
 from dashboards.console.pages import PAGE_SIZE, offset_param
 from dashboards.console.rendering import Renderer, View, segment
 from dashboards.console.wording import capital
-from fivenines_core.model.outage_id import parse_outage_id
 from fivenines_core.wire.api_exclusions import Preview
 from fivenines_core.wire.api_incidents import Incident
 from fivenines_core.wire.api_outages import Outages
@@ -38,12 +37,9 @@ class ExcludingPages:
         router.add_get("/excluding/{id:[^/]+}/preview", self._renderer.handler(self._preview))
 
     async def _outages(self, request: web.Request) -> View:
-        values = {"found": await self._read_outages(request), "id": request.match_info.get("id")}
-        return View("outages.html", {**values, "offset": offset_param(request), "size": PAGE_SIZE})
-
-    async def _read_outages(self, request: web.Request) -> Outages:
-        if "id" in request.match_info:
-            path = f"/v1/outages/{segment(request.match_info['id'])}"
+        outage = request.match_info.get("id")
+        if outage:
+            path = f"/v1/outages/{segment(outage)}"
         else:
             path = f"/v1/outages?{urlencode(list(request.query.items()))}"
         response = await self._engine.get(path, COMPUTING_TIMEOUT_SECONDS)
@@ -51,11 +47,11 @@ class ExcludingPages:
             raise NotFound(capital(response.failure_reason()))
         if response.status != 200:
             raise Unavailable(capital(response.failure_reason()))
-        return decode(response, Outages, path)
+        found = decode(response, Outages, path)
+        paging = {"offset": offset_param(request), "size": PAGE_SIZE}
+        return View("outages.html", {"found": found, "id": outage, "options": outage_choices(found), **paging})
 
     async def _choices(self, request: web.Request) -> View:
-        if parse_outage_id(request.match_info["id"]):
-            return View("exclusion_choices.html", {"options": outage_choices(await self._read_outages(request))})
         name = segment(request.match_info["id"])
         incident = await self._engine.read(f"/v1/incidents/{name}", Incident, LONG_TIMEOUT_SECONDS)
         path = f"/v1/status-pages/for-update?incident={name}"

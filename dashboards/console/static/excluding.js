@@ -10,7 +10,9 @@ function loadPreview(dialog, incident, query) {
 }
 
 export function prepareExclusion(incident) {
-  loadFragment(form.querySelector(".choices"), pathOf(incident, "choices"), {}, "The list did not load. Type a name below.");
+  const given = document.getElementById("exclusion-choices"); // an outage's page has them already
+  if (given) form.querySelector(".choices").replaceChildren(given.content.cloneNode(true));
+  else loadFragment(form.querySelector(".choices"), pathOf(incident, "choices"), {}, "The list did not load. Type a name below.");
 }
 
 export function exclusionBody() {
