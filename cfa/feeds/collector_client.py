@@ -19,7 +19,7 @@ from fivenines_core.model.part_detail import PartDetail
 from fivenines_core.wire.codec import BY_PART_HEADER, IntervalRow, UnobservedRow, WireError, decode_feed
 from fivenines_core.wire.exclusion import LedgerExclusion
 from fivenines_core.wire.series import FeedEntry
-from fivenines_core.wire.totals import Totals
+from fivenines_core.wire.totals import TRAFFIC_KINDS, Totals
 from fivenines_core.wire.troubles import TROUBLES_PATH, Trouble, TroubleKind
 
 RESPONSE_TIMEOUT_SECONDS = 5.0
@@ -68,7 +68,12 @@ class CollectorClient:
             except FeedUnavailable as error:
                 if error.status != HTTPStatus.BAD_REQUEST:  # an older collector does not know this parameter
                     raise
-        return await self.fetch("/v1/totals", query, LEDGER_TIMEOUT_SECONDS, Totals.decode)
+        try:
+            return await self.fetch("/v1/totals", query, LEDGER_TIMEOUT_SECONDS, Totals.decode)
+        except FeedUnavailable as error:
+            if error.status == HTTPStatus.BAD_REQUEST and kind in TRAFFIC_KINDS:  # nor does it know these kinds
+                return Totals.empty(kind)
+            raise
 
     async def canary_intervals(self, start: float, end: float) -> list[IntervalRow]:
         """Fetch the canaries' counts of each series and interval; raise :class:`FeedUnavailable`."""

@@ -5,6 +5,7 @@ An *exclusion* takes a time span out of the availability statistics; an *undoing
 they were before later corrections. ``parts`` is a :data:`fivenines_core.model.part_detail.PartDetail`.
 
 * ``GET /v1/totals?kind=tables|cells|checks|latency|locations&start&end[&parts][&version][&table|zone|endpoint=…]`` → :class:`fivenines_core.wire.totals.Totals`.
+* ``GET /v1/totals?kind=slots|hosts&start&end[&parts]`` → the same.
 * ``GET /v1/availability?start&end&table=…`` (or ``zone``, ``endpoint``, or neither: all) ``[&version]`` → list of
   :class:`collector.ledger.availability.Availability`.
 * ``GET /v1/points?kind=tables|latency|cells|locations&service=…&start&end&step`` → list of :class:`fivenines_core.wire.service_points.Point`.

@@ -8,7 +8,7 @@ from collector.ledger import rollup
 from fivenines_core.model.part_detail import PartDetail
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 from fivenines_core.wire.observation import Vantage
-from fivenines_core.wire.totals import KINDS
+from fivenines_core.wire.totals import KINDS, TRAFFIC_KINDS
 
 FEED_LIMIT = 500
 FEED_LIMIT_MAX = 5000
@@ -131,7 +131,8 @@ def parse_totals(parameters: Mapping[str, str]) -> TotalsQuery:
     if kind not in KINDS:
         raise QueryError(f"kind: {kind[:40]!r} is not one of {', '.join(KINDS)}")
     dimensions = ("zone", "endpoint") if kind == "cells" else ("table",)
-    _reject_unknown(parameters, "kind", "start", "end", "version", "parts", *dimensions)
+    filters = () if kind in TRAFFIC_KINDS else ("version", *dimensions)
+    _reject_unknown(parameters, "kind", "start", "end", "parts", *filters)
     time_span = parse_span({name: value for name, value in parameters.items() if name in ("start", "end")})
     version = _parse_integer(parameters, "version", 0, 2**31) if "version" in parameters else None
     where = tuple((name, parameters[name]) for name in dimensions if name in parameters)
@@ -140,7 +141,9 @@ def parse_totals(parameters: Mapping[str, str]) -> TotalsQuery:
 
 def _parse_parts(parameters: Mapping[str, str], kind: str) -> PartDetail:
     text = parameters.get("parts", "all")
-    allowed: tuple[PartDetail, ...] = ("all", "large", "failing", "summed") if kind == "tables" else ("all", "large")
+    allowed: tuple[PartDetail, ...] = ("all", "large")
+    if kind in ("tables", *TRAFFIC_KINDS):
+        allowed += ("failing", "summed")
     for detail in allowed:
         if text == detail:
             return detail

@@ -41,6 +41,7 @@ from fivenines_core.io.troubles import TROUBLES
 from fivenines_core.wire import codec
 from fivenines_core.wire.codec import MAX_BODY_BYTES, Batch
 from fivenines_core.wire.series import ScrapeState
+from fivenines_core.wire.totals import TRAFFIC_KINDS
 from fivenines_core.wire.troubles import TROUBLES_PATH, TroubleKind
 
 logger = logging.getLogger("collector")
@@ -188,7 +189,8 @@ class CollectorApi:
             return False
         # A commit writes a row for each part. With thousands, an open console would keep the writer busy, and delay
         # pages. Graphs and uptime then make do with the regular commit of each minute.
-        is_for_figures = request.path in ("/v1/points", "/v1/unobserved") or "parts" in request.query
+        is_for_uptime = "parts" in request.query or request.query.get("kind") in TRAFFIC_KINDS
+        is_for_figures = is_for_uptime or request.path in ("/v1/points", "/v1/unobserved")
         return not (is_for_figures and self._reader.has_many_parts)
 
     def _is_reader_lease_request(self, request: web.Request) -> bool:

@@ -16,6 +16,7 @@ import numpy as np
 from collector.audit.report import Audit, find_gaps, find_gaps_in_ranges
 from collector.ledger import columns
 from collector.ledger.file import database_path
+from collector.ledger.slot_tables import add_up, has_slots
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 
 Senders = dict[tuple[str, str], list[tuple[int, int]]]
@@ -38,6 +39,8 @@ def audit_file(folder: Path, audit: Audit, senders: Senders) -> dict[str, str]:
         database.execute("BEGIN")  # one snapshot
         _check_integrity(database, path, audit)
         _check_sealed_rows(database, path, audit)
+        if has_slots(database):
+            _check_slots(database, path, audit)
         _check_versions(database, path, audit)
         _check_coverage(database, path, audit)
         _collect_senders(database, senders)
@@ -87,6 +90,16 @@ def _check_sealed_rows(database: sqlite3.Connection, path: Path, audit: Audit) -
         keys = table[0] * columns.FLAGS + table[1]
         if np.any(np.diff(keys) <= 0):
             audit.add_finding("damaged_row", location, "rows out of order, or twice")
+
+
+def _check_slots(database: sqlite3.Connection, path: Path, audit: Audit) -> None:
+    """Check that each row of slots unpacks."""
+    for table, packed in (("slots", "own, parts"), ("recent_slots", "body")):
+        for start, *pieces in database.execute(f"SELECT start, {packed} FROM {table}"):  # noqa: S608
+            try:
+                add_up(pieces)
+            except sqlite3.DatabaseError as error:
+                audit.add_finding("damaged_row", f"{path} table {table}, start {start}", str(error))
 
 
 _ALL_VERSIONS = "SELECT start, version FROM sealed UNION SELECT start, version FROM exports ORDER BY 1, 2"

@@ -17,12 +17,14 @@ import pyarrow as pa
 import pyarrow.parquet as pq
 from numpy.typing import NDArray
 
-from collector.history.layout import COUNT_COLUMNS, DIMENSIONS, ROLLUPS
+from collector.history.layout import COUNT_COLUMNS, DIMENSIONS, ROLLUPS, SUMMED
 from collector.ledger.arrow_arrays import from_numpy, from_strings, split_dictionary_column, to_numpy
 from collector.ledger.columns import COLUMNS, EXCLUDED, RECUSED, Table, regroup
 from fivenines_core.wire.counts import OUTCOME_COLUMNS
 from fivenines_core.wire.observation import Vantage
 from fivenines_core.wire.series import Series
+from fivenines_core.wire.slots import SLOT_COLUMNS
+from fivenines_core.wire.totals import Totals
 
 Ints = NDArray[np.int64]
 
@@ -179,6 +181,18 @@ def build_rollup_table(dimensions: DimensionCodes, ledger: str, kind: str, slice
     return _assemble_table(arrays, ledger, rows, OUTCOME_COLUMNS)
 
 
+def build_slot_table(ledger: str, slots: Totals) -> pa.Table:
+    """Return totals of the kind ``slots`` as a table."""
+    arrays = {}
+    for name in SUMMED["slots"]:
+        values: dict[str, int] = {}
+        codes = np.array([values.setdefault(getattr(key, name), len(values)) for key in slots.keys], np.int32)
+        arrays[name] = pa.DictionaryArray.from_arrays(from_numpy(codes[slots.key]), from_strings(list(values)))
+    no_flags = np.zeros_like(slots.key)
+    rows = _SortedRows(np.vstack([slots.key, no_flags, slots.counts]), slots.start, slots.version)
+    return _assemble_table(arrays, ledger, rows, SLOT_COLUMNS)
+
+
 @dataclass(frozen=True, slots=True)
 class _SortedRows:
     """The rows of several slices in a file's order, with the interval start and version of each row."""
@@ -232,7 +246,7 @@ def _shrink_dictionary(column: pa.ChunkedArray, group_rows: int) -> pa.ChunkedAr
 
 def sum_count_columns(table: pa.Table) -> dict[str, int]:
     """Return the sum of each count column."""
-    names = [name for name in COUNT_COLUMNS if name in table.column_names]
+    names = [name for name in (*COUNT_COLUMNS, *SLOT_COLUMNS) if name in table.column_names]
     return {name: int(to_numpy(table[name]).sum(dtype=np.int64)) if table.num_rows else 0 for name in names}
 
 

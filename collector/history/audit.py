@@ -200,7 +200,8 @@ def _sum_by_version(table: pa.Table) -> Sums:
     rows = np.bincount(key_index, minlength=keys.shape[1])
     counts = np.zeros((len(OUTCOME_COLUMNS), keys.shape[1]), dtype=np.int64)
     for row, name in enumerate(OUTCOME_COLUMNS):
-        np.add.at(counts[row], key_index, table[name].to_numpy())
+        if name in table.column_names:  # slots have no outcomes
+            np.add.at(counts[row], key_index, table[name].to_numpy())
     return {
         (int(start), int(version)): (int(rows[i]), counts[:, i].tolist()) for i, (start, version) in enumerate(keys.T)
     }

@@ -7,12 +7,16 @@ JSON files that name the Parquet files written for an hour or a day.
 
 import sqlite3
 from collections.abc import Iterator
+from dataclasses import replace
+
+import numpy as np
 
 from collector.history.layout import HOUR_SECONDS, hour_of
 from collector.history.manifest import Manifest
 from collector.history.writing import ChainPosition, SealedTable
 from collector.ledger import columns
 from collector.ledger.file import read_ledger_name
+from collector.ledger.slot_tables import SlotReader
 
 _SELECT_UNEXPORTED = (
     "SELECT start, version, sealed_at FROM sealed"
@@ -76,12 +80,16 @@ def read_unexported(database: sqlite3.Connection, hour: int) -> list[SealedTable
         " (SELECT 1 FROM exports WHERE exports.start = sealed.start AND exports.version = sealed.version) ORDER BY start, version"
     )
     rows = database.execute(query, (hour, hour + HOUR_SECONDS - 1)).fetchall()
-    return [
-        SealedTable(
-            start, version, sealed_at, cause or ("first" if version == 1 else "late"), columns.unpack_table(body)
-        )
-        for start, version, sealed_at, cause, body in rows
-    ]
+    newest = {start: version for start, version, *_ in rows}
+    slots_of_hour = SlotReader().totals(database, hour, hour + HOUR_SECONDS)
+    sealed = []
+    for start, version, sealed_at, stored_cause, body in rows:
+        cause = stored_cause or ("first" if version == 1 else "late")
+        # The ledger keeps no earlier versions of slots, so they all go with the interval's newest.
+        slots = slots_of_hour.take((slots_of_hour.start == start) & (version == newest[start]))
+        slots = replace(slots, version=np.full_like(slots.start, version))
+        sealed.append(SealedTable(start, version, sealed_at, cause, columns.unpack_table(body), slots))
+    return sealed
 
 
 def record_manifest(database: sqlite3.Connection, path: str, manifest: Manifest) -> None:

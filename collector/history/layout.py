@@ -5,6 +5,7 @@ The history is the long-term store of the ledger's request counts. ``LEDGER`` be
     intervals/date=2026-11-24/zone=az1/13-LEDGER-1.parquet   every series of the hour 13:00–14:00 UTC
     hourly/tables/date=2026-11-24/13-LEDGER-1.parquet        that hour, summed by table
     hourly/cells/date=2026-11-24/13-LEDGER-1.parquet         that hour, summed by zone and endpoint
+    hourly/slots/date=2026-11-24/13-LEDGER-1.parquet         that hour's slots, if it has any
     daily/tables/date=2026-11-24/LEDGER-1.parquet            the whole day, summed by table
     daily/cells/date=2026-11-24/LEDGER-1.parquet             the whole day, summed by zone and endpoint
     manifests/date=2026-11-24/13-LEDGER-1.json               the list of the hour's files
@@ -49,8 +50,10 @@ SUMMED = {
     "checks": ("table", *ROLLUPS["cells"]),
     "latency": ("table", "vantage", "level", "operation"),
     "locations": ("zone", *ROLLUPS["tables"]),
+    "hosts": ("zone", "host", *ROLLUPS["tables"]),
+    "slots": ("table", "vantage", "level", "operation"),
 }
-"""The kinds of totals and their dimensions. Those without a roll-up are summed from the per-series rows."""
+"""The kinds of totals and their dimensions. Those without files of their own are summed from the per-series rows."""
 
 
 def format_date(at: int) -> str:

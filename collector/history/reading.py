@@ -34,6 +34,7 @@ from collector.ledger.arrow_arrays import from_numpy, split_dictionary_column, t
 from collector.ledger.availability import PartialCounts, choose_rollup, compute_partial_counts
 from collector.ledger.columns import Table
 from collector.ledger.file import HistoryUnavailable
+from collector.ledger.total_grouping import failing_traffic
 from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of
 from fivenines_core.wire.series import Series
 from fivenines_core.wire.totals import KINDS, Totals, merge_totals
@@ -244,7 +245,13 @@ class History:
             for ledger in (self.catalog.ledgers() if ledgers is None else ledgers)
             for read in self.catalog.plan_rollups(ledger, interval_of(start), end, version, leave)
         ]
+        if kind == "slots":
+            return self._sum_rollups(kind, self._by_hour(reads), {})
         return (self._sum_rollups if kind in ROLLUPS else self._sum_series)(kind, reads, where or {})
+
+    def _by_hour(self, reads: Sequence[PlannedRead]) -> list[PlannedRead]:
+        """Replace the reads of whole days by those of their hours."""
+        return [hour for read in reads for hour in self.catalog.plan_hours(read.manifest.ledger, read.wanted)]
 
     def read_partial_counts(
         self,
@@ -295,10 +302,10 @@ class History:
             if not table.num_rows:
                 return Totals.empty(kind)
             table = arrow.add_place_columns(table, layout.parse_zone(job[0])) if by_place else table
-            return merge_totals([table_to_totals(kind, table)])
+            totals = merge_totals([table_to_totals(kind, table)])
+            return failing_traffic(totals) if kind == "hosts" else totals
 
-        hours = [hour for read in reads for hour in self.catalog.plan_hours(read.manifest.ledger, read.wanted)]
-        jobs = [(file.path, read) for read in hours for file in read.manifest.files_of_kind("intervals")]
+        jobs = [(file.path, read) for read in self._by_hour(reads) for file in read.manifest.files_of_kind("intervals")]
         return merge_totals([Totals.empty(kind), *self._readers.map(sum_file, jobs)])
 
     def build_day_rollups(self, ledger: str, day: int) -> dict[str, pa.Table]:

@@ -6,7 +6,7 @@ checksums. Readers ignore files that no manifest lists, so an interrupted write 
 
 import hashlib
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
 import pyarrow as pa
 
@@ -16,6 +16,7 @@ from collector.history.manifest import Manifest, ManifestFile, SealedVersion
 from collector.history.storage import HistoryStorage
 from collector.ledger.columns import Table
 from collector.ledger.file import HistoryUnavailable
+from fivenines_core.wire.totals import Totals, merge_totals
 
 
 @dataclass(frozen=True, slots=True)
@@ -30,6 +31,7 @@ class SealedTable:
     sealed_at: float
     cause: str
     table: Table
+    slots: Totals = field(default_factory=lambda: Totals.empty("slots"))
 
 
 @dataclass(frozen=True, slots=True)
@@ -76,6 +78,11 @@ class HistoryWriter:
             files.append(
                 self._write_verified(kind, layout.hourly_path(kind, hour, stem), table, arrow.ROLLUP_GROUP_ROWS)
             )
+        slots = merge_totals([version.slots for version in ordered])
+        if slots.key.size:
+            table = arrow.build_slot_table(position.ledger, slots)
+            path = layout.hourly_path("slots", hour, stem)
+            files.append(self._write_verified("slots", path, table, arrow.ROLLUP_GROUP_ROWS))
         versions = tuple(
             SealedVersion(version.start, version.version, version.sealed_at, version.cause, version.table.shape[1])
             for version in ordered

@@ -15,6 +15,7 @@ from collector.config import CollectorConfig
 from collector.ingest.metrics import Metrics
 from collector.ledger.ledger import Ledger
 from collector.ledger.retention_clock import RetentionClock
+from collector.ledger.slot_tables import QuietIntervals, settle
 from collector.ledger.thinning import Thinning
 from collector.ledger.writer import LedgerWriter, StorageUnavailableError
 from fivenines_core.wire.interval import interval_of
@@ -28,6 +29,8 @@ DELETE_BATCH_ROWS = 500
 """The number of rows deleted at a time, so that the writer is never blocked for long."""
 SUMMARY_BATCH_SERIES = 1_000
 """The number of new series that are prepared for sealing at a time, for the same reason."""
+SETTLE_SECONDS = 0.1
+"""Slots are settled for this long at a time, for the same reason."""
 DELETE_BATCHES_PER_ROUND = 20
 """Enough to delete rows faster than a collector can take them in."""
 DELETE_SECONDS = 300.0
@@ -61,6 +64,14 @@ _RETENTION_DELETES: tuple[tuple[str, str], ...] = (
     ),
     (
         "interval_retention_seconds",
+        "DELETE FROM slots WHERE rowid IN (SELECT rowid FROM slots WHERE start < ?1 ORDER BY start LIMIT ?2)",
+    ),
+    (
+        "interval_retention_seconds",
+        "DELETE FROM recent_slots WHERE id IN (SELECT id FROM recent_slots WHERE start < ?1 ORDER BY start LIMIT ?2)",
+    ),
+    (
+        "interval_retention_seconds",
         "DELETE FROM unobserved WHERE start IN (SELECT DISTINCT start FROM unobserved WHERE start < ?1 LIMIT ?2 / 100)",
     ),
     (
@@ -81,6 +92,7 @@ class Housekeeper:
         self._metrics = metrics
         self._clock = clock
         self._retention_clock = RetentionClock(writer.status.received_at)
+        self._quiet_intervals = QuietIntervals()
         self._resealed_at = 0.0
         self._sealed_for: tuple[int, int] | None = None
         """The number of commits and the due interval at the last sealing."""
@@ -113,6 +125,9 @@ class Housekeeper:
         pause = min(DELETE_SECONDS, config.feed_retention_seconds / 10, config.failure_retention_seconds / 10)
         if abs(at - self._deleted_at) >= pause:
             await self._delete(at)
+            settle_some = partial(settle_slots, quiet=self._quiet_intervals, now=asyncio.get_running_loop().time())
+            while await self._writer.work(settle_some):
+                pass
 
     async def _delete(self, at: float) -> None:
         delete = partial(delete_expired, config=self._config, at=self._retention_clock.now(at, time.monotonic()))
@@ -161,6 +176,17 @@ def prepare_summaries(ledger: Ledger) -> bool:
     with ledger.transaction():
         ledger.series_registry.map_next(SUMMARY_BATCH_SERIES)
     return True
+
+
+def settle_slots(ledger: Ledger, *, quiet: QuietIntervals, now: float) -> bool:
+    """Drop the healthy slots of some intervals that get no more counts; return whether there is more to do."""
+    deadline = time.monotonic() + SETTLE_SECONDS
+    with ledger.transaction() as database:
+        for start in quiet.find(database, now):
+            settle(database, start)
+            if time.monotonic() > deadline:
+                return True
+    return False
 
 
 def thin_failures(ledger: Ledger, *, thinning: Thinning) -> bool:

@@ -387,7 +387,10 @@ class Ledger:
                 self._publish_exclusion_changes(changes, at)
             admitted: list[Admitted] = []
             self._intake.admit(submission, at, admitted, in_order=True)
-            tables.store_pending(self._database, self.series_registry, Pending(0, admitted))
+            pending = Pending(0, admitted)
+            if counts.slots is not None:
+                pending.slots.add_totals(counts.slots)
+            tables.store_pending(self._database, self.series_registry, pending)
 
     def fill_gaps(self, *, since: int, at: float, limit: int = 500) -> int:
         """Seal as empty the intervals from ``since`` on that lie between others and got no data; return how many."""

@@ -14,6 +14,7 @@ from fivenines_core.wire.counts import OUTCOMES, WIDTH
 from fivenines_core.wire.interval import interval_of
 from fivenines_core.wire.observation import Outcome
 from fivenines_core.wire.series import PartReadings, Series
+from fivenines_core.wire.totals import Totals
 
 START, SERIES, GOOD, FAILED = range(4)
 _OUTCOMES = {GOOD: Outcome.SUCCESS, FAILED: Outcome.SERVER_FAULT}
@@ -31,6 +32,8 @@ class PastCounts:
     watched: Sequence[Span]
     series: Sequence[Series]
     rows: NDArray[np.int64]
+    slots: Totals | None = None
+    """The slots of these counts. An interval that other counts may share needs all its rows, the healthy ones too."""
 
     def pieces(self, rows_max: int) -> Iterator["PastCounts"]:
         """Divide the time into pieces of about so many rows, the newest first."""
@@ -39,7 +42,10 @@ class PastCounts:
         cuts = {float(start) for start in newest_first[rows_max::rows_max] if start > since}
         for cut in sorted({since, *cuts}, reverse=True):
             is_inside = (interval_of(cut) <= self.rows[:, START]) & (self.rows[:, START] < until)
-            yield PastCounts((cut, until), clip(self.watched, cut, until), self.series, self.rows[is_inside])
+            slots = self.slots
+            if slots is not None:
+                slots = slots.take((interval_of(cut) <= slots.start) & (slots.start < until))
+            yield PastCounts((cut, until), clip(self.watched, cut, until), self.series, self.rows[is_inside], slots)
             until = cut
 
     def tables(self) -> Iterator[tuple[int, Table]]:

@@ -14,19 +14,18 @@ from collector.ingest.submission import Bookmark, LastPoint
 from collector.ingest.uplink import NO_UPLINK
 from collector.ledger.health_spans import HealthSpanRow
 from collector.ledger.part_sums import PartSums
+from collector.ledger.slot_sums import SlotSums, seconds_to_spread
 from fivenines_core.model.late_counts import GAP_SECONDS, by_interval
 from fivenines_core.model.subject import is_recused
 from fivenines_core.wire import codec
 from fivenines_core.wire.counts import OUTCOMES, WIDTH
-from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of
+from fivenines_core.wire.interval import interval_of
 from fivenines_core.wire.observation import Connection, Level, OperationClass, Outcome
 from fivenines_core.wire.series import CutOff, FeedEntry, PartReadings, Reading, Series, Unobserved
 
 FEED_BYTES_MAX = 16 * 1024 * 1024
 FAILURE_BYTES_MAX = 16 * 1024 * 1024
 ROWS_MAX = 200_000
-LATE_ROWS_MAX = 60_000
-"""One late count is spread over at most so many rows: a day for 200 parts, or half an hour for 10,000."""
 MEMORY_FULL = "collector_full"
 """The reason for counts that were dropped from memory while the ledger could not be written."""
 
@@ -126,6 +125,7 @@ class Pending:
         self._counts: dict[Series, dict[tuple[int, bool], list[int]]] = {}
         self._part_sums: dict[Series, PartSums] = {}
         """Each scraped series' counts of its latest interval, which are not yet in ``_counts``."""
+        self.slots = SlotSums()
         self.unobserved: Counter[UnobservedKey] = Counter()
         self.senders: dict[tuple[str, str], tuple[Ranges, float]] = {}
         self.spans: dict[SpanKey, float] = {}
@@ -158,6 +158,7 @@ class Pending:
                 self._add_failures(reading, record.at, recused)
         for parts in entry.by_part:
             self._add_parts(parts)
+        self.slots.add(entry, host_is_recused=record.recused)
         self.add_unobserved(entry.host, entry.zone, (*entry.unobserved, *record.unobserved))
         if record.boot is not None:
             self.senders[entry.host, record.boot] = (record.seen, record.at)
@@ -196,7 +197,7 @@ class Pending:
     def _add_parts(self, parts: PartReadings) -> None:
         series = replace(parts.series, software_version=None)
         if parts.covered_seconds > GAP_SECONDS:
-            self._add_late_parts(replace(parts, series=series).readings())
+            self._add_late_parts(replace(parts, series=series, covered_seconds=seconds_to_spread(parts)).readings())
             return
         start = interval_of(parts.at)
         if series in self._part_sums and self._part_sums[series].at != start:
@@ -208,8 +209,7 @@ class Pending:
     def _add_late_parts(self, readings: list[Reading]) -> None:
         """Spread counts that follow missed scrapes over the intervals that they cover."""
         for reading in readings:
-            seconds = min(reading.covered_seconds, LATE_ROWS_MAX * INTERVAL_SECONDS // len(readings))
-            for portion in by_interval(replace(reading, covered_seconds=seconds)):
+            for portion in by_interval(reading):
                 self._add_counts(portion, recused=False)
 
     def _settle_parts(self, series: Series) -> None:
@@ -268,6 +268,8 @@ class Pending:
                 attempts = sum(rows.pop(old)[: len(OUTCOMES)])
                 dropped[series.host, series.zone] += attempts if series.level is Level.ATTEMPT else 0
                 self._count_rows -= 1
+        for place in [(start, source) for start, source in self.slots.sheets if start <= last]:
+            del self.slots.sheets[place]
         self._counts = {series: rows for series, rows in self._counts.items() if rows}
         for (host, zone), count in (+dropped).items():  # the plus keeps only positive counts
             key = UnobservedKey(starts[0], host, zone, "", Connection.FRESH, OperationClass.CHECK, MEMORY_FULL)

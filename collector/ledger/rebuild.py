@@ -24,6 +24,8 @@ DAMAGED_FILES_MAX = 3
 _COUNTS = {
     "running": "counts of the last minutes",
     "sealed": "counts of finished intervals",
+    "recent_slots": "the times of recent requests",
+    "slots": "the times of requests during failures",
     "series": "the names of counts",
     "exclusions": "exclusions",
     "unobserved": "counts of unobserved probes",

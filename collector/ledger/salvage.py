@@ -21,6 +21,8 @@ _WAL_HEADER_BYTES, _FRAME_HEADER_BYTES = 32, 24
 _INTACT = {
     "feed": "is_intact(body)",
     "sealed": "is_intact(body) AND is_intact(summary)",
+    "recent_slots": "is_intact(body)",
+    "slots": "is_intact(own) AND is_intact(parts)",
     "failures": "json_valid(CAST(observation AS TEXT))",
 }
 _TYPES: dict[str, tuple[type, ...]] = {"INTEGER": (int,), "REAL": (int, float), "TEXT": (str,), "BLOB": (bytes,)}
@@ -135,11 +137,14 @@ def salvage_tables(path: Path, database: sqlite3.Connection, names: Collection[s
 def _adopt_orphans(pages: Pages, database: sqlite3.Connection, tables: list[_Table]) -> None:
     """Insert the rows of orphaned pages, to which no tree leads any more, into the table whose shape they have."""
     running: list[tuple[_Table, Row]] = []
+    recent_slots: list[tuple[_Table, int | None, Row]] = []
     for number in pages.orphans() if tables else ():
         for rowid, row in pages.rows(number):
             table = next((table for table in tables if table.fits(rowid, row)), None)
             if table is not None and table.name == "running":
                 running.append((table, row))
+            elif table is not None and table.name == "recent_slots":
+                recent_slots.append((table, rowid, row))
             elif table is not None:
                 table.insert(database, rowid, row)
     # An orphan may be an outdated page: its counts may have grown since, or have been sealed.
@@ -150,6 +155,11 @@ def _adopt_orphans(pages: Pages, database: sqlite3.Connection, tables: list[_Tab
     for table, row in sorted(running, key=lambda found: found[1], reverse=True):
         if row[0] not in sealed:
             table.insert(database, None, row)
+    # Likewise, recent slots may have been settled since, and would then count twice.
+    settled = {start for (start,) in database.execute("SELECT start FROM main.slots")}
+    for table, rowid, row in recent_slots:
+        if row[table.names.index("start")] not in settled:
+            table.insert(database, rowid, row)
 
 
 @contextlib.contextmanager
@@ -205,7 +215,8 @@ def _wal_checksum(previous: bytes, data: bytes, byte_order: str) -> bytes:
 def has_damaged_rows(database: sqlite3.Connection) -> bool:
     """Return whether a row's contents are damaged, which SQLite's own checks do not notice."""
     database.create_function("is_intact", 1, _is_intact)
-    queries = (f"SELECT 1 FROM {table} WHERE NOT ({condition})" for table, condition in _INTACT.items())  # noqa: S608
+    present = {name for (name,) in database.execute("SELECT name FROM sqlite_master")}  # an older file has no slots
+    queries = (f"SELECT 1 FROM {table} WHERE NOT ({_INTACT[table]})" for table in present.intersection(_INTACT))  # noqa: S608
     return any(database.execute(query).fetchone() for query in queries)
 
 

@@ -5,6 +5,7 @@ The ledger stores request counts by series and five-minute interval. Its main ta
 * ``series``: an id for each combination of dimensions, so that a count costs only a few bytes.
 * ``running``: the counts of open intervals. ``recused`` marks counts from an untrusted host.
 * ``sealed``: finished intervals, compressed (:mod:`collector.ledger.columns`); each correction adds a version.
+* ``recent_slots`` and ``slots``: when within an interval requests were made (:mod:`collector.ledger.slot_tables`).
 * ``exports`` and ``manifests``: the sealed versions that were also written to Parquet (:mod:`collector.history`).
 * ``feed``: the ordered log of accepted batches that the alarm engine reads.
 * ``senders``: the batch numbers received from each process run (``boot``) of a host.
@@ -20,7 +21,7 @@ import dataclasses
 from fivenines_core.wire.counts import WIDTH
 from fivenines_core.wire.series import Series
 
-VERSION = 7
+VERSION = 8
 """``PRAGMA user_version`` of a file of this schema."""
 
 SERIES_COLUMNS: tuple[str, ...] = tuple(
@@ -80,6 +81,15 @@ SINCE_7: tuple[str, ...] = (
     "CREATE TABLE bookmarks (owner TEXT, name TEXT, body BLOB NOT NULL, PRIMARY KEY (owner, name)) WITHOUT ROWID",
 )
 
+SINCE_8: tuple[str, ...] = (
+    (
+        "CREATE TABLE recent_slots (id INTEGER PRIMARY KEY AUTOINCREMENT, start INTEGER NOT NULL, source TEXT NOT NULL,"
+        " has_failures INTEGER NOT NULL, body BLOB NOT NULL)"
+    ),
+    "CREATE INDEX recent_slots_start ON recent_slots (start, source, has_failures)",
+    "CREATE TABLE slots (start INTEGER, source TEXT, own BLOB NOT NULL, parts BLOB NOT NULL, PRIMARY KEY (start, source))",
+)
+
 TABLES: tuple[str, ...] = (
     f"CREATE TABLE series (id INTEGER PRIMARY KEY, {', '.join(f'[{c}] TEXT' for c in SERIES_COLUMNS)})",  # one is a keyword
     "CREATE TABLE senders (host TEXT, boot TEXT, seen TEXT NOT NULL, last_at REAL NOT NULL, PRIMARY KEY (host, boot)) WITHOUT ROWID",
@@ -111,6 +121,7 @@ TABLES: tuple[str, ...] = (
     *SINCE_4,
     *SINCE_5,
     *SINCE_7,
+    *SINCE_8,
 )
 
 UPGRADES: dict[int, tuple[str, ...]] = {
@@ -120,6 +131,7 @@ UPGRADES: dict[int, tuple[str, ...]] = {
     4: SINCE_5,
     5: (),  # entries in the feed and the journal may have ``by_part``, whose counts an older collector would drop
     6: SINCE_7,
+    7: SINCE_8,
 }
 """The statements that upgrade a file to the next schema version, keyed by its current version."""
 

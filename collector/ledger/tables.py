@@ -14,6 +14,7 @@ from collector.ledger.health_spans import HealthSpanRow
 from collector.ledger.intake import Intake
 from collector.ledger.pending import Pending, UnobservedKey
 from collector.ledger.series_numbers import SeriesRegistry
+from collector.ledger.slot_tables import store_sheets
 from fivenines_core.wire.counts import OUTCOMES
 from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of
 from fivenines_core.wire.observation import Connection, Level, Vantage
@@ -57,6 +58,7 @@ def store_pending(database: sqlite3.Connection, registry: SeriesRegistry, pendin
         number = registry.intern(series if series.software_version is None else replace(series, software_version=None))
         counts += [(start, number, int(recused), *vector) for (start, recused), vector in rows.items()]
     database.executemany(schema.ADD_RUNNING, counts)
+    store_sheets(database, pending.slots.sheets)
     database.executemany("INSERT INTO feed VALUES (?, ?, ?)", pending.feed.rows)
     senders = [(*sender, json.dumps(seen), at) for sender, (seen, at) in pending.senders.items()]
     database.executemany("INSERT OR REPLACE INTO senders VALUES (?, ?, ?, ?)", senders)

@@ -42,8 +42,10 @@ from collector.ledger.pending import FeedTail
 from collector.ledger.renamed import stored_filters, under_all_names, under_current_names
 from collector.ledger.rollup import SeriesGrouping
 from collector.ledger.sealing import read_exclusions
-from collector.ledger.total_grouping import TotalGrouping
+from collector.ledger.slot_tables import SlotReader
+from collector.ledger.total_grouping import TotalGrouping, failing_traffic
 from collector.queries.part_rollups import PartRollups, has_parts
+from collector.queries.part_series import has_failures
 from fivenines_core.io.read_only_database import connect_read_only
 from fivenines_core.model.part_detail import PartDetail
 from fivenines_core.model.renames import NO_RENAMES, Renames
@@ -105,7 +107,8 @@ class LedgerReader:
         self._forget_series()
 
     def _forget_series(self) -> None:
-        """Empty the caches of the query thread, which all depend on the ids of series."""
+        """Empty the caches of the query thread, which all depend on ids in the file."""
+        self._slots = SlotReader()
         self._opening_id = secrets.token_hex(8)
         """Differs each time that the file is opened. A restored or repaired one may use a version for other counts."""
         self._sum_cache: dict[tuple[str, int, int], Table] = {}
@@ -432,10 +435,14 @@ class LedgerReader:
 
         The caller reads all other intervals from the history.
         """
-        local_versions = dict.fromkeys(_list_local_starts(database, first, end), 0)
-        local_versions.update(database.execute(_NEWEST, (first, end, 2**31 if max_version is None else max_version)))
         ledger = read_ledger_name(database)
         history = self._load_history(database, first, end)
+        if kind == "slots":
+            # Exported slots stay in the file. The history adds only what a repair or an older backup has lost.
+            slots = self._slots.totals(database, first, end, with_parts=parts != "large")
+            return ledger, frozenset(slots.start.tolist()), under_current_names([slots], self._renames)
+        local_versions = dict.fromkeys(_list_local_starts(database, first, end), 0)
+        local_versions.update(database.execute(_NEWEST, (first, end, 2**31 if max_version is None else max_version)))
         if history is not None:
             # Leave an interval to the history if that has the same version or a newer one. For an interval that has
             # version 0 here, any version in the history is enough.
@@ -445,6 +452,8 @@ class LedgerReader:
                 if history.catalog.newest_version(ledger, s, max_version if version else None) < max(1, version)
             }
         self._read_new_series(database)
+        if kind == "hosts":
+            return ledger, frozenset(local_versions), self._sum_hosts(database, local_versions)
         # A query that does not need every part's counts can use the hourly roll-ups.
         if parts in self._part_rollups.details():
             starts = range(first, math.ceil(end), INTERVAL_SECONDS)
@@ -491,6 +500,18 @@ class LedgerReader:
         series_ids = grouping.find_series_ids(where) if where and remaining else None
         batches += [self._sum_interval(database, kind, start, max_version, series_ids) for start in sorted(remaining)]
         return grouping.build_totals(batches, where)
+
+    def _sum_hosts(self, database: sqlite3.Connection, starts: Iterable[int]) -> Totals:
+        """Return the totals of the kind ``hosts``. The summaries do not suffice, because they name no client."""
+        grouping = self._total_groupings["hosts"]
+        sums = [Totals.empty("hosts")]
+        for start in starts:
+            version, table = self._read_with_exclusions(database, start, None, summary=False)
+            if has_failures(table).any():
+                grouping.update(self._series)
+                summed = grouping.sum_intervals([(start, version, table)])
+                sums.append(failing_traffic(grouping.build_totals([summed], {})))
+        return merge_totals(sums)
 
     def _sum_interval(
         self, database: sqlite3.Connection, kind: str, start: int, max_version: int | None, only: Sequence[int] | None

@@ -36,6 +36,9 @@ KINDS = {
 }
 """The column names of each kind of totals."""
 
+TRAFFIC_KINDS = ("hosts", "slots")
+"""The kinds that collectors up to 0.4.0 do not know. They can be neither filtered nor read in an earlier version."""
+
 Ints = NDArray[np.int64]
 
 

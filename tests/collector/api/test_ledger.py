@@ -48,7 +48,7 @@ def test_invalid_totals_queries_are_rejected() -> None:
     parsed = query.parse_totals({"kind": "tables", "start": "0", "end": "300", "table": "orders", "version": "2"})
     assert parsed == query.TotalsQuery("tables", 0.0, 300.0, 2, (("table", "orders"),))
     for wrong, named in (
-        ({"kind": "hosts", "start": "0", "end": "1"}, "kind"),
+        ({"kind": "racks", "start": "0", "end": "1"}, "kind"),
         ({"kind": "tables", "start": "0", "end": "1", "zone": "az1"}, "zone"),
         ({"kind": "latency", "start": "0", "end": "1", "zone": "az1"}, "zone"),
         ({"kind": "cells", "start": "9", "end": "1"}, "end"),
