@@ -71,7 +71,7 @@ class Allowance(Enum):
     # --- Traffic ---
     TICK = "Traffic is judged in ticks, so a failure is dated to a tick, on top of the time that a count covers.", 10.0
     HEALTHY_COUNTS = "Like any partial failure, failing traffic may need a healthy minute for its all-clear.", 60.0
-    SMALL_DOWNTIME = "Downtime from counts is right within a tenth, or within this if it is short.", 10.0
+    COUNTED_DOWNTIME = "Downtime from requests is right within a tenth, within one sample, or within this.", 10.0
     TICKET_WAITS = "The ticket for standing errors waits to see whether they become an outage.", 180.0
     BLIP_IN_ONE_COUNT = "A long count in which only some requests have failed does not show that this has lasted."
     FAILOVER_IN_TWO_COUNTS = "Two counts in a row that have lost under ten seconds may be one failover."
@@ -79,11 +79,6 @@ class Allowance(Enum):
     BURST_NEARBY = "A burst of background errors just before or after a failure looks like a part of it."
     COUNTING_STARTS_AGAIN = "After a gap in the counts, the first sample may be only a baseline for the next."
     COUNT_ACROSS_A_GAP = "A count that follows missed scrapes does not say when in that time its requests failed."
-    COUNT_ACROSS_A_WINDOW = "A count does not say on which side of a window's edge its requests failed."
-    UNCOUNTED_REQUESTS = "A counter that is reset loses requests, and Prometheus is not asked for missed samples."
-    STORM_IN_A_COUNT = "Retries outweigh the good requests in the counts in which their storm begins and ends."
-    COUNT_BEFORE_A_PAUSE = "The last count before requests stop does not say when in its time they did."
-    STAGGERED_SOURCES = "Two sources spread the ends of a failure over different counts, and the worse one is charged."
     SMALL_PART_RECOVERS = "A part with few requests takes long to show that it no longer fails."
     COUNT_AFTER_A_MUTE = "Only a count that begins after a mute shows that requests still fail."
     SHARED_PAGE = "Failures share a page if the counts cannot show that they began more than ten seconds apart."

@@ -9,6 +9,7 @@ from pathlib import Path
 from prometheus_client import CollectorRegistry
 
 from collector.ingest.metrics import Metrics
+from collector.ledger.slot_sums import SlotSums
 from collector.scrape.checkpoint_files import CheckpointFiles
 from collector.scrape.network import Network
 from collector.scrape.scraper import Scraper
@@ -65,7 +66,7 @@ class ScraperProcess(Process):
 
 
 class Ledger:
-    """The five-minute sums of a collector's entries."""
+    """The five-minute sums and the slots of a collector's entries."""
 
     def __init__(self, collector: Collector, renames: Callable[[], Renames]) -> None:
         self._collector, self._renames = collector, renames
@@ -75,6 +76,9 @@ class Ledger:
         entries = self._collector.entries
         if not entries or end < entries[0].received_at - 3600:  # the engine asks for each of the last 90 days
             return Totals.empty(kind)
+        if kind == "slots":
+            slots = self._slots()
+            return slots.take((start <= slots.start) & (slots.start < end))
         sums = defaultdict(Counter)
         for entry in entries:
             for reading in entry.expanded().readings:
@@ -86,6 +90,12 @@ class Ledger:
             if start <= interval < end
         ]
         return sum_rows(kind, rows)
+
+    def _slots(self) -> Totals:
+        sums = SlotSums()
+        for entry in self._collector.entries:
+            sums.add(self._renames().entry(entry))
+        return sums.totals()
 
     async def excluded_times(self) -> list:
         """Return nothing: the people of a world exclude time only by maintenance windows."""

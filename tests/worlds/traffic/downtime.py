@@ -49,12 +49,18 @@ def _compare(
     truth: TrafficTruth, service: Service, part: str, shown: float, rules: tuple[str, str]
 ) -> Iterator[Violation]:
     against_less, against_more = rules
-    least, most = downtime_bounds(truth, service, part)
+    true = _true_downtime(truth, service, part)
+    error = allowed_error(truth, service, true)
     subject = f"{service.name}/{part}" if part else service.name
-    text = f"{subject} is charged {shown:.1f} s instead of {least:.1f} to {most:.1f} s"
-    if least > 0 and not truth.allows(Allowance.TIMES_OF_TWO_CLOCKS, truth.has_clock_step):
-        yield from truth.check(shown >= least, Violation(truth.world.seconds, against_less, text, service.name))
-    yield from truth.check(shown <= most, Violation(truth.world.seconds, against_more, text, service.name))
+    text = f"{subject} is charged {shown:.1f} s instead of {true:.1f} ± {error:.1f} s"
+    if true > error:
+        yield from truth.check(shown >= true - error, Violation(truth.world.seconds, against_less, text, service.name))
+    yield from truth.check(shown <= true + error, Violation(truth.world.seconds, against_more, text, service.name))
+
+
+def allowed_error(truth: TrafficTruth, service: Service, true_seconds: float) -> float:
+    """Return how far a figure may be from the truth."""
+    return max(TOLERANCE * true_seconds, Allowance.COUNTED_DOWNTIME.seconds, truth.sample_seconds(service))
 
 
 def _rule_against_less(truth: TrafficTruth, service: Service, part: str) -> str:
@@ -98,36 +104,13 @@ def _failures_of(truth: TrafficTruth, service: Service, part: str) -> list[Failu
     return [replace(each, share=each.part_share) for each in failures if each.part in (WHOLE, part)]
 
 
-def downtime_bounds(truth: TrafficTruth, service: Service, part: str) -> tuple[float, float]:
-    """Return the least and the most downtime that is right."""
-    failures = _failures_of(truth, service, part)
-    shares = failed_shares(truth, service, part)
-    sample = truth.sample_seconds(service)
-    excluded = _excluded(truth, service.name)
-    gaps = [_widened(gap, truth.source_delay(service)) for gap in _lossy_gaps(truth, service)]
-    truth.allows(Allowance.UNCOUNTED_REQUESTS, gaps)
-    truth.allows(Allowance.COUNT_ACROSS_A_WINDOW, excluded)
-    perhaps_excluded = [_widened(each, sample) for each in excluded + _excluded(truth, service.needs)]
-    least = _sum_outside(shares, gaps + perhaps_excluded)
-    most = _sum_outside(shares, [_widened(each, -sample) for each in excluded])
-    most += sum(_overweight_of_storm(truth, each) + _overhang(truth, each) for each in failures)
-    margin = Allowance.SMALL_DOWNTIME.seconds + sum(service.every for each in failures if each.is_of_checks)
-    is_mostly_rare = service.traffic.parts.get(RARE_PART, 0.0) > 1
-    if part == RARE_PART or is_mostly_rare:  # its first and its last failed request lie within the failure
-        margin += 2 * service.traffic.rare_every
-    return least - max(TOLERANCE * least, margin), most + max(TOLERANCE * most, margin)
-
-
-def _lossy_gaps(truth: TrafficTruth, service: Service) -> list[Span]:
-    """Return the gaps that may lose downtime. After a delay or a restart, a metrics page still has every request."""
-    sources = {source for each in truth.faults(service.name) for source in each.sources}
-    gaps = truth.gaps(service, sources)
-    counted_starts = {each.at for each in truth.faults(service.name) if not each.is_of_checks}
-    are_all_counted = all(each.at in counted_starts for each in truth.faults(service.name))
-    is_charged_by_counts = are_all_counted and not service.traffic.uptime_from
-    if service.traffic.prometheus_every or not is_charged_by_counts or _excluded(truth, service.name):
-        return gaps
-    return gaps if truth.world.happenings(("reset",), service.name) else []
+def _true_downtime(truth: TrafficTruth, service: Service, part: str) -> float:
+    """Return the downtime outside planned work. Work on a needed service counts as that while it is down."""
+    planned = _excluded(truth, service.name)
+    for window in _excluded(truth, service.needs):
+        causes = [each for each in truth.faults(service.needs) if each.is_wide]
+        planned += [Span(max(window.at, each.at), min(window.end, each.end)) for each in causes]
+    return _sum_outside(failed_shares(truth, service, part), planned)
 
 
 def failed_shares(truth: TrafficTruth, service: Service, part: str) -> list[float]:
@@ -159,42 +142,9 @@ def _failed_share(truth: TrafficTruth, service: Service, part: str, span: Span) 
     return max(shares or [each.share for each in ongoing], default=0.0)
 
 
-def _overweight_of_storm(truth: TrafficTruth, failure: Failure) -> float:
-    """Return what the two counts at the ends of a retry storm can add, unless checks show when it began and ended."""
-    if not truth.allows(Allowance.STORM_IN_A_COUNT, failure.storm > 1 and not _is_timed_by_checks(truth, failure)):
-        return 0.0
-    # Its share of a count's requests exceeds its share of that count's time by at most this.
-    excess = (failure.storm**0.5 - 1) / (failure.storm**0.5 + 1)
-    return failure.share * excess * sum(truth.blur(failure.service, at) for at in (failure.at, failure.end))
-
-
-def _overhang(truth: TrafficTruth, failure: Failure) -> float:
-    """Return what is added because a count's failures are spread over all the time that it covers."""
-    one_count = failure.share * truth.sample_seconds(failure.service)
-    # Samples that Prometheus took before the clock was set back are dated by their arrival, so miss the checks' outage.
-    steps = truth.world.happenings(("clock",), "") if failure.service.traffic.prometheus_every else []
-    delay = truth.source_delay(failure.service)
-    if truth.allows(Allowance.TIMES_OF_TWO_CLOCKS, any(failure.at <= each.at <= failure.end + delay for each in steps)):
-        return failure.share * delay
-    pauses = truth.world.happenings(("idle",), failure.service.name)
-    if truth.allows(Allowance.COUNT_BEFORE_A_PAUSE, any(each.at == failure.end for each in pauses)):
-        return one_count
-    if truth.allows(Allowance.STAGGERED_SOURCES, len(failure.sources) > 1 and not _is_timed_by_checks(truth, failure)):
-        return one_count / 2
-    return 0.0
-
-
-def _is_timed_by_checks(truth: TrafficTruth, failure: Failure) -> bool:
-    return any(each.is_of_checks and each.at == failure.at for each in truth.faults(failure.service.name))
-
-
 def _excluded(truth: TrafficTruth, name: str | None) -> list[Span]:
     windows = truth.acts_about(name, "maintenance")
     return [Span(act.at, act.end) for act in windows if act.is_excluded and not act.part]
-
-
-def _widened(span: Span, seconds: float) -> Span:
-    return Span(span.at - seconds, span.end + seconds)
 
 
 def _sum_outside(shares: list[float], spans: list[Span]) -> float:

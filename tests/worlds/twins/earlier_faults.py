@@ -6,9 +6,8 @@ from itertools import product
 
 from tests.worlds.playing.play import play
 from tests.worlds.record import Record
-from tests.worlds.rules.allowances import Allowance
 from tests.worlds.rules.truth import PAGE_AGAIN, Violation
-from tests.worlds.traffic.downtime import TOLERANCE, failed_shares, shown_for_part
+from tests.worlds.traffic.downtime import allowed_error, failed_shares, shown_for_part
 from tests.worlds.traffic.draft import MAIN, Draft
 from tests.worlds.traffic.model import (
     CLIENTS,
@@ -116,6 +115,6 @@ def _changed_figures(behind: TrafficTruth, alone: TrafficTruth, earlier: Event) 
         really_more = sum(failed_shares(behind, service, part)) - sum(failed_shares(alone, service, part))
         expected = shown_for_part(alone, service, part) + really_more
         shown = shown_for_part(behind, service, part)
-        if abs(shown - expected) > max(TOLERANCE * expected, Allowance.SMALL_DOWNTIME.seconds):
+        if abs(shown - expected) > allowed_error(behind, service, expected):
             text = f"behind the earlier fault, {part} is charged {shown:.1f} s instead of {expected:.1f} s"
             yield Violation(behind.world.seconds, "changed_part_downtime", text, MAIN)
