@@ -36,7 +36,7 @@ from cfa.incidents.silence import ids_covering
 from cfa.incidents.triage import Triage
 from cfa.statistics.objective import Objective
 from cfa.uptime.record import RecordedOutage, WatchedTime
-from cfa.uptime.recorder import UptimeRecorder
+from cfa.uptime.recorder import OpenTime, UptimeRecorder
 from fivenines_core.model.placement import IsGone
 from fivenines_core.model.spans import Span
 from fivenines_core.wire.marks import NEVER, ServiceName, Timestamp
@@ -62,6 +62,7 @@ class _StoredState(msgspec.Struct):
     evaluated_at: Timestamp = NEVER
     pruned_at: Timestamp = NEVER
     watched: WatchedTime = msgspec.field(default_factory=WatchedTime)
+    open_times: dict[ServiceName, list[OpenTime]] = {}
     open_outages: list[RecordedOutage] = []
     """The downtime of the open alerts. ``load`` ignores it; :mod:`cfa.services.reading` reads it from the snapshot."""
 
@@ -248,7 +249,7 @@ class ServiceAlerts:
         self._ended = []
         # The recorder adds only the late downtime that it lacks, and that no open outage covers either.
         for outage in self._outages(late):
-            still_open = self._open_outages_of(self.monitor(outage.service))
+            still_open = self.open_outages_of(outage.service)
             self._recorder.record_late(outage, still_open)
         return events
 
@@ -267,9 +268,11 @@ class ServiceAlerts:
 
     def open_outages(self) -> list[RecordedOutage]:
         """Return the downtime of the open alerts, up to the latest report of a canary."""
-        return [outage for name in sorted(self._active) for outage in self._open_outages_of(self._active[name])]
+        return [outage for name in sorted(self._active) for outage in self.open_outages_of(name)]
 
-    def _open_outages_of(self, monitor: ServiceMonitor) -> list[RecordedOutage]:
+    def open_outages_of(self, service: str) -> list[RecordedOutage]:
+        """Return the downtime of one service's open alerts."""
+        monitor = self.monitor(service)
         outages = self._outages(monitor.alerts)
         if joint := monitor.joint.alert:
             for outage in self._outages(monitor.members):
@@ -440,6 +443,7 @@ class ServiceAlerts:
             evaluated_at=self._evaluated_at,
             pruned_at=self._pruned_at,
             watched=self._recorder.watched,
+            open_times=self._recorder.open_times,
             open_outages=self.open_outages(),
         )
 
@@ -451,6 +455,7 @@ class ServiceAlerts:
         self._evaluated_at = stored.evaluated_at
         self._pruned_at = stored.pruned_at
         self._recorder.watched = stored.watched
+        self._recorder.open_times = stored.open_times
         self._monitors = {}
         self._active = {}
         for name, monitor_state in stored.monitors.items():

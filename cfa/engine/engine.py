@@ -204,6 +204,8 @@ class Engine:
         )
         recent_outages = await database.run(database.outages, self._received_at - MEMORY_SECONDS)
         evaluator.recorder.load(recent_outages)
+        recent_times = await database.run(database.failing_times, self._received_at - MEMORY_SECONDS)
+        evaluator.recorder.load_failing_times(recent_times)
         if self._replay.is_from_backup:
             evaluator.jobs.record_restore()
         if self._merged_feed is not None:
@@ -558,6 +560,7 @@ class Engine:
             snapshot=self._take_snapshot() if snapshot else None,
             actions=self._actions.pop_uncommitted(),
             outages=self.evaluator.recorder.take_unsaved(),
+            failing_times=self.evaluator.recorder.take_unsaved_times(),
         )
         if self._merged_feed is None:
             return commit

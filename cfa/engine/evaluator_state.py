@@ -228,6 +228,7 @@ class EvaluatorState:
             since=since,
             watched=recorder.watched,
             outages=recorder.outages,
+            failing_times=recorder.failing_times,
             windows=windows,
             job_runs=runs,
             parts_counted_until=self.traffic.parts_counted_until() if self.traffic else {},

@@ -8,9 +8,11 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from cfa.alerts.older_releases import without_paged_failures
-from cfa.detectors.traffic.report import KnownOfService
+from cfa.detectors.traffic.report import KnownOfService, TrafficReport
 from cfa.engine.evaluator_state import EvaluatorState
+from cfa.engine.failing_times import follow_failing_times
 from cfa.incidents.incident import IncidentEvent
+from fivenines_core.model.subject import owner_of
 from fivenines_core.wire.series import FeedEntry
 
 if TYPE_CHECKING:
@@ -38,6 +40,9 @@ def ingest_traffic(state: EvaluatorState, entry: FeedEntry, at: float) -> None:
         state.faults.run(f"service {service}", state.recorder.record_traffic, service, since, until)
         if has_late_failures:
             state.faults.run(f"service {service}", state.recorder.record_late_count, service, since, until)
+    for target in entry.targets:
+        if target.is_log:
+            state.recorder.record_log(owner_of(target.target), at)
     for reading in entry.readings:
         # A probe may fail with a status below 500, which the servers count as a success. The recorder notes those
         # times.
@@ -50,8 +55,10 @@ def tick_traffic(state: EvaluatorState, at: float) -> list[IncidentEvent]:
     traffic = state.traffic
     if traffic is None or not traffic.begin_tick(at):
         return []
+    incidents = {service: state.alerts.incident_of_traffic(service) for service in traffic.services}
+    reports: dict[str, TrafficReport] = {}
     for service in traffic.services:
-        state.faults.run(f"service {service}", _tick_service, state, traffic, service, at)
+        state.faults.run(f"service {service}", _tick_service, state, traffic, service, reports, at)
     # An incident states its downtime, so the outages that have just ended must be on record before it is written.
     _record_outages(state, traffic)
     events = state.alerts.regroup(at)
@@ -59,10 +66,19 @@ def tick_traffic(state: EvaluatorState, at: float) -> list[IncidentEvent]:
     for service in traffic.services:
         traffic.collect_outages(service, state.alerts.incident_of_traffic(service))
     _record_outages(state, traffic)
+    for service in sorted(state.recorder.open_times.keys() - reports.keys()):
+        state.faults.run(f"service {service}", state.recorder.end_failing_times, service)
+    for service, report in reports.items():
+        # A new alert has its incident only now, and one that has just ended no longer has it.
+        incident = state.alerts.incident_of_traffic(service) or incidents[service]
+        state.faults.run(f"service {service}", follow_failing_times, state, service, report, incident, at)
     return events
 
 
-def _tick_service(state: EvaluatorState, traffic: "TrafficDetector", service: str, at: float) -> None:
+def _tick_service(
+    state: EvaluatorState, traffic: "TrafficDetector", service: str, reports: dict[str, TrafficReport], at: float
+) -> None:
+    """Judge a service's traffic and tell its alerts. If it has failures, its report is added to ``reports``."""
     alerts = state.alerts
     if not state.config.inventory.has_traffic_alert(service):
         alerts.forget_traffic(service, at)
@@ -81,6 +97,7 @@ def _tick_service(state: EvaluatorState, traffic: "TrafficDetector", service: st
     if report is None:
         alerts.follow_healthy_traffic(service, at)
     else:
+        reports[service] = report
         alerts.follow_traffic(service, without_paged_failures(service, report, state.paged_before_upgrade), at)
         traffic.mark_reported(service, report)
     # Standing errors spend the error budget without paging, and get a ticket. If a ticket that an older release opened

@@ -1,4 +1,4 @@
-"""Upgrade the snapshots of versions 5 to 14 (pure).
+"""Upgrade the snapshots of versions 5 to 15 (pure).
 
 A snapshot is the evaluator's saved state, here decoded into plain dictionaries and lists. :func:`upgrade` rearranges it
 before it is loaded, and :func:`finish_upgrade` does the rest afterwards. The stored keys that need explaining are:
@@ -39,8 +39,8 @@ def upgrade(state: dict[str, Any], inventory: Inventory) -> dict[str, Any]:
     """
     if state["version"] == 14:
         return _upgrade_traffic(state, inventory)
-    # Version 13 lacks only fields whose defaults are right for it, such as an alert's ``known_failures``.
-    if state["version"] == 13:
+    # Versions 13 and 15 lack only fields whose defaults are right for them, such as an alert's ``known_failures``.
+    if state["version"] in (13, 15):
         return state
     for name in ("refused", "expiring", "stale", "versions", "checks", "jobs", "fleet"):
         state.setdefault(name, {})

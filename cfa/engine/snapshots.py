@@ -28,8 +28,8 @@ from fivenines_core.model.placement import Placement
 from fivenines_core.wire.marked_values import stored_fields
 from fivenines_core.wire.marks import NEVER, ServiceName, Timestamp
 
-VERSION = 15
-OLDER_VERSIONS = (5, 6, 7, 8, 9, 10, 11, 12, 13, 14)
+VERSION = 16
+OLDER_VERSIONS = (5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15)
 """Older snapshot versions that :mod:`cfa.engine.older_snapshots` converts. This module knows only the current one."""
 
 
@@ -147,6 +147,9 @@ def _load_for_configuration(evaluator: EvaluatorState, state: dict[str, Any]) ->
 
 def set_back(evaluator: EvaluatorState, seconds: int) -> None:
     """Shift every time in the evaluator's state back by ``seconds``."""
+    # The failed requests so far keep their times in the ledger. A failure that goes on gets a new failing time.
+    for service in list(evaluator.recorder.open_times):
+        evaluator.recorder.end_failing_times(service)
     state = msgspec.msgpack.decode(dump(evaluator))
     watched = state["checks"]["watched"]
     for name, stored_type in stored_types(evaluator).items():

@@ -91,8 +91,9 @@ class LiveUptime:
         await self._read_journal()
         is_in_memory = since >= self._engine.now() - MEMORY_SECONDS
         stored = () if is_in_memory else await self._database.run(self._database.outages, since)
+        stored_times = () if is_in_memory else await self._database.run(self._database.failing_times, since)
         terms = await self._database.run(self._database.terms)
-        record = self._record(since, self._engine.now()).with_outages(stored)
+        record = self._record(since, self._engine.now()).with_outages(stored).with_failing_times(stored_times)
         # The engine goes on changing its outages and watched times, so the report gets copies.
         outages = {service: dict(by_id) for service, by_id in record.outages.items()}
         return msgspec.structs.replace(record, outages=outages, watched=deepcopy(record.watched), terms=terms)

@@ -20,7 +20,7 @@ from cfa.services.ledgers import LedgerSource
 from cfa.services.request_reading import add_requests
 from cfa.state.action_rows import read_actions
 from cfa.state.customer_rows import read_terms
-from cfa.state.outage_rows import read_outages
+from cfa.state.outage_rows import read_failing_times, read_outages
 from cfa.uptime.book import UptimeBook, UptimeRecord
 from cfa.uptime.excuses import excluded_windows
 from cfa.uptime.record import RecordedOutage, WatchedTime
@@ -143,6 +143,7 @@ def read_record(path: Path, region: str, since: float, now: float) -> UptimeReco
             row = database.execute("SELECT judgement FROM snapshots ORDER BY number DESC LIMIT 1").fetchone()
             stored = msgspec.msgpack.decode(zlib.decompress(row[0]), type=_StoredSnapshot) if row else _StoredSnapshot()
             outages = read_outages(database, since)
+            failing_times = read_failing_times(database, since)
             runs = _read_job_runs(database, stored.jobs.jobs)
             maintenance.extend(read_actions(database))
             terms = read_terms(database)
@@ -157,4 +158,4 @@ def read_record(path: Path, region: str, since: float, now: float) -> UptimeReco
         excluded=maintenance.exclusions,
         terms=terms,
     )
-    return record.with_outages(outages).with_outages(stored.checks.open_outages)
+    return record.with_outages(outages).with_outages(stored.checks.open_outages).with_failing_times(failing_times)

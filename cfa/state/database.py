@@ -36,7 +36,7 @@ from cfa.state.feature_rows import SCHEMA as _FEATURES
 from cfa.state.feature_rows import FeatureRows
 from cfa.state.file import StateFile
 from cfa.state.older_notifications import decode_notification
-from cfa.state.outage_rows import create_outages, read_outages, save_outages
+from cfa.state.outage_rows import create_outages, read_failing_times, read_outages, save_failing_times, save_outages
 from cfa.state.outbox_rows import OutboxRows
 from cfa.state.people_rows import SCHEMA as _PEOPLE
 from cfa.state.people_rows import PeopleRows
@@ -44,7 +44,7 @@ from cfa.state.replica_rows import ReplicaRows
 from cfa.state.salvage import UNREADABLE
 from cfa.state.subscription_rows import SCHEMA as _SUBSCRIPTIONS
 from cfa.state.subscription_rows import SubscriptionRows
-from cfa.uptime.record import RETENTION_SECONDS, RecordedOutage
+from cfa.uptime.record import RETENTION_SECONDS, FailingTime, RecordedOutage
 
 __all__ = ["Commit", "EngineDatabase", "PendingNotification", "Snapshot"]
 
@@ -70,7 +70,8 @@ CREATE TABLE IF NOT EXISTS snapshots (
     judgement BLOB NOT NULL, notices BLOB NOT NULL, answered BLOB NOT NULL);
 CREATE INDEX IF NOT EXISTS incidents_open ON incidents (id) WHERE closed_at IS NULL;
 CREATE TABLE IF NOT EXISTS merged (number INTEGER PRIMARY KEY, feed TEXT NOT NULL, cursor INTEGER NOT NULL);
-PRAGMA user_version = 7;
+CREATE TABLE IF NOT EXISTS failing_times (id TEXT PRIMARY KEY, ended_at REAL NOT NULL, body BLOB NOT NULL) WITHOUT ROWID;
+PRAGMA user_version = 8;
 """
 # These are created after ``_create_schema`` has added the column ``origin``, which an older file lacks.
 _LATER_INDEXES = """
@@ -118,6 +119,7 @@ class Commit:
     tables: TableInputs = field(default_factory=TableInputs)
     jobs: Mapping[str, JobState] = field(default_factory=dict)
     outages: tuple[RecordedOutage, ...] = ()
+    failing_times: tuple[FailingTime, ...] = ()
     has_seen_restore: bool = False
 
 
@@ -218,6 +220,7 @@ class EngineDatabase(OutboxRows, ActionRows, FeatureRows, PeopleRows, Subscripti
             self._save_table_inputs(commit.tables)
             self._save_jobs(commit.jobs)
             save_outages(self._db, commit.outages)
+            save_failing_times(self._db, commit.failing_times)
             if commit.has_seen_restore:
                 self._db.execute("DELETE FROM meta WHERE key = 'restore_unseen'")
             if commit.snapshot is not None:
@@ -325,6 +328,10 @@ class EngineDatabase(OutboxRows, ActionRows, FeatureRows, PeopleRows, Subscripti
         """Return the services' outages that ended after ``since``."""
         return read_outages(self._db, since)
 
+    def failing_times(self, since: float) -> list[FailingTime]:
+        """Return the times of failing requests that ended after ``since``."""
+        return read_failing_times(self._db, since)
+
     def delete_expired(self, now: float) -> None:
         """Delete the rows that are older than the retention period, and shrink the file."""
         cutoff = (now - RETENTION_SECONDS,)
@@ -333,6 +340,7 @@ class EngineDatabase(OutboxRows, ActionRows, FeatureRows, PeopleRows, Subscripti
             self._db.execute("DELETE FROM incidents WHERE closed_at < ?", cutoff)
             self._db.execute("DELETE FROM outbox WHERE created_at < ?", cutoff)
             self._db.execute("DELETE FROM outages WHERE ended_at < ?", cutoff)
+            self._db.execute("DELETE FROM failing_times WHERE ended_at < ?", cutoff)
             self._delete_actions_before(*cutoff)
             self._db.execute("DELETE FROM tables_placed WHERE at < ?", cutoff)
             self._db.execute("DELETE FROM tables_causes WHERE at < ?", cutoff)

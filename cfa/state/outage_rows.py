@@ -1,4 +1,4 @@
-"""Store the services' recorded outages in the alarm engine's database (shell)."""
+"""Store the services' recorded outages and failing times in the alarm engine's database (shell)."""
 
 import contextlib
 import sqlite3
@@ -9,7 +9,7 @@ import msgspec
 
 from cfa.incidents.incident import CENTRE_CUT_OFF, Incident
 from cfa.incidents.recovery_reasons import BLIP
-from cfa.uptime.record import RecordedOutage
+from cfa.uptime.record import FailingTime, RecordedOutage
 from fivenines_core.model.spans import Stretch
 from fivenines_core.wire.incident import LEARNED_LATE
 
@@ -19,7 +19,7 @@ _DECODE = msgspec.json.Decoder(RecordedOutage).decode
 
 def create_outages(database: sqlite3.Connection) -> None:
     """Add the table if it is missing, with the outages that release 7a433890 kept only in its incidents."""
-    if not _has_table(database):
+    if not _has_table(database, "outages"):
         with database:
             database.execute("BEGIN IMMEDIATE")
             database.execute(_SCHEMA)
@@ -34,13 +34,27 @@ def save_outages(database: sqlite3.Connection, outages: Iterable[RecordedOutage]
 
 def read_outages(database: sqlite3.Connection, since: float) -> list[RecordedOutage]:
     """Return the outages that ended after ``since``, also from a file that has not been upgraded."""
-    if not _has_table(database):
+    if not _has_table(database, "outages"):
         return [outage for outage in _from_incidents(database) if outage.ended_at > since]
     return [_DECODE(body) for (body,) in database.execute("SELECT body FROM outages WHERE ended_at > ?", (since,))]
 
 
-def _has_table(database: sqlite3.Connection) -> bool:
-    return database.execute("SELECT 1 FROM sqlite_master WHERE name = 'outages'").fetchone() is not None
+def save_failing_times(database: sqlite3.Connection, times: Iterable[FailingTime]) -> None:
+    """Add or replace failing times."""
+    rows = [(time.id, time.ended_at, msgspec.json.encode(time)) for time in times]
+    database.executemany("INSERT OR REPLACE INTO failing_times VALUES (?, ?, ?)", rows)
+
+
+def read_failing_times(database: sqlite3.Connection, since: float) -> list[FailingTime]:
+    """Return the failing times that ended after ``since``. A file that has not been upgraded has none."""
+    if not _has_table(database, "failing_times"):
+        return []
+    rows = database.execute("SELECT body FROM failing_times WHERE ended_at > ?", (since,))
+    return [msgspec.json.decode(body, type=FailingTime) for (body,) in rows]
+
+
+def _has_table(database: sqlite3.Connection, name: str) -> bool:
+    return database.execute("SELECT 1 FROM sqlite_master WHERE name = ?", (name,)).fetchone() is not None
 
 
 def _from_incidents(database: sqlite3.Connection) -> Iterator[RecordedOutage]:

@@ -13,12 +13,17 @@ import msgspec
 from cfa.incidents.actions import OperatorAction
 from cfa.incidents.incident import Incident
 from cfa.incidents.renaming import with_current_names
-from cfa.uptime.record import RecordedOutage
+from cfa.uptime.record import FailingTime, RecordedOutage
 from fivenines_core.model.renames import Renames
 
 logger = logging.getLogger("cfa")
 
-_TABLES = {"incidents": ("id", Incident), "actions": ("number", OperatorAction), "outages": ("id", RecordedOutage)}
+_TABLES = {
+    "incidents": ("id", Incident),
+    "actions": ("number", OperatorAction),
+    "outages": ("id", RecordedOutage),
+    "failing_times": ("id", FailingTime),
+}
 """The tables whose rows name services in their ``body``, each with its key column and the type of the body."""
 
 

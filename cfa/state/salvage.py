@@ -11,7 +11,7 @@ import msgspec
 from cfa.incidents.actions import OperatorAction
 from cfa.incidents.incident import Incident
 from cfa.incidents.notification import Notification
-from cfa.uptime.record import RecordedOutage
+from cfa.uptime.record import FailingTime, RecordedOutage
 
 UNREADABLE = (sqlite3.DatabaseError, msgspec.DecodeError, UnicodeDecodeError)
 _BODY_TYPES: dict[str, type] = {
@@ -19,6 +19,7 @@ _BODY_TYPES: dict[str, type] = {
     "outbox": Notification,
     "actions": OperatorAction,
     "outages": RecordedOutage,
+    "failing_times": FailingTime,
 }
 
 

@@ -79,6 +79,13 @@ class UptimeRecord(msgspec.Struct, frozen=True, kw_only=True):
         changed = {service: by_id | self.outages.get(service, {}) for service, by_id in added.items()}
         return msgspec.structs.replace(self, outages=self.outages | changed)
 
+    def with_failing_times(self, times: Iterable[FailingTime]) -> "UptimeRecord":
+        """Return a record with a copy of its failing times, and with those of ``times`` that it lacks."""
+        by_service = {service: dict(by_id) for service, by_id in self.failing_times.items()}
+        for time in times:
+            by_service.setdefault(time.service, {}).setdefault(time.id, time)
+        return msgspec.structs.replace(self, failing_times=by_service)
+
 
 class UptimeBook:
     """The timelines of all services as of ``at``. :mod:`cfa.services.reading` fills ``shares`` from the ledger."""

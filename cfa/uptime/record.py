@@ -190,6 +190,8 @@ class WatchedTime(msgspec.Struct):
         self.running = clip(self.running, start, end)
         self.services = _clipped(self.services, start, end)
         self.traffic = _clipped(self.traffic, start, end)
+        self.unreadable = _clipped(self.unreadable, start, end)
+        self.logged_until = {name: min(at, end) for name, at in self.logged_until.items() if at > start}
         self.late = _clipped(self.late, start, end)
         self.read_back = {name: _clipped(sources, start, end) for name, sources in self.read_back.items()}
         self.refused_probes = {name: _clipped(routes, start, end) for name, routes in self.refused_probes.items()}

@@ -1,13 +1,14 @@
 """Keep the record of watched time and outages up to date while the alarm engine runs (pure)."""
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from http import HTTPStatus
 from math import ceil, floor, inf
+from typing import NamedTuple
 
 import msgspec
 
 from cfa.config.policy import BLIND_SECONDS, GRACE_SECONDS
-from cfa.uptime.record import MEMORY_SECONDS, RETENTION_SECONDS, RecordedOutage, WatchedTime
+from cfa.uptime.record import MEMORY_SECONDS, RETENTION_SECONDS, FailingTime, RecordedOutage, WatchedTime
 from fivenines_core.model.inventory import UNLISTED_CHECK, Inventory
 from fivenines_core.model.spans import Span, Stretch, clip, insert, length, subtract, union, whole_second
 from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of, whole_intervals
@@ -21,11 +22,18 @@ RESEAL_SECONDS = 180.0
 """The ledger's queries show a count for a finished interval within this time."""
 
 
-class UptimeRecorder:
-    """Records watched time and ended outages.
+class OpenTime(NamedTuple):
+    """A failing time, and the ``subjects`` whose failures may still prolong it (:mod:`cfa.engine.failing_times`)."""
 
-    ``watched`` is saved in the engine's snapshots. The ``outages``, by service and id, are saved as rows of the
-    database, for which the engine collects them with :meth:`take_unsaved`.
+    time: FailingTime
+    subjects: list[str]
+
+
+class UptimeRecorder:
+    """Records watched time, the ended outages of checks, and the times in which real requests failed.
+
+    ``watched`` and ``open_times`` are saved in the engine's snapshots. The ``outages`` and ``failing_times``, by service
+    and id, are saved as rows of the database.
     """
 
     def __init__(self, inventory: Inventory) -> None:
@@ -36,6 +44,9 @@ class UptimeRecorder:
         self.watched = WatchedTime()
         self.outages: dict[str, dict[str, RecordedOutage]] = {}
         self._unsaved: list[RecordedOutage] = []
+        self.failing_times: dict[str, dict[str, FailingTime]] = {}
+        self.open_times: dict[str, list[OpenTime]] = {}
+        self._unsaved_times: dict[str, FailingTime] = {}
         self._changed_at: dict[float, float] = {}
         """Maps the start of a day to when the ledger last received old counts that reach back into that day."""
 
@@ -74,6 +85,10 @@ class UptimeRecorder:
         self._note_revision(until)
         insert(self.watched.traffic.setdefault(service, []), since, until, max_gap=BLIND_SECONDS)
 
+    def record_log(self, service: str, at: float) -> None:
+        """Note that a service's requests come from an access log."""
+        self.watched.logged_until[service] = at
+
     def record_times(self, times: TrafficTimes, at: float) -> None:
         """Take in the times that a log or the history in Prometheus has shown."""
         self._note_revision(at)
@@ -82,6 +97,8 @@ class UptimeRecorder:
         for since, until in times.read_back:
             by_source = self.watched.read_back.setdefault(times.service, {})
             insert(by_source.setdefault(times.source, []), since, until, max_gap=BLIND_SECONDS)
+        for since, until in times.unreadable:
+            insert(self.watched.unreadable.setdefault(times.service, []), since, until)
         if times.changed_since is not None:
             self._changed_at[times.changed_since // DAY_SECONDS * DAY_SECONDS] = at
 
@@ -187,6 +204,44 @@ class UptimeRecorder:
     def _all_outages(self) -> list[RecordedOutage]:
         return [outage for by_id in self.outages.values() for outage in by_id.values()]
 
+    # --- Failing times ---
+
+    def load_failing_times(self, times: Iterable[FailingTime]) -> None:
+        """Add stored times. Those that the snapshot does not know are ended, as no replay may come to do that."""
+        open_ids = {time.id for of_service in self.open_times.values() for time, _ in of_service}
+        for time in times:
+            self.failing_times.setdefault(time.service, {})[time.id] = time
+            if time.id not in open_ids:
+                self._record_time(msgspec.structs.replace(time, is_ongoing=False))
+
+    def record_failing_times(self, service: str, times: Sequence[OpenTime]) -> None:
+        """Replace a service's open times. Those without subjects have ended."""
+        for time, _ in times:
+            self._record_time(time)
+        self.open_times[service] = [each for each in times if each.subjects]
+
+    def end_failing_times(self, service: str) -> None:
+        """End a service's open times as they are."""
+        for time, _ in self.open_times.pop(service, []):
+            self._record_time(msgspec.structs.replace(time, is_ongoing=False))
+
+    def _record_time(self, time: FailingTime) -> None:
+        if self.failing_times.get(time.service, {}).get(time.id) == time:
+            return
+        for name in self._inventory.renames.all_names(time.service):  # it may have begun under a former name
+            self.failing_times.get(name, {}).pop(time.id, None)
+        self.failing_times.setdefault(time.service, {})[time.id] = time
+        self._unsaved_times[time.id] = time
+
+    def take_unsaved_times(self) -> tuple[FailingTime, ...]:
+        """Return the failing times that have changed since the last call."""
+        unsaved = tuple(self._unsaved_times.values())
+        self._unsaved_times = {}
+        return unsaved
+
+    def _all_times(self) -> list[FailingTime]:
+        return [time for by_id in self.failing_times.values() for time in by_id.values()]
+
     # --- Corrections ---
 
     def record_loss(self) -> None:
@@ -197,6 +252,7 @@ class UptimeRecorder:
         last_report_at = max((end for _, end in self.watched.running), default=NEVER)
         self.watched = WatchedTime(estimated_until=last_report_at, revised_at=self.watched.revised_at)
         self._unsaved = self._all_outages()
+        self._unsaved_times = {time.id: time for time in self._all_times()}
 
     def retract(self, cut_off: CutOff) -> None:
         """Take back the downtime that began with the false failures of a cut-off, and keep what came after it.
@@ -220,6 +276,9 @@ class UptimeRecorder:
         for outage in self._all_outages():
             if outage.ended_at < oldest:
                 del self.outages[outage.service][outage.id]
+        for time in self._all_times():
+            if time.ended_at < oldest:
+                del self.failing_times[time.service][time.id]
 
     def _start_of_last(self, running_seconds: float) -> float:
         """Return the time at which the last ``running_seconds`` of the canaries' running time began, skipping gaps.

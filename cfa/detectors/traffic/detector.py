@@ -206,6 +206,8 @@ class TrafficDetector:
                 "host": self._host_name(series.host, service),
             }
             source.add(places, counts)
+            if name == "clients" and total.bad:
+                source.hosts.ledger_names[places["host"]] = series.host
 
     def _host_name(self, target: str, service: str) -> str:
         """Return a scraped host's name without that of its service, so that it stays the same after a rename."""

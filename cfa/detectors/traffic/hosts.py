@@ -34,6 +34,8 @@ class Hosts(msgspec.Struct, kw_only=True):
     """The end of each host's latest count."""
     attempts_at: dict[str, Timestamp] = {}
     """When each client last counted single attempts. Its counts of whole calls would repeat those."""
+    ledger_names: dict[str, str] = {}
+    """The ledger's name for each client that has had failures. That of a scraped one begins with its service."""
 
     def record_scrape(self, target: str, at: float, *, is_read: bool) -> None:
         """Note that a target was scraped, or could not be."""
@@ -92,6 +94,7 @@ class Hosts(msgspec.Struct, kw_only=True):
         """Forget the hosts that have been silent for five minutes. They are taken to be out of service."""
         self.reported_at = {host: at for host, at in self.reported_at.items() if at > now - VANISHED_SECONDS}
         self.attempts_at = {host: at for host, at in self.attempts_at.items() if at > now - VANISHED_SECONDS}
+        self.ledger_names = {host: name for host, name in self.ledger_names.items() if host in self.reported_at}
         oldest = max(self.counted_until.values(), default=NEVER) - VANISHED_SECONDS
         self.counted_until = {host: until for host, until in self.counted_until.items() if until > oldest}
 

@@ -117,6 +117,8 @@ class TrafficReport(msgspec.Struct, frozen=True, kw_only=True):
     dark_at: float
     """The latest time at which all checks were down and no request succeeded."""
     description: FailingTraffic
+    lone_host: str | None
+    """The ledger's name for the lone client, if nothing else has failed in this tick."""
     stretches: tuple[Stretch, ...]
     part_stretches: dict[str, tuple[Stretch, ...]]
     """Their downtime so far, and that of the worst parts, by each source that counts for uptime."""

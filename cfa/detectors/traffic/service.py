@@ -105,12 +105,17 @@ class ServiceTraffic(msgspec.Struct):
             idle_sources=tuple(name for name, source in self.sources.items() if source.is_idle(now)),
             dark_at=self.dark_at,
             description=description,
+            lone_host=self._lone_host(now),
             stretches=self.recording.downtime(service.uptime_from),
             part_stretches={
                 part.name: self.recording.downtime_of(part.name, self.sources, service.uptime_from)
                 for part in description.worst_parts
             },
         )
+
+    def _lone_host(self, now: float) -> str | None:
+        lone = self.lone_client
+        return self.sources["clients"].hosts.ledger_names.get(lone.name) if lone.name and lone.alone_at == now else None
 
     def _failures_of(
         self, name: TrafficSource, table: CountTable, service: MonitoredService, now: float

@@ -92,9 +92,10 @@ class Story:
     def restart(self, services=None, **sections) -> None:
         """Restart from the snapshot and the sent messages, with another configuration if one is given."""
         self.config = self.config if services is None else self._parse(services, sections)
-        rows = self.evaluator.recorder.outages
+        stored = self.evaluator.recorder
         self.evaluator = Evaluator.restore(self.config.cfa, self.evaluator.snapshot())
-        self.evaluator.recorder.outages = rows
+        self.evaluator.recorder.outages = stored.outages
+        self.evaluator.recorder.failing_times = stored.failing_times
         self._start_planner()
 
     def run(self, seconds: int, rule: Rule = lambda _: False, *, step: int = 1) -> None:
