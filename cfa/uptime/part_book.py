@@ -53,9 +53,10 @@ def divided_services(inventory: Inventory) -> list[str]:
     return [name for name in with_label if inventory.has_traffic_alert(name)]
 
 
-def worst_first(line: PartUptime) -> tuple[float, float, str]:
-    """Return a key that sorts parts by their downtime, with the unknown ones before the flawless."""
-    return -(line.downtime_seconds or 0.0), -inf if line.uptime is None else line.uptime, line.part
+def worst_first(line: PartUptime) -> tuple[bool, float, float, str]:
+    """Return a key that sorts parts by their downtime. Those without a success are first, and the flawless last."""
+    uptime = -inf if line.uptime is None else line.uptime
+    return not line.has_only_failures, -(line.downtime_seconds or 0.0), uptime, line.part
 
 
 class PartBook:
@@ -118,7 +119,7 @@ class PartBook:
             excuses=list(self._excuses_of(part)),
             requests=requests,
             traffic_time=self._shared.traffic_time if requests else (),
-            failing_times=list(self._failing_times_of(part)),
+            failing_times=list(self.failing_times_of(part)),
         )
         return Timeline(evidence)
 
@@ -141,7 +142,7 @@ class PartBook:
                     shared=shared,
                 )
 
-    def _failing_times_of(self, part: str) -> Iterator[FailingTime]:
+    def failing_times_of(self, part: str) -> Iterator[FailingTime]:
         """Yield everybody's times, and this part's own. To a part, its own failure is one of the whole."""
         for time in self._shared.failing_times:
             if not time.parts:

@@ -14,7 +14,6 @@ from fivenines_core.model.part_name import counted_form
 from fivenines_core.model.status_page import MAIN_PAGE, is_part
 from fivenines_core.model.subject import owner_of
 from fivenines_core.wire.api_status_pages import Addressee
-from fivenines_core.wire.traffic import ALL_SOURCES
 
 MAX_EXAMPLES = 8
 
@@ -79,7 +78,7 @@ class UpdateAddressees:
 def _failed_parts(incident: Incident, services: Sequence[str], book: UptimeBook) -> set[str]:
     failed = set()
     for service in services:
-        for outage in book.evidence(service, ALL_SOURCES).outages:
-            if outage.incident == incident.id:
-                failed |= {f"{service}/{part}" for part in outage.parts}
+        for time in book.failing_times(service):
+            if time.incident == incident.id:
+                failed |= {f"{service}/{part}" for part in time.parts}
     return failed

@@ -7,13 +7,15 @@ from datetime import date, datetime, time, timedelta
 from itertools import groupby, pairwise
 from zoneinfo import ZoneInfo
 
-from cfa.api.public.impact import Impact
+from cfa.api.public.impact import Impact, failed_times, was_down
 from cfa.statistics.objective import availability
 from cfa.uptime.timeline import Timeline, Uptime
-from fivenines_core.model.spans import Span
+from fivenines_core.model.spans import Span, subtract, union
 from fivenines_core.wire.public_status import Day, State
 
 DAYS = 90
+DISRUPTION_SECONDS = 60
+"""An outage without an incident disrupts a day if it costs this much."""
 CountsByDay = Mapping[int, tuple[int, int]]
 """Good and bad attempts by the start of the day. A day without attempts is missing."""
 
@@ -66,7 +68,7 @@ def service_days(
     counts: CountsByDay,
     objective: float,
     impacts: Sequence[Impact],
-    maintenance: Iterable[Span],
+    maintenance: Sequence[Span],
     *,
     timeline: Timeline | None,
     common: Timeline | None = None,
@@ -81,11 +83,18 @@ def service_days(
     general = [impact for impact in impacts if impact.is_outage and not impact.is_limited_to_parts]
     disrupted = calendar.touched_by(span[:2] for impact in general for span in impact.unplanned)
     degraded = calendar.touched_by(span[:2] for impact in impacts for span in impact.unplanned)
+    if timeline:
+        # An outage in a log's past had no incident, but was no less of a disruption.
+        rows = timeline.outage_rows(calendar.midnights[0], calendar.midnights[-1])
+        down = [row for row in rows if not row.incident and was_down(row, DISRUPTION_SECONDS)]
+        disrupted |= calendar.touched_by(subtract(failed_times(down, timeline), union(maintenance)))
     maintained, operational = calendar.touched_by(maintenance), calendar.touched_by(healthy)
 
     def state_of(index: int, ratio: float | None, planned_seconds: float) -> State:
+        if index in disrupted:
+            return "disrupted"
         if index in degraded:
-            return "disrupted" if index in disrupted else "degraded"
+            return "degraded"
         if ratio is None:
             return "operational" if index in operational else "no_data"
         if ratio >= objective:

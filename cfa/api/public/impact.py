@@ -1,6 +1,6 @@
 """Split a service's entry in an incident into planned work and unplanned failure (pure).
 
-A *window* is a time of planned maintenance, and a *timeline* is a service's recorded downtime. A time that has not
+A *window* is a time of planned maintenance, and a *timeline* is a service's downtime. A time that has not
 ended has the end ``inf``. Planned times are rounded outwards to whole seconds, as the record rounds its times too.
 """
 
@@ -15,10 +15,12 @@ from cfa.incidents.incident import Incident, outages_in
 from cfa.incidents.maintenance import Window
 from cfa.incidents.silence import ExpandScope
 from cfa.services.open_incidents import is_note
+from cfa.uptime.book import DOWN_SHARE
+from cfa.uptime.episodes import MAX_PAUSE_SECONDS
 from cfa.uptime.rows import DowntimeRow
 from cfa.uptime.timeline import Timeline
 from fivenines_core.model.late_counts import LATE_SECONDS
-from fivenines_core.model.spans import Span, clip, insert, subtract, union
+from fivenines_core.model.spans import Span, clip, insert, intersect, subtract, union
 from fivenines_core.model.subject import owner_of
 from fivenines_core.wire.incident import UNCONFIRMED_ENDS
 
@@ -27,7 +29,7 @@ MAX_GAP_SECONDS = 9.0
 ROUNDING_SECONDS = 1.0
 """The record rounds its times, so it can reach this far beyond its incident."""
 TRAFFIC_MARGIN_SECONDS = LATE_SECONDS
-"""An incident begins and ends in the middle of a count of requests, whereas the record has the whole count."""
+"""An incident begins and ends in the middle of a count of requests, whereas its downtime has the whole count."""
 
 
 class Failure(NamedTuple):
@@ -204,15 +206,11 @@ def _failures(
     """Return the unplanned failures in one of an incident's outages: as recorded in ``rows``, or else by its times."""
     unplanned = subtract([outage], planned)
     if not rows:
+        # The ledger's counts may be late or out of reach, and the incident must show all the same.
         # The pauses between the times in which the service was watched are not known to be downtime.
         pauses = [(before[1], after[0]) for before, after in pairwise(timeline.watched)] if incident.affected else []
         return [Failure(*span) for span in subtract(unplanned, pauses)]
-    spans: list[Span] = []
-    if counted := [row for row in rows if not is_wholly_excluded(row)]:
-        ended_at = max(row.ended_at for row in counted)
-        for stretch in timeline.outage_stretches(counted[0].began_at, ended_at):
-            insert(spans, stretch.start, stretch.end, MAX_GAP_SECONDS)
-    spans = subtract(spans, planned)
+    spans = subtract(failed_times(rows, timeline), planned)
     # The record reaches only to the latest result. If the outage goes on, leave its last failure open.
     if unplanned and unplanned[-1][1] == inf:
         insert(spans, (clip(spans, *unplanned[-1]) or unplanned)[-1][0], inf)
@@ -238,9 +236,28 @@ def _rows_of(incident: Incident, span: Span, timeline: Timeline, at: float) -> l
     return [row for row in rows if row.incident == incident.id]
 
 
-def is_wholly_excluded(outage: DowntimeRow) -> bool:
-    """Return whether an exclusion leaves nothing of an outage. Downtime in its time is then another outage's."""
-    return outage.excluded_downtime_seconds > 0 and not outage.downtime_seconds
+def failed_times(outages: Iterable[DowntimeRow], timeline: Timeline) -> list[Span]:
+    """Return the times in which some outages have downtime that counts."""
+    times: list[Span] = []
+    for outage in outages:
+        if not outage.downtime_seconds:
+            continue  # any downtime in its time is another outage's
+        # A quiet tenant notices a partial outage only now and then, which must not make a list of short outages.
+        is_unbroken = "checks" not in outage.seen_by and not outage.excluded_downtime_seconds
+        gap_seconds = MAX_PAUSE_SECONDS if is_unbroken else MAX_GAP_SECONDS
+        own: list[Span] = []
+        for stretch in timeline.outage_stretches(outage.began_at, outage.ended_at):
+            insert(own, stretch.start, stretch.end, gap_seconds)
+        for span in intersect(own, timeline.watched):
+            insert(times, *span, MAX_GAP_SECONDS)
+    return times
+
+
+def was_down(outage: DowntimeRow, seconds: float) -> bool:
+    """Return whether an outage that no check saw failed at least half of the requests, and cost ``seconds``."""
+    if not outage.seen_by or "checks" in outage.seen_by:
+        return False
+    return outage.downtime_seconds >= max(seconds, DOWN_SHARE * (outage.ended_at - outage.began_at))
 
 
 def outage_seconds(timeline: Timeline, start: float, end: float) -> float | None:

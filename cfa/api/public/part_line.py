@@ -5,7 +5,7 @@ timeline, and an incident only groups its outages.
 """
 
 from collections import defaultdict
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Iterable, Sequence
 from math import ceil, inf
 
 from cfa.api.public.days import service_days
@@ -16,10 +16,11 @@ from cfa.api.public.impact import (
     Impact,
     affects_customers,
     ended_unconfirmed,
+    failed_times,
     has_open_alert,
-    is_wholly_excluded,
     outage_seconds,
     planned_spans,
+    was_down,
 )
 from cfa.api.public.service_line import PUBLIC_STATES, Line, first_day_if_recent
 from cfa.api.public.situation import Situation
@@ -28,7 +29,7 @@ from cfa.config.policy import TRAFFIC_WAIT_SECONDS
 from cfa.incidents.incident import Incident
 from cfa.incidents.maintenance import Window
 from cfa.parts.state import part_state
-from cfa.uptime.book import DOWN_SHARE
+from cfa.uptime.record import FailingTime
 from cfa.uptime.rows import DowntimeRow
 from cfa.uptime.timeline import Uptime
 from fivenines_core.model.inventory import BUDGET_SECONDS
@@ -58,7 +59,28 @@ class PartLineBuilder:
         page_after_seconds, _ = page_after(situation.config.inventory.services[self._service], had_short_outage=False)
         self._page_after_seconds = max(TRAFFIC_WAIT_SECONDS, page_after_seconds)
         self._timeline = book.timeline(part)
-        self._outages = [row for row in self._timeline.outage_rows(*book.period) if row.kind == "outage"]
+        self._outages = [
+            row for row in self._timeline.outage_rows(*book.period) if row.kind == "outage" and row.incident
+        ]
+        if self._measured == "failing" or self._has_own_failure:
+            self._add_uncounted_outages(book.failing_times_of(part))
+
+    def _add_uncounted_outages(self, times: Iterable[FailingTime]) -> None:
+        """Add the failures that go on, but have no downtime because the ledger's counts are late or out of reach."""
+        for time in times:
+            is_listed = any(row.incident == time.incident and row.ended_at > time.started_at for row in self._outages)
+            if time.is_ongoing and not time.lone_client and not is_listed:
+                beginning = DowntimeRow(
+                    service=self._service,
+                    kind="outage",
+                    began_at=time.started_at,
+                    ended_at=time.started_at,
+                    downtime_seconds=0.0,
+                    planned_downtime_seconds=0.0,
+                    incident=time.incident,
+                    is_ongoing=True,
+                )
+                self._outages.append(beginning)
 
     def build(self, target: float | None) -> Line:
         """Return the line. It is judged by the ``target``, or else by its service's objective."""
@@ -66,7 +88,7 @@ class PartLineBuilder:
         inventory = situation.config.inventory
         objective = inventory.services[self._service].objective if target is None else target
         impacts = self._impacts()
-        # Without the ledger's counts, the figures would lack the scattered failures.
+        # Without the ledger's counts, the figures would lack its failed requests.
         has_counts = situation.part_counts is not None and situation.part_counts.includes(self._name)
         timeline = self._timeline if has_counts and self._has_requests else None
         end = ceil(situation.at)
@@ -114,12 +136,7 @@ class PartLineBuilder:
 
     def _impact(self, incident: Incident, outages: Sequence[DowntimeRow]) -> Impact:
         at = self._situation.at
-        failed: list[Span] = []
-        for outage in outages:
-            if is_wholly_excluded(outage):
-                continue
-            for stretch in self._timeline.outage_stretches(outage.began_at, outage.ended_at):
-                insert(failed, stretch.start, stretch.end, MAX_GAP_SECONDS)
+        failed = failed_times(outages, self._timeline)
         is_open = self._goes_on(incident, outages[-1])
         if is_open:
             insert(failed, outages[-1].ended_at, inf, MAX_GAP_SECONDS)
@@ -132,7 +149,8 @@ class PartLineBuilder:
         has_paged = incident.severity == "page" and (affected is None or affected.was_due)
         return Impact(
             service=self._name,
-            is_outage=has_paged or _was_down(outages, self._page_after_seconds),
+            # A part that was down has its outage listed even if the incident is only a ticket.
+            is_outage=has_paged or any(was_down(outage, self._page_after_seconds) for outage in outages),
             is_open=is_open,
             has_open_alert=self._has_open_alert(incident),
             is_unconfirmed=self._is_unconfirmed(incident, outages[-1]),
@@ -187,14 +205,3 @@ class PartLineBuilder:
             if window.mute.severity == "page":
                 planned.append((window.start // 1, inf if window.contains(at) else ceil(window.end)))
         return union([*planned, *self._windows.follow(incident, self._name)])
-
-
-def _was_down(outages: Sequence[DowntimeRow], seconds: float) -> bool:
-    """Return whether an outage that no check saw failed at least half of a part's requests, and cost ``seconds``.
-
-    The page lists such an outage even if its incident is only a ticket.
-    """
-    of_traffic = [outage for outage in outages if "checks" not in outage.seen_by]
-    return any(
-        each.downtime_seconds >= max(seconds, DOWN_SHARE * (each.ended_at - each.began_at)) for each in of_traffic
-    )

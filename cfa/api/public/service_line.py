@@ -22,6 +22,7 @@ from cfa.uptime.timeline import Uptime
 from fivenines_core.model.inventory import BUDGET_SECONDS
 from fivenines_core.wire import public_status as public
 from fivenines_core.wire.api_services import Service
+from fivenines_core.wire.traffic import ALL_SOURCES
 
 AVAILABILITY_DAYS = 30
 CUSTOMER_WORDS = ("tenant", "customer", "account", "client", "org", "workspace")
@@ -135,11 +136,11 @@ def _limited_to(situation: Situation, name: str, impacts: Mapping[str, Impact]) 
 
 
 def _incidents_of_parts(situation: Situation, name: str) -> set[str | None]:
-    """Return the incidents in which every recorded outage of a service was limited to parts."""
-    names = situation.config.inventory.renames.all_names(name)
-    outages = [outage for each in names for outage in situation.book.record.outages.get(each, {}).values()]
-    general = {outage.incident for outage in outages if not outage.is_limited_to_parts}
-    return {outage.incident for outage in outages} - general
+    """Return the incidents in which every failure of a service was limited to parts."""
+    evidence = situation.book.evidence(name, ALL_SOURCES)
+    general = {outage.incident for outage in evidence.outages}
+    general |= {time.incident for time in evidence.failing_times if not time.parts}
+    return {time.incident for time in evidence.failing_times} - general
 
 
 def _watched_since(row: Service, days: Sequence[public.Day], time_zone: str) -> date | None:

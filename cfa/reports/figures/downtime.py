@@ -1,8 +1,7 @@
 """Take a period's uptime and downtime from the book, and join them with their incidents and causes (pure).
 
-The *book* has each service's timeline, which lists its downtime as *rows*. A row is *recorded* if the alarm engine saw
-it as an outage or a blip. Other rows are derived from five-minute counts, and are matched to a page by their time. A
-*needed* service is one that the failing service depends on.
+The *book* has each service's timeline, which lists its downtime as *rows*. Those that name no incident are matched to a
+page by their time. A *needed* service is one that the failing service depends on.
 """
 
 from collections import defaultdict
@@ -143,6 +142,8 @@ class _Join:
 
     def _incident_of(self, row: DowntimeRow) -> ReportedIncident | None:
         """Return a row's incident or, if that was merged into another, the other one."""
+        if row.kind == "outage" and not row.incident and "checks" not in row.seen_by:
+            return self._page_during(row)  # the first releases did not record when an incident's requests failed
         incident = self._incidents.get(row.incident or "")
         return self._incidents.get(incident.folded_into or "", incident) if incident else None
 

@@ -310,7 +310,7 @@ class Downtime(DowntimeRow):
 
     @property
     def is_recorded(self) -> bool:
-        """False if it was derived from the ledger's counts."""
+        """False if it is mostly an estimate, or has only scattered failures."""
         return self.kind in ("outage", "blip")
 
     def as_outage(self) -> Outage:

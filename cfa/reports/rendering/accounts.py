@@ -129,7 +129,7 @@ def _row(row: Downtime, seconds: int, report: Report, incidents: Mapping[str, Re
     if row.caused_by:
         why = f"{join_names(map(report.title_of, row.caused_by))} {'were' if row.caused_by[1:] else 'was'} down"
     if row.parts:
-        why += f"; it {'hit' if row.is_recorded else 'mainly hit'} {parts_of_outage(row, report)}"
+        why += f"; it {'hit' if row.incident else 'mainly hit'} {parts_of_outage(row, report)}"
     remarks = uptime_wording.basis(row.failed_requests, row.estimated_downtime_seconds, row.downtime_seconds)
     if any(source != "checks" for source in row.seen_by):
         remarks.append(f"seen by {join_names(row.seen_by)}")
