@@ -15,7 +15,7 @@ from collector.ledger.past_counts import PastCounts
 from collector.logs.blocks import Blocks
 from collector.logs.files import LogFileError
 from collector.logs.following import positions_in
-from collector.logs.interval_sums import IntervalSums
+from collector.logs.interval_sums import IntervalSums, Sums
 from collector.logs.judging import Judge, Requests
 from collector.logs.listing import Listing
 from collector.logs.open_file import Lines, OpenFile
@@ -23,10 +23,13 @@ from collector.logs.parsing import LogParser, are_too_many_unreadable, formats_f
 from collector.logs.part_places import PartPlaces
 from collector.logs.positions import find_again
 from collector.logs.readings import series_of
+from collector.logs.slot_counts import slot_totals
 from collector.logs.time_limit import PatternTimeLimit
 from collector.logs.verdicts import COUNTED, Verdict
 from fivenines_core.model.spans import Span, clip
 from fivenines_core.wire.interval import interval_of
+from fivenines_core.wire.series import Series
+from fivenines_core.wire.totals import Totals
 from fivenines_core.wire.traffic import HIGHEST_PARTS_MAX, OTHER
 
 STEP_SECONDS = 1.0
@@ -44,7 +47,7 @@ class PastLines:
         self._published = published
         self._positions = positions_in(bookmarks)
         self._time_limit = PatternTimeLimit()
-        # The busiest parts are known only at the end, so ``_stored_names`` applies the log's own limit then.
+        # The busiest parts are known only at the end, so ``_stored_numbers`` applies the log's own limit then.
         self._judge = Judge(log, None, PartPlaces(HIGHEST_PARTS_MAX, published), self._time_limit)
         self._parser = LogParser(self._judge.fields, formats_for(log.format))
         self._sums = IntervalSums()
@@ -114,18 +117,35 @@ class PastLines:
     def counts(self, since: float, until: float) -> PastCounts:
         """Return the counts of a time, once all files have been read."""
         sums = self._sums.between(interval_of(since), until)
-        parts, indexes = np.unique(self._stored_names[sums.part], return_inverse=True)
-        series = [replace(series_of(self._log), table=f"{self._log.service}/{part}") for part in parts]
+        numbers, indexes = np.unique(self._stored_numbers[sums.part], return_inverse=True)
+        series = [self._series[number] for number in numbers]
         rows = np.column_stack([sums.start, indexes, sums.good, sums.failed])
-        return PastCounts((since, until), clip(self._watched, since, until), series, rows)
+        return PastCounts((since, until), clip(self._watched, since, until), series, rows, self._slots(sums, until))
+
+    def _slots(self, sums: Sums, until: float) -> Totals:
+        # The past may end within an interval, whose other lines are counted live.
+        shared_start = interval_of(until)
+        hours = self._sums.slots_of(sums.start[(sums.failed > 0) | (sums.start == shared_start)])
+        stored = (hour._replace(part=self._stored_numbers[hour.part]) for hour in hours)
+        return slot_totals(stored, self._series, shared_start)
 
     @cached_property
     def _watched(self) -> list[Span]:
         return self._sums.watched()
 
     @cached_property
-    def _stored_names(self) -> NDArray[np.object_]:
-        """The name of each part, which is ``other`` unless it is among the busiest."""
+    def _series(self) -> list[Series]:
+        """The series of each part's number."""
+        return [replace(series_of(self._log), table=f"{self._log.service}/{part}") for part in self._numbers]
+
+    @cached_property
+    def _numbers(self) -> dict[str, int]:
+        """The number of each part, and of ``other`` even if every line has a part."""
+        return {part: number for number, part in enumerate(dict.fromkeys([*self._judge.parts, OTHER]))}
+
+    @cached_property
+    def _stored_numbers(self) -> NDArray[np.int64]:
+        """The number under which each part is stored, which is that of ``other`` unless it is among the busiest."""
         places = PartPlaces(self._log.parts_max, self._published)
         places.admit(dict(zip(self._judge.parts, self._requests_by_part.tolist(), strict=False)), now=0)
-        return np.array(list(map(places.counted_as, self._judge.parts)), object)
+        return np.array([self._numbers[places.counted_as(part)] for part in self._judge.parts], np.int64)

@@ -1,6 +1,6 @@
 """Turn the ten-second counts of a service's parts into the rows of slots that a ledger keeps (pure)."""
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from typing import NamedTuple
 
@@ -8,6 +8,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from fivenines_core.model.subject import owner_of
+from fivenines_core.wire.marks import NEVER
 from fivenines_core.wire.series import Series
 from fivenines_core.wire.slots import (
     BOOKED_FAILED,
@@ -34,19 +35,21 @@ class SlotCounts(NamedTuple):
         return SlotCounts._make(column[is_kept] for column in self)
 
 
-def slot_totals(counts: SlotCounts, series: Sequence[Series], shared_starts: Sequence[int] = ()) -> Totals:
+def slot_totals(hours: Iterable[SlotCounts], series: Sequence[Series], shared_start: float = NEVER) -> Totals:
     """Return the slots that are worth keeping. ``series`` has the series of each part's number.
 
-    The intervals at ``shared_starts`` keep all their slots, because their other counts may have failures.
+    The interval at ``shared_start`` keeps all its slots, because its other counts may have failures.
     """
-    cells = counts.start * len(series) + counts.part
-    may_matter = (counts.column >= FAILED_SLOTS.start) | np.isin(counts.start, shared_starts)
-    parts = _rows(counts.where(np.isin(cells, cells[may_matter])), series)
-    parts = parts.take(are_worth_keeping(parts.counts) | np.isin(parts.start, shared_starts))
-    # The service can have a bad minute only if one of its parts has.
     whole = replace(series[0], table=f"{owner_of(series[0].table)}/")
-    service = _rows(counts._replace(part=np.zeros_like(counts.part)), [whole])
-    return merge_totals([parts, service.take(np.isin(service.start, parts.start))])
+    kept = [Totals.empty("slots")]
+    for counts in hours:
+        may_matter = (counts.column >= FAILED_SLOTS.start) | (counts.start == shared_start)
+        parts = _rows(counts.where(np.isin(counts.part, counts.part[may_matter])), series)
+        parts = parts.take(are_worth_keeping(parts.counts) | (parts.start == shared_start))
+        # The service can have a bad minute only if one of its parts has.
+        of_service = counts.where(np.isin(counts.start, parts.start))
+        kept += [parts, _rows(of_service._replace(part=np.zeros_like(of_service.part)), [whole])]
+    return merge_totals(kept)
 
 
 def _rows(counts: SlotCounts, series: Sequence[Series]) -> Totals:

@@ -1,15 +1,16 @@
-"""Turn the history of a service's counters in Prometheus into five-minute counts (pure).
+"""Turn the history of a service's counters in Prometheus into five-minute counts and slots (pure).
 
 A month of raw samples is too much to read, so each series is asked for its last value in each interval. That loses
-requests where a process starts, and only those intervals are read raw. The increases are then computed as they are
-live, because Prometheus' ``increase`` extrapolates, and misses a series that is born with its first failure.
+requests where a process starts, and the times of failures, so only those intervals are read raw. The increases are then
+computed as they are live, because Prometheus' ``increase`` extrapolates, and misses a series that is born with its first
+failure.
 
 A *track* is the samples of one series. A *pair* is two Prometheus servers that scrape the same processes, and whose
 series differ only in the ``replica_labels``.
 """
 
 from bisect import bisect_left
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from itertools import groupby, pairwise
 from math import ceil, inf
@@ -20,7 +21,8 @@ from collector.config.scrape import ScrapeTarget, ServiceCounters
 from collector.ingest.growth import was_reset
 from collector.ingest.named_parts import NamedParts
 from collector.ingest.shape import COUNT_MAX
-from collector.ledger.past_counts import FAILED, GOOD, PastCounts
+from collector.ledger.past_counts import FAILED, GOOD, SERIES, START, PastCounts
+from collector.ledger.slot_sums import SlotSums, totals_of
 from collector.scrape.error_counter import ERRORS_LABEL
 from collector.scrape.observers import Observers
 from collector.scrape.outcomes import OutcomeRules
@@ -35,15 +37,21 @@ from collector.scrape.series_tracker import (
     counter_tracks,
     process_of,
 )
-from fivenines_core.model.late_counts import portions
+from fivenines_core.model.late_counts import GAP_SECONDS, portions
 from fivenines_core.model.spans import Span, clip, union
-from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of
+from fivenines_core.model.subject import part_of
+from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of, intervals_between
 from fivenines_core.wire.observation import OperationClass, Outcome
-from fivenines_core.wire.series import Series
+from fivenines_core.wire.series import PartReadings, Series
+from fivenines_core.wire.totals import Totals
 from fivenines_core.wire.traffic import OTHER, VANTAGE_OF
 
 SCRAPE_SECONDS_MAX = 60
+RAW_FAILED_SHARE = 0.005
+"""With fewer failures, an interval can have a bad minute only if that has under half the average minute's requests."""
 _COLUMNS = {Outcome.SUCCESS: GOOD, Outcome.SERVER_FAULT: FAILED}
+_Samples = defaultdict[tuple[int, int], defaultdict[int, Counter[str]]]
+"""Requests by the time that their sample covers, their column and their part."""
 
 
 def starting_instances(last_values: QueryResponse, resets: QueryResponse, since: float) -> dict[int, set[str]]:
@@ -60,6 +68,24 @@ def starting_instances(last_values: QueryResponse, resets: QueryResponse, since:
         for end, _ in series.values:
             starting[int(end)].add(series.metric.get("instance", ""))
     return {end: instances for end, instances in starting.items() if end > since}
+
+
+def intervals_near_failures(counts: PastCounts) -> list[int]:
+    """Return the intervals in which a part may have had a bad minute, in order.
+
+    Their neighbours are included, because a sample can reach across the end of an interval.
+    """
+    rows = counts.rows
+    _, parts = np.unique([series.table for series in counts.series], return_inverse=True)
+    _, cells = np.unique(rows[:, START] * len(parts) + parts[rows[:, SERIES]], return_inverse=True)
+    good, failed = (np.bincount(cells, rows[:, column]) for column in (GOOD, FAILED))
+    is_failing = failed >= RAW_FAILED_SHARE * (good + failed)
+    failing = set(rows[is_failing[cells], START].tolist())
+    return [
+        start
+        for start in intervals_between(*counts.span)
+        if failing & {start - INTERVAL_SECONDS, start, start + INTERVAL_SECONDS}
+    ]
 
 
 def after_first_hole(last_values: QueryResponse, since: float) -> float:
@@ -135,6 +161,13 @@ def _by_interval(increase: Increase, hole: Span | None) -> Iterator[tuple[int, i
         yield portion.interval, portion.of(count)
 
 
+def _covered_time(increase: Increase, interval: int) -> tuple[int, int]:
+    """Return the whole seconds of an increase. If it reached further back, its slots would book it in two intervals."""
+    since = ceil(max(increase.since, interval - GAP_SECONDS))
+    until = ceil(increase.at)
+    return min(since, until - 1), until
+
+
 class HistoryCounter:
     """Applies a source's settings to the history of its counters."""
 
@@ -147,8 +180,11 @@ class HistoryCounter:
         self._observers = Observers(counters.counted_by, target)
         self._replica_labels = replica_labels
 
-    def count(self, response: QueryResponse, span: Span) -> PastCounts:
-        """Count the samples within a span. The response must begin before it, so that each series has a baseline."""
+    def count(self, response: QueryResponse, span: Span, raw_intervals: Collection[int] = ()) -> PastCounts:
+        """Count the samples within a span. The response must begin before it, so that each series has a baseline.
+
+        The samples of the ``raw_intervals`` get slots.
+        """
         since, _ = span
         counters, errors = self._countable(response)
         is_undivided = do_errors_lack(self._config.part, counters, errors)
@@ -161,6 +197,7 @@ class HistoryCounter:
         numbers: dict[Series, int] = {}
         rows: dict[tuple[int, int], list[int]] = {}
         holes: set[Span] = set()
+        samples: _Samples = defaultdict(lambda: defaultdict(Counter))
         for labels, increases in groupby(tracker.advance(tracks).increases, key=lambda each: each.track.labels):
             column = _COLUMNS.get(self._rules.outcome_of(labels))
             # Excluded requests have no column.
@@ -168,18 +205,33 @@ class HistoryCounter:
                 continue
             series = self._series(labels, OTHER if is_undivided else self._named.name_in(labels))
             number = numbers.setdefault(series, len(numbers))
+            part = part_of(series.table)
             own_scrapes = scrapes[self._scraper_of(labels)]
             for increase in increases:
                 if hole := own_scrapes.hole_before(increase, since):
                     holes.add(hole)
                 for start, count in _by_interval(increase, hole):
                     rows.setdefault((start, number), [start, number, 0, 0])[column] += min(count, COUNT_MAX)
+                    if start in raw_intervals and not hole:
+                        samples[_covered_time(increase, start)][column][part] += min(count, COUNT_MAX)
 
         table = np.array(list(rows.values()), np.int64).reshape(-1, 4)
         if not self._config.bad:  # the errors are among the requests of total
             table[:, GOOD] = np.maximum(0, table[:, GOOD] - table[:, FAILED])
         watched = clip(union([*_scraped_time(scrapes.values()), *holes]), *span)
-        return PastCounts(span, watched, list(numbers), table[table[:, GOOD] + table[:, FAILED] > 0])
+        has_requests = table[:, GOOD] + table[:, FAILED] > 0
+        return PastCounts(span, watched, list(numbers), table[has_requests], self._slots(samples))
+
+    def _slots(self, samples: _Samples) -> Totals:
+        vantage = VANTAGE_OF[self._config.counted_by]
+        series = Series(vantage=vantage, host="", zone="", operation=OperationClass.CHECK, table=self._config.service)
+        sums = SlotSums()
+        for (since, until), by_column in samples.items():
+            if not self._config.bad:  # the errors are among the requests of total
+                by_column[GOOD] -= by_column[FAILED]
+            counts = {outcome: dict(by_column[column]) for outcome, column in _COLUMNS.items() if by_column[column]}
+            sums.add_parts(PartReadings(series=series, at=until - 1, counts=counts, covered_seconds=until - since))
+        return totals_of(sums.sheets)
 
     def _countable(self, response: QueryResponse) -> tuple[list[QuerySeries], list[QuerySeries]]:
         """Return the series of ``total`` and ``errors``, without those from before they got the labels in the settings."""

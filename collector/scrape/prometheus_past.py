@@ -16,7 +16,13 @@ from collector.past.reading import LedgerAccess, PastReading, PastSource, PastUn
 from collector.scrape.exposition import NotMetricsError
 from collector.scrape.fetching import ScrapeError, fetch_url
 from collector.scrape.network import Network
-from collector.scrape.prometheus_history import HistoryCounter, after_first_hole, starting_instances, with_raw_samples
+from collector.scrape.prometheus_history import (
+    HistoryCounter,
+    after_first_hole,
+    intervals_near_failures,
+    starting_instances,
+    with_raw_samples,
+)
 from collector.scrape.prometheus_instances import ASKED_MAX
 from collector.scrape.prometheus_query import counter_selectors, query_url, range_url
 from collector.scrape.prometheus_reader import PrometheusReader
@@ -28,6 +34,8 @@ from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of
 SAMPLES_AT_ONCE = 150_000
 FIRST_INTERVALS = 12
 """The length of a range adapts to the size of the responses, beginning with this."""
+RAW_WEIGHT = 4
+"""A range may have this many times fewer intervals that are read raw."""
 SETTLE_SECONDS = 60
 """VictoriaMetrics does not evaluate a range up to the present, so the last minute is read raw."""
 _LIMITS = FetchLimits(bytes_max=64 * 1024 * 1024, timeout_seconds=130.0)
@@ -97,14 +105,30 @@ class PrometheusHistory:
         since = max(since, interval_of(until) - self._intervals * INTERVAL_SECONDS)
         try:
             async with self._network.session() as session:
-                since, response = await self._samples(session, since, until)
+                return await self._read(session, since, until)
         except ScrapeError as error:  # not its text, which may hold a secret URL
             raise PastUnreadableError(f"asking Prometheus has failed ({error.problem.replace('_', ' ')})") from error
         except NotMetricsError as error:
             raise PastUnreadableError("the response of Prometheus is incomplete or not valid") from error
+
+    async def _read(self, session: aiohttp.ClientSession, since: float, until: float) -> PastCounts:
+        """Count a range from the last values of its intervals, and again with the raw samples around its failures."""
+        since, response = await self._samples(session, since, until)
         fitting = max(FIRST_INTERVALS, SAMPLES_AT_ONCE // max(1, len(response.data.result)))
         self._intervals = min(2 * self._intervals, fitting)
-        return await asyncio.to_thread(self._counter.count, response, (since, until))
+        # Both ends are raw already. They need slots even if they are healthy, since failures may lie just outside.
+        ends = {interval_of(since), interval_of(ceil(until) - 1)}
+        counts = await asyncio.to_thread(self._counter.count, response, (since, until), ends)
+        wanted = intervals_near_failures(counts)
+        if not wanted:
+            return counts
+        raw_max = fitting // RAW_WEIGHT
+        if len(wanted) > raw_max:
+            self._intervals = raw_max // 2  # the shorter range doubles it
+            return await self._read(session, wanted[-raw_max], until)
+        raw = [await self._raw(session, start, start + INTERVAL_SECONDS) for start in wanted if start not in ends]
+        response = with_raw_samples(response, raw, until)
+        return await asyncio.to_thread(self._counter.count, response, (since, until), ends.union(wanted))
 
     async def _samples(self, session: aiohttp.ClientSession, since: float, until: float) -> tuple[float, QueryResponse]:
         """Return the range's start and each interval's last values, with raw samples of both ends and starting processes."""

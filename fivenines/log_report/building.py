@@ -45,8 +45,7 @@ class LogLedger:
         """Return the sums of the intervals that begin in ``[start, end)``."""
         sums = self._sums.between(start, end)
         if kind == "slots":
-            hours = self._sums.slots_of(sums.start[sums.failed > 0])
-            return merge_totals([Totals.empty(kind), *(slot_totals(hour, self._series) for hour in hours)])
+            return slot_totals(self._sums.slots_of(sums.start[sums.failed > 0]), self._series)
         if kind not in self._keys or not len(sums.start):
             return Totals.empty(kind)
         counts = np.zeros((len(KINDS[kind]), len(sums.start)), np.int64)

@@ -4,6 +4,7 @@ import asyncio
 import contextlib
 import time
 from collections import Counter
+from itertools import accumulate
 
 import aiohttp
 import pytest
@@ -14,10 +15,16 @@ from msgspec import msgpack
 from collector import process
 from collector.config import CollectorConfig
 from collector.config.scrape import ScrapeTarget, ServiceCounters
+from collector.ledger.slot_sums import SlotSums
+from collector.scrape import prometheus_past
 from collector.scrape.network import Network
 from collector.scrape.prometheus_past import PrometheusHistory
 from collector.verify import verify
 from fivenines_core.wire.interval import interval_of
+from fivenines_core.wire.observation import Outcome
+from fivenines_core.wire.series import Reading
+from fivenines_core.wire.slots import FAILED_SLOTS, GOOD_SLOTS
+from fivenines_core.wire.totals import merge_totals
 from tests.cfa.shell_world import eventually, running
 from tests.collector.ledger.ledger_samples import stored_counts
 from tests.collector.receivers import real
@@ -145,16 +152,46 @@ async def test_each_request_counts_once_through_an_interruption_and_gaps(server,
     assert verify([(config.data_dir, None)]).findings == []
 
 
-async def read_history(server, since, until):
-    """Return the good requests by the start of their interval."""
+async def ranges_of(server, since, until):
     counters = counters_at(server.base)
     history = PrometheusHistory(counters, counters.targets[0], Network(60), CollectorConfig())
-    good = Counter()
     while since < until:
         counts = await history.read(START + since, START + until)
-        good.update({start - START: count for start, _, count, _ in counts.rows.tolist()})
+        yield counts
         until = counts.span[0] - START
+
+
+async def read_history(server, since, until):
+    """Return the good requests by the start of their interval."""
+    good = Counter()
+    async for counts in ranges_of(server, since, until):
+        good.update({start - START: count for start, _, count, _ in counts.rows.tolist()})
     return good
+
+
+@pytest.mark.parametrize("samples_at_once", [150_000, 1], ids=["long ranges", "short ranges"])
+async def test_failures_get_the_slots_that_they_would_have_got_live(server, samples_at_once, monkeypatch):
+    monkeypatch.setattr(prometheus_past, "SAMPLES_AT_ONCE", samples_at_once)
+    scrapes = range(7, 4 * HOUR, 15)
+    failed = [30 * (2 * HOUR - 10 < at < 2 * HOUR + 1_520 or at == HOUR + 907) for at in scrapes]
+    good = [30 - count for count in failed]
+    by_code = {"200": accumulate(good), "500": accumulate(failed)}
+    await load(server, [series(dict(zip(scrapes, sums, strict=True)), code) for code, sums in by_code.items()])
+
+    past = SlotSums()
+    async for counts in ranges_of(server, HOUR, 3 * HOUR + 100):
+        past.add_totals(counts.slots)
+    live = SlotSums()
+    for at, successes, faults in zip(scrapes, good, failed, strict=True):
+        outcomes = {Outcome.SUCCESS: successes, Outcome.SERVER_FAULT: faults}
+        live.add_readings([Reading(series=counts.series[0], at=START + at - 1, counts=outcomes, covered_seconds=15)])
+
+    def failed_shares(sums):
+        totals = merge_totals([sums.totals()])
+        failures = totals.counts[FAILED_SLOTS]
+        return totals.start.tolist(), (failures / (failures + totals.counts[GOOD_SLOTS])).tolist()
+
+    assert failed_shares(past) == failed_shares(live)
 
 
 async def test_a_pair_of_servers_counts_once(server):
