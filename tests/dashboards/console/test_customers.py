@@ -86,3 +86,9 @@ async def test_in_the_middle_of_a_month_nobody_is_said_to_lack_data():
     (page,) = await list_pages(listed, "/customers")
     assert not missing(page, "none missed their target so far", "no verdict yet")
     assert "watched" not in text_of(page)
+
+
+async def test_while_the_past_is_read_the_list_says_so_and_counts_no_verdicts():
+    (page,) = await list_pages(customer_list() | {"reading_past": ["api"]}, "/customers")
+    assert not missing(page, "the past of api is still being read")
+    assert "missed their target" not in text_of(page)

@@ -15,9 +15,10 @@ from fivenines.practice.demo.sample.story import SAMPLE_SECONDS, SampleOutage, s
 from fivenines.practice.demo.shop.faults import BROKEN_TENANT, DROPPED_ONE_IN
 from fivenines.practice.demo.shop.names import SERVICE, TENANTS
 from fivenines_core.model.subject import owner_of
-from fivenines_core.wire.interval import INTERVAL_SECONDS
-from fivenines_core.wire.observation import Connection, OperationClass, Vantage
-from fivenines_core.wire.series import Series
+from fivenines_core.wire.interval import INTERVAL_SECONDS, intervals_between
+from fivenines_core.wire.observation import Connection, OperationClass, Outcome, Vantage
+from fivenines_core.wire.series import Reading, Series
+from fivenines_core.wire.slots import MINUTES_PER_INTERVAL
 
 Counts = NDArray[np.int64]
 HOST = "sample"
@@ -48,6 +49,16 @@ class SampleCounts:
         shares = np.array([_failed_share(outage, series) for series in self.series])
         failed = np.outer(seconds.clip(min=0) / INTERVAL_SECONDS, self.attempts * shares)
         return failed.round().astype(np.int64)
+
+    def minutes_around(self, outage: SampleOutage) -> Iterator[Reading]:
+        """Yield each series' counts for every minute of the intervals that an outage touches."""
+        for start in intervals_between(outage.start, outage.end):
+            for minute in range(start, start + INTERVAL_SECONDS, 60):
+                seconds = max(0, min(minute + 60, outage.end) - max(minute, outage.start))
+                for series, attempts in zip(self.series, self.attempts.tolist(), strict=True):
+                    failed = round(attempts * _failed_share(outage, series) * seconds / INTERVAL_SECONDS)
+                    counts = {Outcome.SUCCESS: attempts // MINUTES_PER_INTERVAL - failed, Outcome.SERVER_FAULT: failed}
+                    yield Reading(series=series, at=minute + 59, counts=counts, covered_seconds=60)
 
     def _background_errors(self) -> Counts:
         is_affected = np.array([_has_background_errors(series) for series in self.series])

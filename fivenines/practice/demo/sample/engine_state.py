@@ -38,7 +38,8 @@ def write_sample_engine_state(config: Config) -> None:
     incidents = [each.incident() for each in records]
     commit = Commit(
         incidents=tuple((incident.timeline[-1].at, incident) for incident in incidents),
-        outages=tuple(outage for each in records for outage in each.downtime()),
+        outages=tuple(outage for each in records for outage in each.outages_of_checks()),
+        failing_times=tuple(time for each in records for time in each.failing_times()),
         snapshot=Snapshot(cursor=0, received_at=NEVER, judgement=_evaluator(config, counts).snapshot(), answered=b"[]"),
     )
     terms = TermsHistory((), config.cfa.inventory.renames).changes(config.cfa, counts.starts.start)
@@ -54,9 +55,7 @@ def _evaluator(config: Config, counts: SampleCounts) -> Evaluator:
     """Return an evaluator that has the watched time and the rolling counts, but no evidence of any failure."""
     evaluator = Evaluator(config.cfa)
     span: Span = (counts.starts.start, counts.starts.stop)
-    evaluator.recorder.watched = WatchedTime(
-        running=[span], services={SERVICE: [span]}, traffic={SERVICE: [span]}, revised_at=counts.starts.start
-    )
+    evaluator.recorder.watched = WatchedTime(running=[span], services={SERVICE: [span]}, traffic={SERVICE: [span]})
     _add_probes(evaluator.statistics, counts)
     _add_requests(evaluator.require_counters().counter_set, counts)
     return evaluator

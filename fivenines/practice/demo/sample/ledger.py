@@ -9,6 +9,8 @@ from collector.ledger import columns
 from collector.ledger.file import database_path
 from collector.ledger.ledger import Ledger
 from collector.ledger.sealing import FIRST
+from collector.ledger.slot_sums import SlotSums
+from collector.ledger.slot_tables import store_sheets
 from fivenines.config import Config
 from fivenines.practice.demo.sample.counts import SampleCounts
 from fivenines_core.model.subject import is_check
@@ -31,7 +33,9 @@ def write_sample_ledger(config: Config) -> None:
         return
     with tempfile.TemporaryDirectory(dir=path.parent) as draft:
         with contextlib.closing(Ledger(Path(draft))) as ledger:
-            _seal_intervals(ledger, SampleCounts(config, until))
+            counts = SampleCounts(config, until)
+            _seal_intervals(ledger, counts)
+            _store_slots(ledger, counts)
         database_path(Path(draft)).rename(path)
 
 
@@ -51,6 +55,14 @@ def _seal_intervals(ledger: Ledger, counts: SampleCounts) -> None:
         for start, failed in zip(counts.starts, counts.failed.tolist(), strict=True):
             row = (start, start + INTERVAL_SECONDS, *summary_and_body(tuple(failed)), FIRST)
             database.execute("INSERT INTO sealed VALUES (?, 1, ?, ?, ?, ?)", row)
+
+
+def _store_slots(ledger: Ledger, counts: SampleCounts) -> None:
+    sums = SlotSums()
+    for outage in counts.outages:
+        sums.add_readings(counts.minutes_around(outage))
+    with ledger.transaction() as database:
+        store_sheets(database, sums.worth_keeping())
 
 
 def _count_vector(series: Series, good: int, bad: int) -> CountVector:

@@ -1,15 +1,14 @@
-"""Make up what the alarm engine would have recorded of a sample outage: its downtime and its incident (pure)."""
+"""Make up what the alarm engine would have recorded of a sample outage: its times and its incident (pure)."""
 
+from collections.abc import Iterator
 from dataclasses import replace
-
-import numpy as np
 
 from cfa.incidents.incident import Incident
 from cfa.incidents.lifecycle import incident_id
 from cfa.incidents.recovery_reasons import RECOVERED
 from cfa.incidents.source import DetectorKind
 from cfa.services.budget import full_budgets
-from cfa.uptime.record import FailedRequests, RecordedOutage
+from cfa.uptime.record import FailingTime, RecordedOutage
 from fivenines.config import Config
 from fivenines.practice.demo.sample.counts import SampleCounts
 from fivenines.practice.demo.sample.story import SampleOutage
@@ -19,7 +18,6 @@ from fivenines_core.model.inventory import BUDGET_SECONDS
 from fivenines_core.model.spans import Stretch
 from fivenines_core.model.subject import WHOLE_STORE
 from fivenines_core.wire.incident import AffectedService, IncidentEvidence, RecoveryEvidence, TimelineEntry
-from fivenines_core.wire.interval import INTERVAL_SECONDS
 from fivenines_core.wire.observation import Vantage
 from fivenines_core.wire.traffic import ALL_SOURCES, EvidenceSource, FailedShare, FailingTraffic
 
@@ -52,48 +50,44 @@ class SampleRecords:
 
     def __init__(self, outage: SampleOutage, counts: SampleCounts, config: Config) -> None:
         self._outage = outage
-        self._counts = counts
         self._cfa = config.cfa
         self._sources = SEEN_BY[outage.kind]
         self._share = SHARES_DOWN[outage.kind]
-        self._failures = round(sum(each.requests for each in self._failed_requests(self._sources[0])))
+        is_of_source = [series.vantage is VANTAGES[self._sources[0]] for series in counts.series]
+        self._failures = int(counts.failed_in(outage)[:, is_of_source].sum())
         self._attempts = round(self._failures / self._share)
         self._scope = _scope_of(outage)
         self._id = incident_id(outage.start, self._scope)
 
-    def downtime(self) -> list[RecordedOutage]:
-        """Return each source's record of the shop's downtime. The store has none, because it is judged by requests."""
-        if self._outage.kind == "zone":
-            return []
-        return [self._downtime_by(source) for source in self._sources]
-
-    def _downtime_by(self, source: EvidenceSource) -> RecordedOutage:
+    def outages_of_checks(self) -> Iterator[RecordedOutage]:
+        """Yield the record of the shop's failed checks. The store has none, because it is judged by requests."""
         outage = self._outage
-        failed = () if source == "checks" else self._failed_requests(source)
-        tenants = [BROKEN_TENANT] if outage.kind == "tenant" else []
-        return RecordedOutage(
-            id=f"{self._id} {source}",
-            service=SERVICE,
-            started_at=outage.start,
-            stretches=(Stretch(outage.start, outage.end, self._share),),
-            incident=self._id,
-            summary=SUMMARIES[outage.kind],
-            scope=self._scope,
-            source=source,
-            failed=failed,
-            parts=dict.fromkeys(tenants, (Stretch(outage.start, outage.end),)),
-            failed_by_part=dict.fromkeys(tenants, failed),
-            is_limited_to_parts=bool(tenants),
-        )
+        if outage.kind == "deployment":
+            yield RecordedOutage(
+                id=f"{self._id} checks",
+                service=SERVICE,
+                started_at=outage.start,
+                stretches=(Stretch(outage.start, outage.end),),
+                incident=self._id,
+                summary=SUMMARIES[outage.kind],
+                scope=self._scope,
+            )
 
-    def _failed_requests(self, source: EvidenceSource) -> tuple[FailedRequests, ...]:
-        counts = self._counts
-        is_of_source = [series.vantage is VANTAGES[source] for series in counts.series]
-        by_interval = counts.failed_in(self._outage)[:, is_of_source].sum(axis=1)
-        return tuple(
-            FailedRequests(counts.starts[index], counts.starts[index] + INTERVAL_SECONDS, int(by_interval[index]))
-            for index in np.flatnonzero(by_interval).tolist()
-        )
+    def failing_times(self) -> Iterator[FailingTime]:
+        """Yield the time in which each source saw the shop's requests fail."""
+        outage = self._outage
+        for source in self._sources:
+            if source != "checks":
+                yield FailingTime(
+                    id=f"{self._id} {source}",
+                    service=SERVICE,
+                    source=source,
+                    started_at=outage.start,
+                    ended_at=outage.end,
+                    incident=self._id,
+                    share=self._share,
+                    parts={BROKEN_TENANT: (outage.start, outage.end)} if outage.kind == "tenant" else {},
+                )
 
     def incident(self) -> Incident:
         """Return the closed incident."""

@@ -82,6 +82,10 @@ async def test_last_weeks_report_has_the_outages_once_and_says_that_they_are_mad
     # A tenth of the requests failed for 480 s, and the login for 25 s. Background errors add a second or two.
     (shop,) = report.uptime
     assert 48 + 25 < shop.downtime_seconds < 48 + 25 + 3
+    assert not shop.uptime_estimated
+    outages = [row for row in report.downtime if row.kind != "counted"]
+    assert sorted(row.ended_at - row.began_at for row in outages) == [25, 480]
+    assert all(row.incident for row in outages)
     assert [line.part for line in report.parts if line.uptime_verdict == "missed"] == ["elm"]
     assert [row.name for row in report.customers_at_risk] == ["elm"]
 
