@@ -44,7 +44,8 @@ class PastCounts:
             is_inside = (interval_of(cut) <= self.rows[:, START]) & (self.rows[:, START] < until)
             slots = self.slots
             if slots is not None:
-                slots = slots.take((interval_of(cut) <= slots.start) & (slots.start < until))
+                starts = np.maximum(slots.start, interval_of(since))  # the first sample may reach further back
+                slots = slots.take((interval_of(cut) <= starts) & (starts < until))
             yield PastCounts((cut, until), clip(self.watched, cut, until), self.series, self.rows[is_inside], slots)
             until = cut
 

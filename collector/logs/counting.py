@@ -185,7 +185,7 @@ class LineCounter:
         self.condition.note_own_lines(len(own_times), now)
         watched = self.condition.watch(seconds, now)
         times = TrafficTimes(service=self._log.service, source=self._log.counted_by, watched=tuple(watched))
-        # Lines this old cannot page. Their time is marked as read back, so that its uptime comes from the ledger.
+        # Lines this old cannot page. Their time is marked as read back, so that the engine reads those counts again.
         if now - seconds[0] > FRESH_SECONDS:
             self._old_lines_at = now
             times = replace(times, read_back=tuple(clip(watched, -inf, now - FRESH_SECONDS)), changed_since=seconds[0])

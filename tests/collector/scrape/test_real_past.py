@@ -180,7 +180,8 @@ async def test_failures_get_the_slots_that_they_would_have_got_live(server, samp
 
     past = SlotSums()
     async for counts in ranges_of(server, HOUR, 3 * HOUR + 100):
-        past.add_totals(counts.slots)
+        for piece in counts.pieces(rows_max=5):
+            past.add_totals(piece.slots)
     live = SlotSums()
     for at, successes, faults in zip(scrapes, good, failed, strict=True):
         outcomes = {Outcome.SUCCESS: successes, Outcome.SERVER_FAULT: faults}

@@ -58,7 +58,7 @@ def test_each_tenant_has_its_downtime_from_rotated_files_in_any_order():
     parts = document["parts"]
     assert {part["part"]: part["downtime_seconds"] for part in parts} == {
         "acme": 360,
-        "tiny": round(300 * 15 / 63, 3),
+        "tiny": 60 + 60 + 10,
         "calm": 0,
     }
     assert {(part["service"], part["objective"]) for part in parts} == {("api", 0.999)}
@@ -94,11 +94,12 @@ def test_the_ten_tenants_with_the_most_downtime_are_listed():
     assert re.findall(r"tenant(\d+)", messages) == [str(n) for n in range(12, 2, -1)]
 
 
-def test_an_outage_is_listed_from_ten_failures_however_old_the_log_is():
-    document, messages = report(five_minutes(0, failed=9) + five_minutes(60, failed=12))
-    (outage,) = (each for each in document["downtime"] if each["kind"] == "estimated")
-    assert (outage["downtime_seconds"], outage["summary"]) == (60, "about 20 % of requests failed within 5 min")
-    assert document["uptime"][0]["downtime_seconds"] == 105
+def test_an_outage_is_listed_and_no_estimate_however_old_the_log_is():
+    document, messages = report(five_minutes(0, failed=1) + five_minutes(60, failed=12))
+    (outage,) = (each for each in document["downtime"] if each["kind"] == "outage")
+    assert (outage["downtime_seconds"], outage["summary"]) == (60, "100 % of requests failed")
+    assert document["uptime"][0]["downtime_seconds"] == 65
+    assert not document["uptime"][0]["uptime_estimated"]
     assert "The logs have no request for 55 min" in messages
 
 
@@ -109,7 +110,7 @@ def test_an_outage_names_its_tenant_unless_the_others_failed_too():
     assert [row["parts"] for row in document["downtime"]] == [["acme"], []]
 
     page = Path(run(of_acme, "--part", "host", formats="html").stdout.strip()).read_text()
-    assert re.search(r"it mainly hit \w+ acme", page)
+    assert re.search(r"it hit \w+ acme", page)
     assert "alarm engine" not in page
 
 
