@@ -7,10 +7,19 @@ import asyncio
 from collections.abc import Sequence
 from typing import Protocol
 
+import numpy as np
+from numpy.typing import NDArray
+
 from fivenines_core.model.part_detail import PartDetail
 from fivenines_core.wire.codec import UnobservedRow
+from fivenines_core.wire.counts import OUTCOMES
 from fivenines_core.wire.exclusion import LedgerExclusion
-from fivenines_core.wire.totals import Totals, merge_totals
+from fivenines_core.wire.interval import INTERVAL_SECONDS
+from fivenines_core.wire.observation import BAD
+from fivenines_core.wire.totals import Ints, Totals, merge_totals
+
+DETAILED_SECONDS = 3_600
+"""The longest time for which the counts of all parts are read at once."""
 
 
 class LedgerSource(Protocol):
@@ -44,7 +53,16 @@ class CombinedLedgers:
     async def totals(self, kind: str, start: float, end: float, parts: PartDetail = "all") -> Totals:
         """Return the sums of all ledgers, added together."""
         per_ledger = await asyncio.gather(*(source.totals(kind, start, end, parts) for source in self._sources))
-        return await asyncio.to_thread(merge_totals, per_ledger)
+        merged = await asyncio.to_thread(merge_totals, per_ledger)
+        if kind != "tables" or parts != "failing" or len(self._sources) == 1:
+            return merged
+        # A ledger leaves out a part that had no failure there, although it may have had one at another collector.
+        failing = merged.take(merged.counts[[OUTCOMES.index(outcome) for outcome in BAD]].any(axis=0))
+        left_out = []
+        for source, own in zip(self._sources, per_ledger, strict=True):
+            is_answered = await asyncio.to_thread(_is_among, failing, own)
+            left_out += await _read_same_rows(source, failing.take(~is_answered))
+        return await asyncio.to_thread(merge_totals, [merged, *left_out])
 
     async def unobserved(self, start: float, end: float) -> list[UnobservedRow]:
         """Return the unobserved probes of all ledgers."""
@@ -54,3 +72,37 @@ class CombinedLedgers:
     async def excluded_times(self) -> list[LedgerExclusion]:
         """Return the exclusions of all ledgers."""
         return [exclusion for source in self._sources for exclusion in await source.excluded_times()]
+
+
+async def _read_same_rows(source: LedgerSource, wanted: Totals) -> list[Totals]:
+    """Return what one ledger has counted for the parts and intervals of these rows."""
+    if not wanted.key.size:
+        return []
+    # The sums are quick to read, and usually show that this collector does not count those parts at all.
+    sums = await source.totals("tables", *_span_of(wanted.start), "summed")
+    counted = {(key.table, key.vantage) for key in sums.keys}
+    is_counted = np.array([(key.table, key.vantage) in counted for key in wanted.keys])
+    wanted = wanted.take(is_counted[wanted.key])
+    found = []
+    chunks = wanted.start // DETAILED_SECONDS
+    for chunk in np.unique(chunks):
+        of_chunk = wanted.take(chunks == chunk)
+        everything = await source.totals("tables", *_span_of(of_chunk.start))
+        found.append(everything.take(await asyncio.to_thread(_is_among, everything, of_chunk)))
+    return found
+
+
+def _span_of(starts: Ints) -> tuple[int, int]:
+    return int(starts.min()), int(starts.max()) + INTERVAL_SECONDS
+
+
+def _is_among(rows: Totals, others: Totals) -> NDArray[np.bool_]:
+    """Return for each row whether ``others`` has one of the same part, source and interval, excluded or not."""
+    numbers: dict[object, int] = {}
+
+    def codes(totals: Totals) -> Ints:
+        parts = [(key.table, key.vantage, key.level, key.operation, key.at_node) for key in totals.keys]
+        of_key = np.array([numbers.setdefault(part, len(numbers)) for part in parts], np.int64)
+        return totals.start * (len(rows.keys) + len(others.keys)) + of_key[totals.key]
+
+    return np.isin(codes(rows), codes(others))

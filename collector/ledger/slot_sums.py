@@ -3,6 +3,7 @@
 :mod:`fivenines_core.wire.slots` defines slots. A *source* is a service as its servers or its clients count it, on all hosts.
 """
 
+import contextlib
 from collections import Counter, defaultdict
 from collections.abc import Collection, Iterable, Mapping
 from itertools import compress
@@ -12,7 +13,7 @@ import numpy as np
 
 from fivenines_core.model.late_counts import GAP_SECONDS, portions
 from fivenines_core.model.subject import counted_name, owner_of, part_of, service_of, trusted_readings
-from fivenines_core.wire.interval import INTERVAL_SECONDS, intervals_between
+from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of
 from fivenines_core.wire.observation import BAD, Level, OperationClass, Outcome, Vantage
 from fivenines_core.wire.series import FeedEntry, PartReadings, Reading, Series
 from fivenines_core.wire.slots import (
@@ -64,6 +65,8 @@ class Sheet:
 
     def find_rows(self, parts: Collection[str]) -> Ints:
         """Return the row of each part, and add those that are missing."""
+        with contextlib.suppress(KeyError):  # usually none is missing, and this way takes half the time
+            return np.fromiter(map(self.rows.__getitem__, parts), np.int64, len(parts))
         rows = np.array([self.rows.setdefault(part, len(self.rows)) for part in parts], np.int64)
         room = self._counts.shape[1]
         if len(self.rows) > room:
@@ -76,6 +79,14 @@ class Sheet:
         """Add a row of counts for each of these parts."""
         rows = self.find_rows(parts)
         self.counts[:, rows] += counts
+
+    def add_sample(self, parts: Collection[str], columns: Mapping[int, Ints]) -> None:
+        """Add some columns to the rows of these parts, and their sums to the service's own row."""
+        rows = self.find_rows(parts)
+        for number, counts in columns.items():
+            column = self._counts[number]
+            column[rows] += counts
+            column[self.rows[WHOLE_SERVICE]] += counts.sum()
 
     def worth_keeping(self) -> "Sheet | None":
         """Return the service's own row and the parts that are worth keeping, or None if no row is."""
@@ -140,32 +151,9 @@ class SlotSums:
         is_failure = outcome in _FAILURES[source.vantage]
         if not is_failure and outcome is not Outcome.SUCCESS:
             return
-        slot_columns, booked_column = (FAILED_SLOTS, BOOKED_FAILED) if is_failure else (GOOD_SLOTS, BOOKED_GOOD)
         requests = np.fromiter(by_part.values(), np.int64, len(by_part))
-        until = at + 1
-        since = until - seconds
-        booked = {portion.interval: portion for portion in portions(since, until)}
-
-        def before(moment: int) -> Ints:
-            """Return how much of each count lies before a moment. Differences of these add up exactly."""
-            return requests * (ONE_REQUEST * min(max(0, moment - since), seconds)) // seconds
-
-        for start in intervals_between(since, until):
-            end = start + INTERVAL_SECONDS
-            columns = {}
-            for slot in range(max(start, since - since % SLOT_SECONDS), min(end, until), SLOT_SECONDS):
-                column = slot_columns.start + (slot - start) // SLOT_SECONDS
-                columns[column] = before(slot + SLOT_SECONDS) - before(slot)
-            if portion := booked.get(start):
-                whole = np.rint(requests * portion.before_end) - np.rint(requests * portion.before_start)
-                columns[booked_column] = ONE_REQUEST * whole.astype(np.int64)
-            if is_failure and seconds > GAP_SECONDS:
-                columns[LATE_FAILED] = before(end) - before(start)
-            sheet = self.sheets[start, source]
-            rows = sheet.find_rows(by_part)
-            for column, counts in columns.items():
-                sheet.counts[column][rows] += counts
-                sheet.counts[column, sheet.rows[WHOLE_SERVICE]] += counts.sum()
+        for start, columns in _divide(requests, at + 1 - seconds, at + 1, are_failures=is_failure).items():
+            self.sheets[start, source].add_sample(by_part, columns)
 
     def worth_keeping(self) -> Sheets:
         """Return the rows that are worth keeping."""
@@ -174,6 +162,34 @@ class SlotSums:
     def totals(self) -> Totals:
         """Return the rows that are worth keeping, as the ledger answers. ``totals_of(sums.sheets)`` gives all rows."""
         return totals_of(self.worth_keeping())
+
+
+def _divide(requests: Ints, since: int, until: int, *, are_failures: bool) -> dict[int, dict[int, Ints]]:
+    """Spread each part's requests evenly over a time. Return them by the interval's start, and then by column."""
+    slot_columns, booked_column = (FAILED_SLOTS, BOOKED_FAILED) if are_failures else (GOOD_SLOTS, BOOKED_GOOD)
+    seconds = until - since
+    thousandths = requests * ONE_REQUEST
+    by_start: defaultdict[int, dict[int, Ints]] = defaultdict(dict)
+    remaining = thousandths
+    for slot in range(since - since % SLOT_SECONDS, until, SLOT_SECONDS):
+        # The last slot takes all that remains, so rounding loses nothing.
+        counts = remaining
+        if (elapsed := slot + SLOT_SECONDS - since) < seconds:
+            remaining = thousandths - thousandths * elapsed // seconds
+            counts = counts - remaining
+        start = interval_of(slot)
+        by_start[start][slot_columns.start + (slot - start) // SLOT_SECONDS] = counts
+    if seconds <= GAP_SECONDS:
+        by_start[interval_of(until - 1)][booked_column] = thousandths
+        return by_start
+    if are_failures:
+        for columns in by_start.values():
+            columns[LATE_FAILED] = np.sum(list(columns.values()), axis=0)
+    # The five-minute counts divide a late count in whole requests.
+    for portion in portions(since, until):
+        whole = np.rint(requests * portion.before_end) - np.rint(requests * portion.before_start)
+        by_start[portion.interval][booked_column] = whole.astype(np.int64) * ONE_REQUEST
+    return by_start
 
 
 def totals_of(sheets: Sheets) -> Totals:

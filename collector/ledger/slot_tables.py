@@ -24,6 +24,8 @@ Its age says nothing: after a stop, a log's backlog may still bring the failing 
 """
 RECENT_BYTES_MAX = 64 * 1024 * 1024
 """If the pieces take more than this, the intervals that have been quiet the longest are settled early."""
+MANY_PARTS = 1_000
+"""From this many parts on, a piece is compressed lightly, which takes a fraction of the time."""
 
 _PIECE = msgspec.msgpack.Decoder(tuple[list[str], list[int], list[list[int]]])
 """The names of the parts, the numbers of the columns that are not all zero, and those columns."""
@@ -138,7 +140,8 @@ def _select_kept(database: sqlite3.Connection, start: int, source: str) -> _Kept
 
 def _pack(parts: Sequence[str], counts: Ints) -> bytes:
     columns = np.flatnonzero(counts.any(axis=1))
-    return zlib.compress(msgspec.msgpack.encode((parts, columns.tolist(), counts[columns].tolist())), 1)
+    body = msgspec.msgpack.encode((parts, columns.tolist(), counts[columns].tolist()))
+    return zlib.compress(body, 6 if len(parts) < MANY_PARTS else 1)
 
 
 def add_up(pieces: Iterable[bytes]) -> Sheet:

@@ -13,7 +13,7 @@ import pytest
 from collector.ingest.submission import ScrapeSubmission
 from collector.ledger import rebuild, slot_tables
 from collector.ledger.file import database_path
-from collector.ledger.housekeeping import delete_expired, settle_slots
+from collector.ledger.housekeeping import Housekeeper, delete_expired, settle_slots
 from collector.ledger.ledger import Ledger
 from collector.ledger.past_counts import PastCounts
 from collector.ledger.slot_sums import SlotSums, totals_of
@@ -27,6 +27,7 @@ from fivenines_core.wire.totals import KINDS, merge_totals
 from tests.collector.history.history_samples import DAY
 from tests.collector.ledger.ledger_samples import query
 from tests.collector.ledger.sealing_world import World
+from tests.promises.services_stack import unpack
 
 API = Series(vantage=Vantage.SERVER, host="host", zone="", operation=OperationClass.CHECK, table="api")
 END = DAY + 7_200
@@ -169,7 +170,7 @@ async def test_later_lines_are_judged_alone_or_added_to_the_kept_rows(world):
 async def test_too_many_recent_slots_are_settled_early(world, tmp_path, monkeypatch):
     monkeypatch.setattr(slot_tables, "RECENT_BYTES_MAX", 0)
     await count(world, FAILING, sample(7_000, 7_010, good={"acme": 1}))
-    await settle_at(world, QuietIntervals(), 0)
+    await Housekeeper(world.config, world.writer, world.metrics)._run_round(END)
     assert query(tmp_path, "SELECT start FROM recent_slots") == [(DAY + 6_900,)]  # it is still open
     assert await slots(world) == expected(FAILING)
 
@@ -241,3 +242,15 @@ async def test_a_repair_drops_only_damaged_slots(world, tmp_path):
     await world.writer.work(lambda ledger: ledger.replace_file(rebuilt))
     assert rebuilt.incomplete == {"slots"}
     assert await slots(world) == expected(settled, recent)
+
+
+@pytest.mark.slow
+async def test_a_ledger_from_before_slots_is_read_before_and_after_its_upgrade(tmp_path):
+    unpack(tmp_path, "86820ba9-tenants")
+    folder = tmp_path / "centre/state/collector"
+    assert rebuild.find_damage(database_path(folder), thorough=True) == ""
+    with contextlib.closing(LedgerReader(folder)) as reader:
+        assert cells(await reader.totals("slots", DAY, END)) == {}
+        with contextlib.closing(Ledger(folder)) as ledger:
+            ledger.apply([ScrapeSubmission(zone="", by_part=(FAILING,))], at=END)
+        assert cells(await reader.totals("slots", DAY, END)) == expected(FAILING)
