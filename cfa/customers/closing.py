@@ -1,6 +1,7 @@
 """At the end of a period, release the reports that go automatically, and count the drafts that wait (shell)."""
 
 import asyncio
+import contextlib
 from collections import Counter
 from collections.abc import Awaitable, Callable, Iterator, Mapping
 from functools import partial
@@ -9,6 +10,7 @@ from cfa.config import CfaConfig
 from cfa.customers.desk import Desk
 from cfa.customers.releasing import needs_review
 from cfa.customers.sent import SentReports
+from cfa.feeds.port import FeedUnavailable
 from cfa.reports.contracts.periods import ContractPeriod, period_at
 from cfa.reports.model.period import SEALED_SECONDS, Period
 from cfa.uptime.terms import TermsHistory
@@ -54,13 +56,23 @@ class Closing:
         sleep: Callable[[float], Awaitable[None]] = asyncio.sleep,
     ) -> None:
         """Run until cancelled. ``announce`` is told the number of waiting drafts by period, again and again."""
+        with contextlib.suppress(FeedUnavailable):  # the collector may still be starting
+            await self.set_baselines()
         await sleep(START_DELAY_SECONDS)
+        await self.set_baselines()
         while True:
             await self.release_automatic()
             # Until the automatic reports have been released, they would be counted as waiting drafts.
             if not self._automatic():
                 await announce(self.waiting_drafts())
             await sleep(POLL_SECONDS)
+
+    async def set_baselines(self) -> None:
+        """Compute the periods whose reports 0.4.0 sent, before an exclusion or a late count can pass for the upgrade."""
+        customers = {customer.name for customer in self._config.customers}
+        periods = {report.period for report in self._sent.without_baseline() if report.customer in customers}
+        for name in sorted(periods, reverse=True):
+            await self._desk.drafts(Period.parse(name, self._config.report_zone))
 
     def waiting_drafts(self) -> dict[str, int]:
         """Return the number of reports that have not been released, by the name of their period."""

@@ -8,7 +8,7 @@ from msgspec.structs import replace
 from cfa.config import CfaConfig
 from cfa.customers.documents import Draft
 from cfa.customers.drafts import Computed, Drafts
-from cfa.customers.releasing import next_document, next_version, state_of
+from cfa.customers.releasing import credit_differs, next_document, next_version, state_of, stated
 from cfa.customers.sent import ReportKey, SentReport, SentReports
 from cfa.reports.model.period import Period
 from fivenines_core.wire.api_customers import CustomerRow, ReportState, SendResult
@@ -28,6 +28,10 @@ class Desk:
     async def drafts(self, period: Period) -> Computed:
         """Return the drafts with their states and pages. Raises ``ReportFailed`` or ``FeedUnavailable``."""
         computed = await self._drafts.get(period)
+        for draft in computed.drafts:
+            latest = self._sent.latest(draft.row.name, draft.row.period)
+            if latest and latest.baseline is None:
+                await self._sent.update(replace(latest, baseline=stated(draft.row.lines)))
         return computed._replace(drafts=[self._with_state(draft, computed.at) for draft in computed.drafts])
 
     def _with_state(self, draft: Draft, computed_at: float) -> Draft:
@@ -38,7 +42,9 @@ class Desk:
             page_path=page.path,
             page_url=self._config.status_page_url(page),
         )
-        return Draft(replace(row, state=state_of(row, computed_at)), draft.document)
+        latest = self._sent.latest(row.name, row.period)
+        state = state_of(row, computed_at, latest.baseline if latest else None)
+        return Draft(replace(row, state=state, credit_differs=credit_differs(row)), draft.document)
 
     async def release(self, computed: Computed, is_wanted: Callable[[CustomerRow], bool], by: str | None) -> SendResult:
         """Release the wanted drafts and corrections. An unchanged report goes only to the addresses that lack it."""
@@ -55,11 +61,12 @@ class Desk:
             for earlier in computed.drafts:
                 draft = self._with_state(earlier, computed.at)  # two operators may have pressed the button at once
                 row = draft.row
-                state = state_of(row, computed.at)
+                state = row.state
+                assert state is not None
                 if not is_wanted(row):
                     skipped[row.name] = state
-                elif state in ("draft", "changed") and row.to:
-                    report = SentReport(row.name, row.period, next_version(row, by, self._clock()))
+                elif (state == "draft" or row.is_outdated) and row.to:
+                    report = SentReport(row.name, row.period, next_version(row, by, self._clock()), stated(row.lines))
                     released.append((report, next_document(draft)))
                     queued.append(row.name)
                 elif state in ("sending", "sent", "refused") and row.unreached:

@@ -12,29 +12,39 @@ from cfa.customers.documents import Draft, as_correction
 from cfa.reports.model.period import SEALED_SECONDS
 from fivenines_core.wire.api_customers import CustomerLine, CustomerRow, ReportState, SentVersion
 
+Stated = list[tuple[int, str, float | None]]
+"""The seconds of downtime, the verdict and the credit of each line."""
 
-def state_of(row: CustomerRow, computed_at: float) -> ReportState:
-    """Return the state of a row that has its ``sent`` versions."""
+
+def state_of(row: CustomerRow, computed_at: float, baseline: Stated | None) -> ReportState:
+    """Return the state of a row that has its ``sent`` versions. ``baseline`` is that of the latest one."""
     if computed_at < row.end + SEALED_SECONDS:
         return "running"
     if not row.sent:
         return "draft" if row.to else "no_address"
     latest = row.sent[-1]
-    if _stated(row.lines) != _stated(latest.lines):
+    if stated(row.lines) not in (stated(latest.lines), baseline):
         return "changed"
     if latest.waiting:
         return "sending"
     return "refused" if latest.refused and row.unreached else "sent"
 
 
-def _stated(lines: Iterable[CustomerLine]) -> list[tuple[int, str, float | None]]:
+def credit_differs(row: CustomerRow) -> bool:
+    """Return whether the present figures give another credit than the latest sent version."""
+    if not row.sent:
+        return False
+    return [line.credit_percent for line in row.lines] != [line.credit_percent for line in row.sent[-1].lines]
+
+
+def stated(lines: Iterable[CustomerLine]) -> Stated:
     """Return what a report says of each line. A new name or a fraction of a second is worth no correction."""
     return [(round(line.downtime_seconds or 0.0), line.uptime_verdict, line.credit_percent) for line in lines]
 
 
 def digest_of(rows: Iterable[CustomerRow]) -> str:
     """Return a text that changes with the figures or the addresses of any finished report."""
-    finished = {row.name: (row.period, row.to, _stated(row.lines)) for row in rows if row.state != "running"}
+    finished = {row.name: (row.period, row.to, stated(row.lines)) for row in rows if row.state != "running"}
     return hashlib.sha256(msgspec.json.encode(finished, order="sorted")).hexdigest()[:16]
 
 

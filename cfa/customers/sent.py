@@ -9,6 +9,7 @@ from typing import NamedTuple
 import msgspec
 from msgspec.structs import replace
 
+from cfa.customers.releasing import Stated
 from cfa.state.database import EngineDatabase
 from fivenines_core.wire.api_customers import SentVersion
 
@@ -32,6 +33,11 @@ class SentReport(msgspec.Struct, frozen=True):
     customer: str
     period: str
     sent: SentVersion
+    baseline: Stated | None = None
+    """Its figures when the present rules for downtime first gave them. Only a move from these is a change.
+
+    0.4.0 had other rules, so its reports have none until their period has been computed again.
+    """
 
     @property
     def key(self) -> ReportKey:
@@ -64,6 +70,15 @@ class SentReports:
             versions.append(report.sent)
         return tuple(versions)
 
+    def latest(self, customer: str, period: str) -> SentReport | None:
+        """Return the record of the last version that a customer has been sent for a period."""
+        return self.get(ReportKey(customer, period, len(self.versions(customer, period))))
+
+    def without_baseline(self) -> list[SentReport]:
+        """Return the latest versions that have no baseline yet."""
+        reports = [report for report in self._reports.values() if report.baseline is None]
+        return [report for report in reports if report is self.latest(report.customer, report.period)]
+
     def waiting(self) -> list[SentReport]:
         """Return the reports that some address waits for. A correction comes after the report that it corrects."""
         reports = [report for report in self._reports.values() if report.sent.waiting]
@@ -83,7 +98,8 @@ class SentReports:
     async def send_again(self, key: ReportKey, addresses: Sequence[str]) -> None:
         """Let further addresses, or those that were refused, wait for a report."""
         sent = self._reports[key].sent
-        await self._update(key, replace(sent, waiting=(*sent.waiting, *addresses), refused={}))
+        sent = replace(sent, waiting=(*sent.waiting, *addresses), refused={})
+        await self.update(replace(self._reports[key], sent=sent))
         self.has_work.set()
 
     async def finish(self, key: ReportKey, address: str, refusal: str | None) -> None:
@@ -94,9 +110,9 @@ class SentReports:
             sent = replace(sent, delivered=(*sent.delivered, address))
         else:
             sent = replace(sent, refused=sent.refused | {address: refusal})
-        await self._update(key, sent)
+        await self.update(replace(self._reports[key], sent=sent))
 
-    async def _update(self, key: ReportKey, sent: SentVersion) -> None:
-        report = SentReport(key.customer, key.period, sent)
-        self._reports[key] = report
-        await self._database.run(self._database.update_customer_report, key.id, msgspec.json.encode(report))
+    async def update(self, report: SentReport) -> None:
+        """Replace a record. Its document stays as it is."""
+        self._reports[report.key] = report
+        await self._database.run(self._database.update_customer_report, report.key.id, msgspec.json.encode(report))

@@ -42,6 +42,8 @@ def state(row: CustomerRow) -> str:
     """Name the state of a customer's report: ``draft``, ``sent``, ``corrected``."""
     if row.state is None:
         return NOTHING
+    if row.state == "sent" and row.credit_differs:
+        return "sent, credit differs"
     if row.state == "sent" and row.sent[-1].is_correction:
         return "corrected"
     return STATES[row.state]

@@ -80,6 +80,13 @@ class CustomerRow(msgspec.Struct, frozen=True, kw_only=True):
     state: ReportState | None = None
     page_path: str = ""
     page_url: str = ""
+    credit_differs: bool = False
+    """True if the latest sent version has another credit. After an upgrade, that can be so without ``changed``."""
+
+    @property
+    def is_outdated(self) -> bool:
+        """True if sending again makes a new version."""
+        return self.state == "changed" or self.credit_differs
 
     @property
     def unreached(self) -> tuple[str, ...]:
@@ -92,12 +99,12 @@ class CustomerRow(msgspec.Struct, frozen=True, kw_only=True):
     @property
     def recipients(self) -> tuple[str, ...]:
         """The addresses that would get a mail now. An unchanged report goes only to those that lack it."""
-        return self.to if self.state in ("draft", "changed") else self.unreached
+        return self.to if self.state == "draft" or self.is_outdated else self.unreached
 
     @property
     def to_correct(self) -> SentVersion | None:
         """The version that the next mail would correct. One that reached nobody needs no correction."""
-        if self.state != "changed":
+        if not self.is_outdated:
             return None
         return next((version for version in reversed(self.sent) if version.delivered or version.waiting), None)
 

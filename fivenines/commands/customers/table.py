@@ -28,6 +28,9 @@ def customer_lines(listed: CustomerList) -> Iterator[str]:
             yield one_line(f"{line.service}: {customer_wording.NO_REQUESTS}.")
     if any(row.state == "changed" for row in listed.customers):
         yield f"changed: {customer_wording.EXPLANATIONS['changed']}"
+    if any(row.credit_differs and row.state == "sent" for row in listed.customers):
+        yield "credit differs: Since the upgrade, the figures give another credit."
+        yield f"To send a correction: fivenines customers send NAME --month {listed.period}"
     yield from refusal_lines(listed.customers)
 
 
