@@ -19,8 +19,9 @@ from fivenines_core.model.spans import Stretch
 from fivenines_core.wire.codec import IntervalRow
 from fivenines_core.wire.incident import TimelineEntry
 from fivenines_core.wire.observation import OperationClass, Outcome
-from fivenines_core.wire.totals import sum_rows
+from fivenines_core.wire.series import Reading
 from tests.cfa.sample_report import WEEK, at, outage, record_of
+from tests.cfa.uptime.counted_ledger import CountedLedger
 from tests.collector.samples import make_series
 
 SETTINGS = """
@@ -66,15 +67,11 @@ SHORT_AND_PLANNED = (
 )
 
 
-class Ledger:
-    """A ledger of given rows."""
+class Ledger(CountedLedger):
+    """A ledger of five-minute rows, and of readings with their slots."""
 
-    def __init__(self, rows: Sequence[IntervalRow]) -> None:
-        self.rows = rows
-
-    async def totals(self, kind, start, end, parts="all"):
-        """Their sums."""
-        return sum_rows(kind, [row for row in self.rows if start <= row.start < end])
+    def __init__(self, rows: Sequence[IntervalRow], readings: Sequence[Reading] = ()) -> None:
+        super().__init__(readings, rows)
 
     async def unobserved(self, start, end):
         """No probe was missed."""

@@ -1,5 +1,8 @@
 """A story of checks that also keeps what the alarm engine stores, and gives the status page's summary of it."""
 
+import asyncio
+from math import ceil
+
 from msgspec.structs import replace
 
 from cfa.api.public.situation import Situation, may_be_listed
@@ -7,11 +10,18 @@ from cfa.api.public.summary import page_content
 from cfa.incidents.actions import OperatorAction, RecordedAction
 from cfa.incidents.maintenance import MaintenanceLog
 from cfa.incidents.silence import Mute
+from cfa.parts.reading import read_part_counts
 from cfa.services.catalogue import ServiceCatalogue
+from cfa.services.reading import read_shares
 from cfa.uptime.book import UptimeBook
 from cfa.uptime.excuses import excluded_windows
+from cfa.uptime.part_book import divided_services
 from fivenines_core.model.status_page import main_page
+from fivenines_core.wire.interval import whole_intervals
 from tests.cfa.detectors.checks.story import Story
+from tests.cfa.detectors.traffic.story import TrafficStory
+from tests.cfa.sample_requests import reading
+from tests.cfa.uptime.counted_ledger import CountedLedger
 from tests.cfa.world import START
 
 
@@ -57,11 +67,15 @@ class StatusStory(Story):
         """Return what all pages have in common now."""
         incidents = self.stored | {incident.id: incident for incident in self.evaluator.incidents()}
         listed = list(filter(may_be_listed, incidents.values()))
-        catalogue, at = ServiceCatalogue(self.config.cfa.services), max(self.evaluator.at, START + self.second)
+        catalogue = ServiceCatalogue(self.config.cfa.services)
+        return Situation(self.evaluator, catalogue, listed, self.book(), maintenance=self.log, part_counts=part_counts)
+
+    def book(self):
+        """Return the engine's record, with the ledger's counts if there are any."""
+        at = max(self.evaluator.at, START + self.second)
         windows = excluded_windows(self.log.windows(0.0, at), self.config.cfa.region)
         record = replace(self.evaluator.uptime_record(0.0, windows), excluded=self.log.exclusions)
-        book = UptimeBook(self.config.cfa.inventory, record, at, shares=self.shares)
-        return Situation(self.evaluator, catalogue, listed, book, maintenance=self.log, part_counts=part_counts)
+        return UptimeBook(self.config.cfa.inventory, record, at, shares=self.shares)
 
     def outages(self, *names):
         """Return the service, first second and last second of every listed outage."""
@@ -74,6 +88,42 @@ class StatusStory(Story):
     def states(self):
         """Return each service's public state."""
         return {service.name: service.state for service in self.summary().services}
+
+
+class CountedStory(StatusStory, TrafficStory):
+    """Its requests go to a ledger too. While that is not ``is_ledger_reachable``, pages keep the counts last read."""
+
+    def __init__(self, services, **options):
+        super().__init__(services, **options)
+        self.is_ledger_reachable = True
+        self._ledger = CountedLedger()
+        self._readings = []
+        self._part_counts = None
+
+    def _sample(self, stream, vantage):
+        self._readings.append(super()._sample(stream, vantage))
+        return self._readings[-1]
+
+    def count_afterwards(self, name, *, second, seconds, failed):
+        """Add failed requests that the alarm engine never sees, like those of a log's past."""
+        self._readings.append(reading(name, int(START) + second, seconds, failed=failed))
+
+    def situation(self):
+        """Read the ledger, and return what all pages have in common now."""
+        if self.is_ledger_reachable:
+            asyncio.run(self._read_ledger())
+        return super().situation(self._part_counts)
+
+    async def _read_ledger(self):
+        self._ledger.add(self._readings)
+        self._readings = []
+        self.shares = None
+        book = self.book()
+        period = whole_intervals(START, book.at)
+        await read_shares(book, self._ledger, *period)
+        self.shares = book.shares
+        self.shares.read_at = ceil(book.at)
+        self._part_counts = await read_part_counts(self._ledger, book, divided_services(book.inventory), *period)
 
 
 def second_of(moment):

@@ -18,6 +18,7 @@ from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
 from fivenines_core.wire.series import Series
 from tests.cfa.sample_company import Ledger
 from tests.cfa.sample_report import outage
+from tests.cfa.sample_requests import reading
 
 SETTINGS = """
 services:
@@ -84,29 +85,24 @@ OUTAGES = (
         is_limited_to_parts=True,
     ),
     _recorded(_down(CHECKS_FAIL, 240), incident=OF_CHECKS.id),
-    _recorded(
-        _down(WORK_ON_ZEBRA, 2713),
-        source="servers",
-        scope={"table": "api/zebra"},
-        parts={"zebra": _down(WORK_ON_ZEBRA, 2713)},
-    ),
 )
+FAILURES_IN_WORK = [reading("api/zebra", at, 10, failed=10) for at in range(WORK_ON_ZEBRA, WORK_ON_ZEBRA + 2710, 10)]
 WINDOWS = (
     Excuse(WORK_ON_ZEBRA, WORK_ON_ZEBRA + 2713, {"service": "api", "table": "api/zebra"}),
     Excuse(WORK_ON_ACME, WORK_ON_ACME + 1800, {"service": "api", "table": "api/acme"}),
 )
 ROWS = (
     _row("zebra", YEAR.start, 1000),
-    _row("zebra", MONTH.start, 918_273),
+    _row("zebra", MONTH.start, 918_273 - 2710),
     _row("acme", MONTH.start, 1000),
-    _row("acme", MONTH.start + DAY, 900, 100),
+    *(_row("acme", MONTH.start + DAY + 300 * number, 975, 25) for number in range(4)),
 )
 ACMES_DOWNTIME = 30 + 600 + 240
 
 MARKERS = (
     *("zebra", "tenants", "918273", SHARED.id, OF_CHECKS.id, "10.9.8.7"),
     *(f"marker-{what}" for what in ("person", "note", "path", "response", "zone", "update", "page")),
-    *(str(WORK_ON_ZEBRA), "Feb 03:41", "2713", "45 min 13 s"),
+    *(str(WORK_ON_ZEBRA), "Feb 03:41", "2713", "45 min 13 s", "2710"),
 )
 MARKERS_OF_ZEBRAS_OUTAGE = (str(ZEBRA_FAILS), "Feb 09:17", "7351", "3675.5", "1 h 1 min")
 """It is downtime of the whole service too."""
@@ -123,5 +119,5 @@ async def tenants_report(
     )
     audience = Audience(services=names, public=public)
     return await compute_report(
-        CONFIG, period, Ledger(rows), [SHARED, OF_CHECKS], now, record=record, audience=audience
+        CONFIG, period, Ledger(rows, FAILURES_IN_WORK), [SHARED, OF_CHECKS], now, record=record, audience=audience
     )

@@ -7,19 +7,18 @@ from cfa.api.public.addressees import UpdateAddressees
 from cfa.api.public.summary import page_content
 from cfa.incidents.public_updates import is_in_report
 from cfa.subscriptions.topics import topics_of
-from cfa.uptime.ledger.part_counts import PartCounts
 from dashboards.status.feed import atom_feed
 from dashboards.status.wording import headline
 from tests.cfa.detectors.checks.story import down
-from tests.cfa.detectors.traffic.story import COUNTED, TrafficStory, failing
-from tests.cfa.status_story import StatusStory, second_of
+from tests.cfa.detectors.traffic.story import COUNTED, failing
+from tests.cfa.status_story import CountedStory, second_of
 
 SERVICES = {"api": {"counters": COUNTED, "title": "API", "needs": "db"}, "db": {}}
 PAGES = {name: {"services": [f"api/{name}"]} for name in ("acme", "birch")}
 BIRCH_FAILS = failing(1, part="birch")
 
 
-class _Story(StatusStory, TrafficStory):
+class _Story(CountedStory):
     def __init__(self, services=SERVICES, pages=PAGES):
         super().__init__(services, status_pages=pages)
         self.per_second = dict.fromkeys(("acme", "birch", "cedar", "elm"), 20)
@@ -27,7 +26,7 @@ class _Story(StatusStory, TrafficStory):
 
     def content(self, name):
         page = next(page for page in self.config.cfa.status_pages if page.name == name)
-        return page_content(page, self.situation(PartCounts(["api"], self.config.cfa.inventory.renames)), {})
+        return page_content(page, self.situation(), {})
 
     def page(self, name):
         return self.content(name).summary
@@ -152,6 +151,7 @@ def test_an_idle_tenant_is_not_operational_while_all_requests_fail(story):
 
 
 def test_a_part_has_no_figure_before_the_ledger_is_read(story):
+    story.is_ledger_reachable = False
     services = story.summary("api/acme", "api/birch").services
     assert [(each.title, each.uptime) for each in services] == [("API (acme)", None), ("API (birch)", None)]
 
@@ -160,7 +160,7 @@ def test_a_part_has_no_figure_before_the_ledger_is_read(story):
 def test_the_outage_of_the_dominant_tenants_is_not_that_of_an_idle_one(story):
     story.per_second = {"birch": 500, "cedar": 100, "elm": 5}
     story.play(80, lambda stream: stream.part != "elm")
-    are_limited = {outage.is_limited_to_parts for outage in story.evaluator.recorder.outages["api"].values()}
+    are_limited = {bool(time.parts) for time in story.book().failing_times("api")}
     assert (story.page("acme").state, are_limited) == ("operational", {True})
 
 
@@ -239,3 +239,29 @@ def test_a_silenced_tenants_outage_goes_on_after_the_others_have_recovered(story
     story.play(60, lambda stream: stream.part in ("acme", "birch"))
     story.play(60, BIRCH_FAILS)
     assert [story.page(name).incidents[0].state for name in ("acme", "birch")] == ["resolved", "ongoing"]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("fault", [BIRCH_FAILS, failing(1)], ids=["one tenant", "everybody"])
+@pytest.mark.parametrize("read_after_seconds", [None, 0, 20])
+def test_an_outage_is_ongoing_while_the_ledger_is_out_of_reach(story, fault, read_after_seconds):
+    if read_after_seconds is not None:
+        story.play(read_after_seconds, fault)
+        story.situation()
+    story.is_ledger_reachable = False
+    story.play(60, fault)
+    story.publish("We are on it", "api")
+    for name in ("birch", "/status"):
+        assert (story.times(name), story.ending(name)) == ([(20, None)], None)
+        assert story.page(name).services[0].days[-1].state in ("disrupted", "degraded")
+    assert story.page("birch").state == "disrupted"
+    assert bool(story.times("acme")) == (fault is not BIRCH_FAILS)
+
+
+@pytest.mark.slow
+def test_an_outage_without_an_incident_colours_its_day_and_is_not_listed(story):
+    story.play(130)
+    story.count_afterwards("api/birch", second=30, seconds=100, failed=100_000)
+    birch, acme = story.page("birch"), story.page("acme")
+    assert (birch.state, birch.incidents, birch.services[0].days[-1].state) == ("operational", (), "disrupted")
+    assert acme.services[0].days[-1].state == "operational"

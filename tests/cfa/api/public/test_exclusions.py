@@ -5,27 +5,23 @@ import pytest
 
 from cfa.api.public.summary import page_content
 from cfa.subscriptions.topics import topics_of
-from cfa.uptime.ledger.estimate import LedgerShares
-from cfa.uptime.ledger.part_counts import PartCounts
 from fivenines_core.model.status_page import main_page
 from tests.cfa.detectors.checks.story import down
-from tests.cfa.detectors.traffic.story import COUNTED, TrafficStory, failing
-from tests.cfa.status_story import StatusStory
+from tests.cfa.detectors.traffic.story import COUNTED, failing
+from tests.cfa.status_story import CountedStory
 
 pytestmark = pytest.mark.slow
 
 
-class _Story(StatusStory, TrafficStory):
+class _Story(CountedStory):
     def __init__(self):
         services = {"api": {"counters": COUNTED}, "shop": {}}
         super().__init__(services, status_pages={"acme": {"services": "api/acme"}})
-        self.shares = LedgerShares(self.config.cfa.inventory)
         self.per_second = dict.fromkeys(("acme", "birch", "cedar", "elm"), 20)
         self.play(20)
 
     def content(self, *names):
-        counts = PartCounts(["api"], self.config.cfa.inventory.renames)
-        return page_content(main_page(names), self.situation(counts), {})
+        return page_content(main_page(names), self.situation(), {})
 
     def page(self, name):
         return self.content(name).summary

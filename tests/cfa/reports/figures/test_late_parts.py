@@ -14,6 +14,7 @@ def test_only_the_part_that_begins_late_gets_a_note():
     period = Period("2025", START, START + 30 * 86_400, "UTC")
     counts = PartCounts(["shop"], NO_RENAMES)
     for day, name in ((2, "shop/acme"), (20, "shop/elm"), (21, "shop/acme"), (22, "shop/elm")):
-        counts.add_sums(sum_rows("tables", [servers(day * INTERVALS_PER_DAY, 9, 0, name)]))
+        start = START + day * 86_400
+        counts.add_sums((start, start + 86_400), sum_rows("tables", [servers(day * INTERVALS_PER_DAY, 9, 0, name)]))
     (note,) = late_parts(counts, ["shop/acme", "shop/elm", "shop/idle"], period)
     assert f"“elm” were counted before {period.local(START + 20 * 86_400):%d %b %Y}" in note

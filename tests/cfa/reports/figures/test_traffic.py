@@ -21,9 +21,12 @@ def report_of(rows, outages=()):
 
 def test_an_outage_names_its_sources_and_scattered_failures_are_one_line():
     outages = [outage(source, 0, 3600, 0.05) for source in ("servers", "clients")]
-    (account,) = build_accounts(report_of([servers(interval, 999, 1) for interval in range(14, 24, 2)], outages))
+    during = [servers(interval, 950, 50) for interval in range(12)]
+    afterwards = [servers(interval, 999, 1) for interval in range(14, 24, 2)]
+    (account,) = build_accounts(report_of(during + afterwards, outages))
     (row,), rest = account.rows(4)
-    assert (row.seconds, row.why) == (180, "5% failed (seen by servers and clients; spread over 1 h)")
+    assert row.seconds == 180
+    assert row.why == "5 % of requests failed (600 failed requests; seen by servers and clients; spread over 1 h)"
     assert rest == "and 2 s in scattered failed requests"
 
 

@@ -46,6 +46,8 @@ async def test_a_part_without_requests_is_not_silently_flawless():
     report = await tenants_report("api/acme", period=Period.parse("2026-01-01"))
     assert report.uptime[0].has_requests is False
     assert "no requests to Orders API were counted" in one_line_summary(report)
+    assert "so there is no figure" in render_mail_body(report, "")[0]
+    report = await tenants_report("api/acme", period=Period.parse("2026-02-12"))
     assert "the figure is that of the service's checks alone" in render_mail_body(report, "")[0]
 
 

@@ -12,6 +12,7 @@ from cfa.reports.generating.customers import CustomerFigures
 from cfa.reports.generating.files import write_report
 from cfa.reports.model.audience import OPERATORS, Audience
 from cfa.reports.model.period import Period
+from cfa.reports.model.public_fields import to_document
 from cfa.reports.model.report import JobRuns, TotalLine
 from cfa.reports.rendering.layout import one_line_summary
 from cfa.reports.rendering.page import render, render_mail_body
@@ -24,6 +25,7 @@ from tests.cfa.reports import sample_tenants as sample
 from tests.cfa.reports.report_files import text_of
 from tests.cfa.reports.sample_tenants import DAY, MONTH
 from tests.cfa.sample_company import Ledger
+from tests.cfa.sample_requests import reading
 
 CONTRACT = """
 supplier: {name: Northwind Cloud}
@@ -51,14 +53,16 @@ def down(seconds, day=24):
     )
 
 
-async def report_of(*outages, audience=ACME, unwatched_days=0, since="2026-01-01", rows=sample.ROWS[:3], **recorded):
+async def report_of(
+    *outages, audience=ACME, unwatched_days=0, since="2026-01-01", rows=sample.ROWS[:3], readings=(), **recorded
+):
     config = parse(sample.SETTINGS + CONTRACT.replace("SINCE", since), "fivenines.yaml").cfa
     now = MONTH.end + 3600
     spans = [(MONTH.start + unwatched_days * DAY, now)]
     watched = WatchedTime(spans, {"api": spans, "shop": spans}, {"api": spans})
     record = UptimeRecord(watched=watched, **recorded).with_outages(outages)
     incidents = [sample.SHARED, sample.OF_CHECKS]
-    return await compute_report(config, MONTH, Ledger(rows), incidents, now, record=record, audience=audience)
+    return await compute_report(config, MONTH, Ledger(rows, readings), incidents, now, record=record, audience=audience)
 
 
 async def eventful_report(audience=ACME):
@@ -119,6 +123,37 @@ async def test_too_little_data_is_never_met_and_makes_a_credit_a_minimum():
     assert "Orders API: No verdict\n  Uptime: No data" in text
     assert "Credit: Not known" in text
     assert "Credit: at least 10 %" in mail(await report_of(down(3000), unwatched_days=14))
+
+
+def every_ten_minutes(tenant, count):
+    return [reading(f"api/{tenant}", MONTH.start + 5 * DAY + 600 * number, failed=1) for number in range(count)]
+
+
+async def test_a_quiet_customer_gets_its_own_failed_requests_and_the_estimate_apart():
+    report = await report_of(readings=[*every_ten_minutes("acme", 61), *every_ten_minutes("zebra", 7)])
+    for text in views(report):
+        assert "9 h of it estimated, 61 failed requests" in text
+        assert "Of the downtime, 9 h is estimated." in text
+        assert "at least 30 requests" in text
+    document = to_document(report)
+    assert [row["failed_requests"] for row in (*document["uptime"], *document["downtime"])] == [61, 61]
+
+
+async def test_customers_never_get_the_failed_requests_of_a_whole_service():
+    report = await report_of(readings=every_ten_minutes("zebra", 61), audience=replace(ACME, services=("api",)))
+    assert report.downtime
+    assert {row.failed_requests for row in (*report.uptime, *report.downtime, *report.outages)} == {None}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("audience", [ACME, OPERATORS])
+async def test_a_customer_without_any_success_has_missed_however_short_its_downtime(audience):
+    burst = reading("api/acme", MONTH.start + DAY, failed=89)
+    report = await report_of(rows=sample.ROWS[:2], readings=[burst], audience=audience)
+    for text in views(report):
+        assert "all 89 requests failed" in text
+        assert "shorter time" not in text
+    assert report.public or [row.name for row in report.customers_at_risk] == ["acme"]
 
 
 async def test_a_new_customer_is_told_from_when_the_time_counts():
