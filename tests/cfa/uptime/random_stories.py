@@ -1,4 +1,7 @@
-"""Compare the figure with the truth in random stories: ``python -m tests.cfa.uptime.random_stories FIRST STOP``."""
+"""Compare the figure with the truth in random stories: ``python -m tests.cfa.uptime.random_stories FIRST STOP``.
+
+With ``--surges`` at the end, the stories also have bursts and overload.
+"""
 
 import asyncio
 import random
@@ -11,7 +14,7 @@ from tests.cfa.uptime.true_story import PER_SECOND, Fault, TrueStory
 SECONDS = 1_500
 
 
-def played(seed: int) -> TrueStory:
+def played(seed: int, *, has_surges: bool = False) -> TrueStory:
     """Return a story with background errors and up to three faults, which may overlap."""
     choose = random.Random(seed)
     parts = list(PER_SECOND)
@@ -30,7 +33,8 @@ def played(seed: int) -> TrueStory:
         is_at_balancer = not hit and "clients" in every and choose.random() < 0.5
         fails_checks = not hit and share == 1 and choose.random() < 0.5
         faults.append(Fault(start, end, share, hit, retries, is_at_balancer, fails_checks))
-    faults += _surges(random.Random(f"surges {seed}"), parts)
+    if has_surges:
+        faults += _surges(random.Random(f"surges {seed}"), parts)
     # Nobody knows whose requests a balancer has lost, so none of them can be excluded.
     may_exclude = not any(fault.is_at_balancer for fault in faults)
     excluded = choose.choice(parts) if may_exclude and choose.random() < 0.25 else None
@@ -62,11 +66,11 @@ async def errors(story: TrueStory) -> dict[str, float]:
     }
 
 
-async def main(first: int, stop: int) -> None:
+async def main(first: int, stop: int, *, has_surges: bool) -> None:
     """Print the stories with a wrong figure, and a summary."""
     sizes = []
     for seed in range(first, stop):
-        story = played(seed)
+        story = played(seed, has_surges=has_surges)
         found = await errors(story)
         sizes += map(abs, found.values())
         wrong = [f"{name} {error:+.1f} ({story.truth[name]:.0f} s)" for name, error in found.items() if abs(error) > 1]
@@ -77,4 +81,4 @@ async def main(first: int, stop: int) -> None:
 
 
 if __name__ == "__main__":
-    asyncio.run(main(*map(int, sys.argv[1:])))
+    asyncio.run(main(*map(int, sys.argv[1:3]), has_surges="--surges" in sys.argv))

@@ -21,7 +21,6 @@ from tests.cfa.uptime.uptime_support import (
 )
 
 ELM = "shop/elm"
-REVISED = replace(WATCHED, revised_at=START)
 
 
 def naming(*parts, start=100, end=200):
@@ -64,7 +63,7 @@ async def test_an_outage_of_checks_is_charged_to_every_part_once():
 
 
 async def test_a_part_without_requests_has_the_checks_figure_or_none():
-    checked = await parts_of(ELM_FAILS, [outage("checks", 180, 220)], watched=REVISED)
+    checked = await parts_of(ELM_FAILS, [outage("checks", 180, 220)])
     assert checked.uptime("oak").downtime_seconds == 40
     unchecked = await parts_of(ELM_FAILS, watched=WatchedTime(traffic={"shop": ALWAYS}))
     assert (unchecked.uptime("oak").uptime, unchecked.uptime("acme").uptime) == (None, 1)
@@ -96,16 +95,6 @@ async def test_a_lone_client_costs_nothing_even_if_it_is_a_tenants_only_one():
 async def test_own_probes_do_not_dilute_the_failures_of_their_route():
     rows = [row(0, 300, 0), servers(0, 350, 50, "shop/cart"), servers(0, 350, 50, "shop/login")]
     assert await downtime(rows, probed_parts={"shop": "cart"}) == {"cart": 150, "login": 37.5}
-
-
-@pytest.mark.slow
-async def test_parts_that_a_crowded_outage_could_not_name_get_its_times_and_not_their_retries():
-    crowded = outage("servers", 100, 200, parts=naming(*map(str, range(256))))
-    rows = [servers(0, 2000, 6000), servers(0, 1, 3, ELM), servers(0, 5, 0, "shop/oak")]
-    seconds = await downtime(rows, [crowded])
-    assert (seconds["acme"], seconds["elm"], seconds["oak"]) == (100, 100, 0)
-    windows = [Excuse(START + 100, START + 200, {})]
-    assert set((await downtime(rows, [crowded], windows=windows)).values()) == {0}
 
 
 async def test_an_unnamed_part_that_fails_more_than_the_service_is_charged_more():
@@ -141,14 +130,6 @@ async def test_the_sum_of_the_small_parts_is_no_part():
     assert sorted(parts.parts()) == ["acme", "elm"]
 
 
-@pytest.mark.parametrize(("failed", "is_limited"), [(3, True), (1000, False)])
-async def test_a_stray_failure_does_not_get_the_times_of_several_other_tenants(failed, is_limited):
-    rows = [servers(0, 2999, 1), servers(0, 2 * failed, failed, ELM), servers(0, 2 * failed, failed, "shop/oak")]
-    of_both = outage("servers", 100, 200, 0.5, parts=naming("elm", "oak"), is_limited_to_parts=is_limited)
-    parts = await parts_of(rows, [of_both])
-    assert [row.kind for row in parts.timeline("acme").rows(START, END)] == ["counted"]
-
-
 async def test_a_tiny_tenants_single_failure_does_not_get_the_times_of_a_general_outage():
     parts = await parts_of([servers(0, 2000, 1000), servers(0, 5, 1, ELM)], [outage("servers", 100, 200)])
     assert [row.kind for row in parts.timeline("elm").rows(START, END)] == ["counted"]
@@ -161,45 +142,21 @@ async def test_a_tenants_own_outage_does_not_draw_it_into_the_next_one():
 
 
 async def test_a_part_without_requests_has_no_uptime_while_the_checks_pass():
-    assert (await parts_of(ELM_FAILS, watched=REVISED)).uptime("oak").uptime is None
+    assert (await parts_of(ELM_FAILS)).uptime("oak").uptime is None
 
 
 ELM_IS_DEAD = [servers(interval, 0, 1, ELM) for interval in range(0, 20, 2)]
 
 
 async def test_a_quiet_part_that_is_dead_is_down_from_its_first_to_its_last_failure():
-    parts = await parts_of([*ELM_IS_DEAD, servers(22, 1, 0, ELM)], watched=REVISED)
+    parts = await parts_of([*ELM_IS_DEAD, servers(22, 1, 0, ELM)])
     (only,) = parts.timeline("elm").rows(START, END)
-    assert (only.kind, only.downtime_seconds, parts.uptime("elm").uptime_estimated) == ("estimated", 5400, True)
-
-
-@pytest.mark.parametrize(
-    ("rows", "watched", "seconds"),
-    [
-        pytest.param(ELM_IS_DEAD[:9], REVISED, 90, id="only nine"),
-        pytest.param([*ELM_IS_DEAD, servers(9, 1, 0, ELM)], REVISED, 100, id="a success between"),
-        pytest.param([*ELM_IS_DEAD[:9], servers(20, 0, 1, ELM)], REVISED, 100, id="twenty minutes apart"),
-        pytest.param([servers(0, 0, 10, ELM)], REVISED, 100, id="one burst"),
-        pytest.param(ELM_IS_DEAD, replace(WATCHED, revised_at=END), 100, id="before the upgrade"),
-    ],
-)
-async def test_other_failures_of_a_quiet_part_stay_scattered(rows, watched, seconds):
-    assert await downtime(rows, watched=watched) == {"elm": seconds}
-
-
-async def test_a_dead_parts_recorded_outage_is_not_charged_again():
-    recorded = outage("servers", 3000, 5500, 0.01, parts=naming("elm", start=3000, end=5500))
-    assert await downtime(ELM_IS_DEAD, [recorded], watched=REVISED) == {"elm": 5500 - 150}
-
-
-async def test_a_balancers_outage_spares_the_parts_without_a_request_in_the_hour():
-    rows = [servers(0, 100, 0, ELM), servers(10, 100, 0)]
-    assert await downtime(rows, [outage("clients", 6000, 6060, knows_parts=False)]) == {"acme": 60, "elm": 0}
+    assert (only.kind, only.downtime_seconds, parts.uptime("elm").uptime_estimated) == ("estimated", 5700, True)
 
 
 @pytest.mark.parametrize(("of_elm", "of_acme"), [(0, 150), (500, 0)])
 async def test_a_balancers_late_count_is_charged_to_all_unless_a_tenant_explains_it(of_elm, of_acme):
     rows = [clients(0, 500, 500, "shop/requests"), servers(0, 500, 0), servers(0, 0, of_elm, ELM)]
-    watched = replace(REVISED, late={"shop": [(START, START + 300)]})
+    watched = replace(WATCHED, late={"shop": [(START, START + 300)]})
     seconds = await downtime(rows, watched=watched, part_labels={"servers": "tenant", "clients": ""})
     assert seconds["acme"] == of_acme

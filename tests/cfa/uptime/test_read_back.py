@@ -1,4 +1,4 @@
-"""Time that was read afterwards is estimated, lists the outages that would have paged, and opens no incident."""
+"""Time that was read afterwards counts like any other, and opens no incident."""
 
 from types import SimpleNamespace
 
@@ -14,27 +14,16 @@ from fivenines_core.wire.totals import sum_rows
 from tests.cfa.detectors.traffic.story import TrafficStory
 from tests.cfa.uptime.uptime_support import ALWAYS, END, START, clients, outage, parts_of, servers, timeline_of
 
-READ_BACK = WatchedTime(traffic={"shop": ALWAYS}, read_back={"shop": {"servers": ALWAYS}}, revised_at=START)
+READ_BACK = WatchedTime(traffic={"shop": ALWAYS}, read_back={"shop": {"servers": ALWAYS}})
 
 
 def listed(timeline):
     return sorted((row.kind, row.downtime_seconds) for row in timeline.rows(START, END))
 
 
-async def test_a_flawless_past_is_watched_and_estimated():
+async def test_a_flawless_past_is_watched_and_no_estimate():
     figures = (await timeline_of([servers(0, 100, 0)], watched=READ_BACK)).uptime(START, END, 0.999)
-    assert (figures.watched_seconds, figures.downtime_seconds, figures.uptime_estimated) == (END - START, 0, True)
-
-
-async def test_a_run_that_would_have_paged_is_one_outage_with_its_edges():
-    rows = [servers(1, 294, 6), servers(2, 0, 300), servers(3, 150, 150), servers(4, 299, 1)]
-    assert listed(await timeline_of(rows, watched=READ_BACK)) == [("counted", 1), ("estimated", 456)]
-    assert listed(await timeline_of(rows)) == [("counted", 457)]
-
-
-@pytest.mark.parametrize("rows", [[servers(0, 0, 9)], [servers(interval, 9_700, 300) for interval in range(24)]])
-async def test_few_failures_and_a_usual_share_are_no_outage(rows):
-    assert {kind for kind, _ in listed(await timeline_of(rows, watched=READ_BACK))} == {"counted"}
+    assert (figures.watched_seconds, figures.downtime_seconds, figures.uptime_estimated) == (END - START, 0, False)
 
 
 async def test_the_worst_source_counts_once():
@@ -50,11 +39,6 @@ async def test_a_small_tenant_has_its_own_outage():
     parts = await parts_of([servers(0, 30_000, 0), servers(0, 0, 40, "shop/elm")], watched=READ_BACK)
     assert listed(parts.timeline("elm")) == [("estimated", 300)]
     assert listed(parts.timeline("acme")) == []
-
-
-async def test_a_quiet_tenant_gets_all_of_a_total_outage_but_not_that_of_another_tenant():
-    rows = [servers(0, 0, 300), servers(0, 0, 2, "shop/elm"), servers(5, 200, 100), servers(5, 1, 1, "shop/elm")]
-    assert listed((await parts_of(rows, watched=READ_BACK)).timeline("elm")) == [("counted", 10), ("estimated", 300)]
 
 
 @pytest.mark.parametrize("failed_in_gap", [0, 150, 300])

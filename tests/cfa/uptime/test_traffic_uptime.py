@@ -13,7 +13,6 @@ from tests.cfa.uptime.uptime_support import (
     END,
     START,
     WATCHED,
-    blip,
     clients,
     outage,
     row,
@@ -63,31 +62,9 @@ async def test_one_failure_at_night_costs_ten_seconds():
     assert await downtime([servers(0, 0, 1)]) == 10
 
 
-async def test_a_retry_storm_and_its_late_count_add_nothing_to_their_outage():
-    rows = [servers(0, 270, 3000), servers(1, 300, 1000), servers(2, 99, 1)]
-    assert await downtime(rows, [outage("checks", 260, 290)]) == 33
-
-
-async def test_a_count_after_a_gap_in_the_scrapes_is_not_charged_again():
-    watched = replace(WATCHED, traffic={"shop": [(START, START + 100), (START + 900, END)]})
-    assert await downtime([servers(3, 1040, 60)], [outage("checks", 100, 160)], watched=watched) == 60
-
-
 @pytest.mark.parametrize(("tiny", "seconds"), [((10, 12), 150), ((0, 6000, 0.002), 161.4)])
 async def test_a_tiny_outage_does_not_hide_a_large_loss(tiny, seconds):
     assert await downtime([servers(0, 500, 500)], [outage("checks", *tiny)]) == seconds
-
-
-@pytest.mark.parametrize(("first", "second", "seconds"), [(2, 0, 6), (10, 0, 10), (2, 4, 6), (0, 6, 6), (6, 6, 12)])
-async def test_a_blip_is_taken_off_once_wherever_it_was_counted(first, second, seconds):
-    rows = [servers(0, 300 - first, first), servers(1, 300 - second, second)]
-    assert await downtime(rows, [blip(290, 296)]) == seconds
-
-
-async def test_a_lone_client_costs_nothing_and_hides_nothing():
-    lone = [outage("clients", 0, 900, 0.0)]
-    assert (await timeline_of([clients(0, 95, 5), clients(3, 99, 1)], lone)).rows(START, END) == []
-    assert await downtime([clients(0, 94, 6), servers(0, 99, 1), clients(1, 50, 50)], lone) == 3 + 120
 
 
 async def test_our_own_probes_neither_dilute_nor_add_failures():

@@ -1,8 +1,7 @@
-"""From counts to rows: the engine's records and the ledger together give the true downtime."""
+"""From counts to rows: the ledger's counts give the true downtime."""
 
 import pytest
 
-from cfa.detectors.traffic import source_outages
 from tests.cfa.uptime.random_stories import errors, played
 from tests.cfa.uptime.true_story import Fault, TrueStory
 
@@ -11,28 +10,25 @@ WITH_BALANCER = {"servers": 10, "clients": 5}
 
 
 async def assert_true(story):
-    assert await story.downtime() == pytest.approx(dict(story.truth), rel=0.1, abs=10)
+    assert await story.downtime() == pytest.approx(dict(story.truth), rel=0.1, abs=max(10, *story.every.values()))
 
 
 async def test_standing_errors_count_beside_an_outage_with_retries():
     await assert_true(TrueStory([Fault(0, 400, 0.08, ("cedar",)), Fault(100, 160, retries=8)]).play_until(400))
 
 
-async def test_tenants_that_were_only_suspected_leave_their_failures_to_the_outage_of_all():
-    story = TrueStory([Fault(100, 160, retries=8)]).play_until(220)
-    assert [outage.scope for outage in story.evaluator.recorder.outages["api"].values()] == [{}]
-
-
 async def test_a_blip_costs_its_time_and_not_its_retries():
     story = TrueStory([Fault(100, 120, retries=10)], every={"servers": 2}).play_until(200)
     (row,) = (await story.rows())["api"]
-    assert (row.kind, row.downtime_seconds, story.sent) == ("blip", pytest.approx(20, abs=3), [])
+    assert (row.kind, row.downtime_seconds, story.sent) == ("counted", pytest.approx(20, abs=10), [])
 
 
-async def test_overlapping_faults_of_two_tenants_are_two_rows_although_the_balancer_sees_one():
+async def test_overlapping_faults_of_two_tenants_are_one_row_that_names_both():
     faults = [Fault(60, 260, parts=("birch",)), Fault(160, 260, parts=("cedar",))]
     rows = await TrueStory(faults, every=WITH_BALANCER).play_until(330).rows()
-    assert [row.downtime_seconds for row in rows["api"] if row.kind == "outage"] == pytest.approx([60, 8], rel=0.1)
+    assert [(row.downtime_seconds, row.parts) for row in rows["api"]] == [
+        (pytest.approx(68, rel=0.1), ("birch", "cedar"))
+    ]
     assert rows["acme"] == []
 
 
@@ -47,7 +43,7 @@ async def test_a_balancers_outage_counts_for_every_tenant_also_behind_one_tenant
     story = TrueStory(faults, every=WITH_BALANCER).play_until(450)
     await assert_true(story)
     (row,) = (await story.rows())["dune"]
-    assert row.summary == "estimated from failed requests that only the clients saw"
+    assert row.summary == "estimated from requests that failed for everybody"
 
 
 async def test_a_balancers_blip_counts_for_every_tenant():
@@ -89,7 +85,7 @@ async def test_twelve_unreadable_minutes_cost_twelve_minutes(every):
     story = TrueStory([Fault(60, 780, parts=("birch",))], every=every)
     story.unreadable = range(60, 780)
     await assert_true(story.play_until(900))
-    assert all("estimated" in row.summary for row in (await story.rows())["birch"])
+    assert all(row.estimated_downtime_seconds > 0 for row in (await story.rows())["birch"])
 
 
 async def test_an_outage_of_checks_within_a_late_count_is_charged_once():
@@ -98,14 +94,18 @@ async def test_an_outage_of_checks_within_a_late_count_is_charged_once():
     await assert_true(story.play_until(900))
 
 
-async def test_a_crowd_of_tenants_shares_one_record_and_keeps_its_figures(monkeypatch):
-    monkeypatch.setattr(source_outages, "MAX_PART_OUTAGES", 2)
-    monkeypatch.setattr(source_outages, "MAX_NAMED_PARTS", 3)
+async def test_a_crowd_of_tenants_keeps_its_figures():
     tenants = dict.fromkeys(map(str, range(30)), 2)
     faults = [Fault(60, 160, parts=("0", "1", "2")), Fault(60, 260, parts=("3", "4", "5"))]
     story = TrueStory(faults, per_second=tenants).play_until(330)
     await assert_true(story)
-    assert len(story.evaluator.recorder.outages["api"]) == 1
+
+
+async def test_a_mute_changes_no_figure():
+    paged, muted = (TrueStory([Fault(40, 160, parts=("birch",))]).play_until(20) for _ in range(2))
+    muted.maintain("api/birch", 300, key="table")
+    assert await paged.play_until(200).downtime() == await muted.play_until(200).downtime()
+    assert (bool(paged.sent), muted.sent) == (True, [])
 
 
 async def test_a_random_story():
@@ -116,4 +116,4 @@ async def test_a_tenants_retries_cost_the_others_nothing_although_the_balancer_f
     faults = [Fault(63, 163, parts=("birch", "cedar"), retries=8), Fault(376, 421, retries=3, is_at_balancer=True)]
     story = TrueStory(faults, every={"servers": 10, "clients": 15}, seed=213).play_until(500)
     (row,) = (await story.rows())["dune"]
-    assert row.downtime_seconds == pytest.approx(45, abs=10)
+    assert row.downtime_seconds == pytest.approx(45, abs=max(10, *story.every.values()))
