@@ -64,7 +64,7 @@ def _parts_of(outage: RecordedOutage, outages: Sequence[RecordedOutage]) -> dict
     witnesses = [outage]
     if not outage.knows_parts:
         witnesses = [each for each in outages if each.knows_parts and each.overlaps(outage)]
-    if not all(each.is_limited_to_parts for each in witnesses):
+    if not all(each.is_limited_to_parts or "table" in each.scope for each in witnesses):
         return {}
     return {part: (own[0].start, own[-1].end) for each in witnesses for part, own in each.parts.items() if own}
 

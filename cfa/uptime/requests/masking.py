@@ -62,13 +62,17 @@ def _failed_in(masked: Sequence[Span], slots: Slots, requests: Requests) -> Arra
 
 
 def _nearest_failures(failed: Array, wanted: Array) -> Array:
-    """Find the ``wanted`` failures among the ``failed``. A balancer has a tenant's a little earlier or later."""
-    left = failed.copy()
-    for distance in sorted(range(-MAX_SLOTS_APART, MAX_SLOTS_APART + 1), key=abs):
-        taken = np.minimum(left, np.roll(wanted, distance))
-        left -= taken
-        wanted = wanted - np.roll(taken, -distance)
-    return np.asarray(failed - left)
+    """Find the ``wanted`` failures among the ``failed``: in the same slot, or else anywhere in the same failure.
+
+    A balancer dates a tenant's requests differently, so what it lacks at one end of a failure, it has at the other.
+    """
+    exact = np.minimum(failed, wanted)
+    is_near = np.convolve(wanted.ravel() > 0, np.ones(2 * MAX_SLOTS_APART + 1), "same") > 0
+    failure_of_slots = np.cumsum(~is_near)
+    missing = np.bincount(failure_of_slots, (wanted - exact).ravel())
+    left = (failed - exact).ravel() * is_near
+    fractions = divided(missing, np.bincount(failure_of_slots, left)).clip(max=1)
+    return np.asarray(exact + (left * fractions[failure_of_slots]).reshape(failed.shape))
 
 
 def _less(requests: Requests, slots: Slots, excused: Array) -> Requests:

@@ -59,7 +59,7 @@ async def test_the_worse_of_servers_and_clients_counts():
 
 
 async def test_an_outage_of_checks_is_charged_to_every_part_once():
-    assert await downtime(ELM_FAILS, [ELMS_OUTAGE, outage("checks", 180, 220)]) == {"acme": 40, "elm": 120}
+    assert await downtime(ELM_FAILS, [ELMS_OUTAGE, outage("checks", 160, 200)]) == {"acme": 40, "elm": 100}
 
 
 async def test_a_part_without_requests_has_the_checks_figure_or_none():

@@ -1,4 +1,4 @@
-"""One figure from checks, servers and clients: recorded outages, and scattered failures from the ledger."""
+"""One figure from checks, servers and clients: counts without slots, and outages that older releases recorded."""
 
 import pytest
 from msgspec.structs import replace
@@ -29,11 +29,11 @@ async def downtime(*evidence, **options):
     return seconds
 
 
-async def test_an_outage_that_all_sources_see_is_one_row_with_the_worst_of_each_moment():
+async def test_an_outage_that_all_sources_see_is_one_row_by_the_worst_source():
     outages = [outage("clients", 90, 170, 0.5), outage("checks", 100, 160), outage("servers", 100, 160, 0.2)]
     timeline = await timeline_of([servers(0, 900, 100), clients(0, 500, 500)], outages)
     (only,) = timeline.rows(START, END)
-    assert (only.downtime_seconds, only.seen_by, only.summary) == (70, ("checks", "servers", "clients"), "100% failed")
+    assert (only.downtime_seconds, only.seen_by, only.summary) == (60, ("checks", "servers", "clients"), "100% failed")
 
 
 async def test_returns_and_other_incidents_keep_their_own_rows():
@@ -84,7 +84,7 @@ async def test_time_that_was_not_scraped_is_unwatched_but_an_older_past_has_figu
     watched = WatchedTime(traffic={"shop": [(START + 700, START + 760)]})
     timeline = await timeline_of([servers(0, 90, 10), servers(2, 50, 50)], watched=watched)
     figures = timeline.uptime(START, END, 0.999)
-    assert (figures.watched_seconds, figures.downtime_seconds, figures.uptime_estimated) == (360, 60, False)
+    assert (figures.watched_seconds, figures.downtime_seconds, figures.uptime_estimated) == (360, 60, True)
 
 
 async def test_a_count_that_does_not_say_what_time_it_covers_stands_for_its_interval():
@@ -92,7 +92,7 @@ async def test_a_count_that_does_not_say_what_time_it_covers_stands_for_its_inte
 
 
 async def test_an_estimated_outage_is_charged_once():
-    rows = [row(0, 240, 60), servers(0, 240, 600)]
+    rows = [row(0, 240, 60), servers(0, 240, 60)]
     assert await downtime(rows, watched=WatchedTime()) == 60
     assert await downtime(rows, [outage("servers", 100, 150)], watched=WatchedTime()) == 60
 
@@ -102,18 +102,20 @@ async def test_healthy_traffic_does_not_prolong_an_outage_while_no_canary_runs()
     assert await downtime([], [outage("checks", 80, 520)], watched=watched) == 40
 
 
-async def test_a_window_applies_to_outages_to_the_second_and_to_scattered_failures_in_proportion():
-    rows = [replace(servers(0, 200, 100), excluded=True)]
+async def test_a_window_takes_its_time_off_an_outage_and_scattered_failures_in_proportion():
+    rows = [servers(0, 200, 100)]
     windows = [Excuse(START + 30, START + 60, {"service": "shop"})]
-    assert await downtime(rows, windows=windows) == 90
+    assert await downtime([servers(0, 290, 10)], windows=windows) == 9
+    assert await downtime(rows, windows=windows) == 70
     assert await downtime(rows, [outage("servers", 0, 100)], windows=windows) == 70
 
 
 async def test_an_exclusion_of_one_part_leaves_the_other_parts_and_the_other_times():
     rows = [replace(servers(0, 0, 100), excluded=True), servers(0, 190, 10, "shop/elm")]
     exclusions = [LedgerExclusion(1, START + 30, START + 60, {"table": "shop/acme"}, in_force=True)]
-    assert await downtime(rows, exclusions=exclusions) == 90 + 10
-    assert await downtime([], [outage("servers", 0, 100, scope={"table": "shop/acme"})], exclusions=exclusions) == 70
+    recorded = outage("servers", 0, 100, scope={"table": "shop/acme"})
+    assert await downtime(rows, exclusions=exclusions) == 70 + 10
+    assert await downtime(rows[:1], [recorded], exclusions=exclusions) == 70
     assert await downtime(rows) == 10  # history files have only the flag
 
 
