@@ -24,7 +24,7 @@ from cfa.detectors.checks.downtime import DowntimeMeter
 from cfa.detectors.checks.failures import Failure
 from cfa.detectors.checks.target import TargetKey
 from fivenines_core.model.page_after import RECOVERY_SECONDS
-from fivenines_core.model.spans import Stretch, whole_second
+from fivenines_core.model.spans import Stretch, added_up, whole_second
 from fivenines_core.wire.flapping import RETURN_RECOVERY_SECONDS, Returns
 from fivenines_core.wire.incident import FailureExample, Severity, Span
 from fivenines_core.wire.marks import NEVER, Scope, ServiceName, Timestamp
@@ -206,6 +206,11 @@ class Alert(msgspec.Struct, kw_only=True):
     """Set if it is a standing or a joint alert (:mod:`cfa.alerts.joint`). ``counts`` are still those of its probes."""
     traffic_failed_at: Timestamp = NEVER
     """A time after which a real request has certainly failed."""
+    last_count: Span | None = None
+    """Once it has ended, the time that its latest count with a failed request covers."""
+    cost: dict[str, list[Stretch]] = {}
+    earlier_cost: dict[str, list[Stretch]] = {}
+    """The downtime by real requests (:mod:`cfa.alerts.cost`) in this alert, and in the ``earlier`` ones, by subject."""
     failing: list[Scope] = []
     """With ``traffic``, the scope of each of its failures."""
     signs: list[str] = msgspec.field(default_factory=lambda: ["checks"])
@@ -312,6 +317,11 @@ class Alert(msgspec.Struct, kw_only=True):
         """Add the times and failures of the service's previous alert in the same incident to this alert's totals."""
         self.earlier = [*previous.earlier, (previous.started_at, previous.ended_at or self.started_at)]
         self.counts.planned_failures += previous.counts.planned_failures
+        self.earlier_cost = {each: previous.cost_in_incident(each) for each in previous.earlier_cost | previous.cost}
+
+    def cost_in_incident(self, subject: str) -> list[Stretch]:
+        """Return a subject's downtime by real requests, in this alert and the earlier ones together."""
+        return added_up([*self.earlier_cost.get(subject, ()), *self.cost.get(subject, ())])
 
     # --- States ---
 

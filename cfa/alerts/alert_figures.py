@@ -12,11 +12,11 @@ from cfa.alerts.alert import Alert
 from cfa.alerts.monitor import ServiceMonitor
 from cfa.alerts.outage_end import outage_end
 from cfa.detectors.checks.results import StillHealthy
-from cfa.uptime.charged_once import Measurement, downtime_seconds
+from cfa.detectors.traffic.report import WHOLE
 from cfa.uptime.recorder import UptimeRecorder
-from fivenines_core.model.spans import Stretch, clip, length, worst_of
+from fivenines_core.model.spans import Stretch, clip, length, seconds_between, worst_of
 from fivenines_core.wire.incident import Worsening
-from fivenines_core.wire.traffic import FailedShare, FailingTraffic
+from fivenines_core.wire.traffic import FailingTraffic
 
 
 class AlertFigures(NamedTuple):
@@ -49,14 +49,17 @@ def figures_of(alert: Alert, monitor: ServiceMonitor | None, recorder: UptimeRec
 
     traffic = _traffic(alert, monitor, healthy)
     if traffic and traffic.part_count:
-        parts = [_with_downtime(part, alert, monitor, recorder) for part in traffic.worst_parts]
+        parts = [
+            replace(part, downtime_seconds=_downtime_seconds(part.name, alert, monitor, recorder, now))
+            for part in traffic.worst_parts
+        ]
         traffic = replace(traffic, worst_parts=tuple(parts))
     until = outage_end(alert, recorder)
     return AlertFigures(
         until=until,
         healthy=healthy,
         worsening=worsening,
-        downtime_seconds=_downtime_seconds(alert, monitor, recorder, now),
+        downtime_seconds=_downtime_seconds(WHOLE, alert, monitor, recorder, now),
         traffic=traffic,
         unwatched_seconds=_unwatched_seconds(alert, recorder, until or alert.recovered_at or now),
     )
@@ -72,41 +75,28 @@ def _traffic(alert: Alert, monitor: ServiceMonitor | None, healthy: StillHealthy
     return replace(traffic, healthy_sources=(*traffic.healthy_sources, "checks"))
 
 
-def _with_downtime(
-    part: FailedShare, alert: Alert, monitor: ServiceMonitor | None, recorder: UptimeRecorder
-) -> FailedShare:
-    """Return a part with what the incident has cost it. An outage of the checks counts for every part."""
-    stretches: list[Stretch] = []
-    if monitor and alert is monitor.joint.alert:
-        stretches += monitor.joint.part_stretches.get(part.name, ())
+def _downtime_seconds(
+    subject: str, alert: Alert, monitor: ServiceMonitor | None, recorder: UptimeRecorder, now: float
+) -> float:
+    """Return what the incident has cost the service, or a part. An outage of the checks counts for every part."""
+    stretches = recorder.watched.while_checked(alert.service, _open_stretches(alert, monitor, now))
     for outage in recorder.outages_in(alert.service, alert.incident_id or "", since=alert.first_began_at):
-        stretches += outage.stretches if outage.source == "checks" else outage.parts.get(part.name, ())
-    watched = recorder.watched.while_watched(alert.service, Measurement(stretches, is_of_checks=False))
-    # Where stretches overlap, only the worst counts, so that no second is counted twice.
-    return replace(part, downtime_seconds=sum(piece.seconds for _, piece in worst_of(watched.stretches)))
+        if outage.source == "checks":
+            stretches += recorder.watched.while_checked(alert.service, outage.stretches)
+        else:  # the incident was open at the upgrade from 0.4.0 or earlier, which recorded outages of traffic
+            stretches += outage.stretches if subject == WHOLE else outage.parts.get(subject, ())
+    recorded = [piece for _, piece in worst_of(stretches)]
+    # In each five minutes the worst source counts, so requests add only what they have beyond the record.
+    beyond = [each.seconds - seconds_between(recorded, *each.span) for each in alert.cost_in_incident(subject)]
+    return sum(each.seconds for each in recorded) + round(sum(max(0.0, seconds) for seconds in beyond), 6)
 
 
-def _open_measurements(alert: Alert, monitor: ServiceMonitor | None, now: float) -> list[Measurement]:
-    """Return the downtime of an alert that is not on record yet, by the sources that count for uptime."""
-    measurements = []
-    of_checks = [alert]
-    if monitor and alert is monitor.joint.alert:
-        measurements.append(Measurement(monitor.joint.stretches, is_of_checks=False))
-        of_checks = monitor.members
-    if monitor is None or "checks" in monitor.votes.service.uptime_from:
-        for each in of_checks:
-            probe_seconds = each.downtime.probe_seconds
-            measurements.append(Measurement(each.stretches(now), is_of_checks=True, probe_seconds=probe_seconds))
-    return measurements
-
-
-def _downtime_seconds(alert: Alert, monitor: ServiceMonitor | None, recorder: UptimeRecorder, now: float) -> float:
-    """Return the watched downtime of an alert, with what earlier alerts and late results add in its incident."""
-    measurements = _open_measurements(alert, monitor, now)
-    if alert.incident_id is not None:
-        recorded = recorder.outages_in(alert.service, alert.incident_id, since=alert.first_began_at)
-        measurements += [outage.measurement for outage in recorded]
-    return downtime_seconds([recorder.watched.while_watched(alert.service, each) for each in measurements])
+def _open_stretches(alert: Alert, monitor: ServiceMonitor | None, now: float) -> list[Stretch]:
+    """Return the downtime of an alert's checks that is not on record yet, if they count for uptime."""
+    if monitor and "checks" not in monitor.votes.service.uptime_from:
+        return []
+    of_checks = monitor.members if monitor and alert is monitor.joint.alert else [alert]
+    return [stretch for each in of_checks for stretch in each.stretches(now)]
 
 
 def _unwatched_seconds(alert: Alert, recorder: UptimeRecorder, end: float) -> float:

@@ -10,13 +10,14 @@ ending their own alerts, which are then its *members* and have no incident. If o
 alert takes over its incident. It ends when every member and every failure of traffic has ended, apart from muted parts.
 """
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from collections.abc import Set as AbstractSet
 from dataclasses import replace
 
 import msgspec
 
 from cfa.alerts.alert import Alert, AlertCounts, Signal
+from cfa.alerts.cost import CostMeter
 from cfa.alerts.coverage import Coverage
 from cfa.alerts.ends import End, end_reason, ends_after_tick
 from cfa.alerts.failure_scopes import listed_parts, scope_of_part
@@ -24,13 +25,14 @@ from cfa.alerts.muted_failures import MutedFailures, first_unmuted_start
 from cfa.alerts.retrospect import Retrospect
 from cfa.alerts.signs import CHECKS, signs_of
 from cfa.detectors.checks.downtime import DowntimeMeter
-from cfa.detectors.traffic.report import WHOLE, TrafficFailure, TrafficReport
+from cfa.detectors.traffic.report import WHOLE, Samples, TrafficFailure, TrafficReport
 from cfa.incidents.evidence import TotalFailure
 from cfa.incidents.recovery_reasons import RECOVERED, RECOVERY_REASONS
 from fivenines_core.model.page_after import RECOVERY_SECONDS
-from fivenines_core.model.spans import Span, Stretch
+from fivenines_core.model.spans import Span
+from fivenines_core.wire.interval import interval_of
 from fivenines_core.wire.marks import NEVER, Timestamp
-from fivenines_core.wire.traffic import FailingTraffic
+from fivenines_core.wire.traffic import FailingTraffic, TrafficSource
 
 SEVERE_SHARE = 0.5
 """From this share of failed requests on, a page gives a sustained failure as its reason, and not the error budget."""
@@ -44,10 +46,8 @@ class JointRule(msgspec.Struct, omit_defaults=True):
     alert: Alert | None = None
     failures: list[TrafficFailure] = []
     """The open failures of its traffic, including those that are too short or too late to raise an alert."""
-    stretches: list[Stretch] = []
-    """The downtime that those failures have caused."""
-    part_stretches: dict[str, tuple[Stretch, ...]] = {}
-    """The downtime of each of the worst parts."""
+    meters: dict[str, CostMeter] = {}
+    """The cost of the alert's failed requests, for the service (``WHOLE``) and for the parts that a message may name."""
     parts: list[str] = []
     """The failing parts that the incident lists."""
     muted: MutedFailures = msgspec.field(default_factory=MutedFailures)
@@ -95,8 +95,6 @@ class JointRule(msgspec.Struct, omit_defaults=True):
     def take_failures(self, report: TrafficReport | None) -> None:
         """Note the open failures of a tick. Without any failure, there is no report."""
         self.failures = [failure for failure in report.failures if not failure.end_reason] if report else []
-        self.stretches = list(report.stretches) if report else []
-        self.part_stretches = report.part_stretches if report else {}
         self.muted.follow(report.failures if report else ())
 
     def follow_traffic(self, alert: Alert, report: TrafficReport, routed_parts: AbstractSet[str]) -> None:
@@ -190,6 +188,34 @@ class JointRule(msgspec.Struct, omit_defaults=True):
         failing = [failure for failure in self._keeping_open(alert) if failure.is_failing]
         are_checks_failing = bool(alert.targets) and alert.recovered_at is None
         return [failure for failure in failing if failure.is_due or are_checks_failing]
+
+    # --- The cost ---
+
+    def start_meters(self) -> dict[str, float]:
+        """Give a meter to each subject that a message may name. Return the new ones, each with the start of its cost."""
+        alert = self.alert
+        if alert is None or alert.traffic is None:
+            return {}
+        subjects = [WHOLE]
+        for traffic in (alert.traffic, self.retrospect.describe(alert.traffic)):
+            if traffic.part_count:
+                subjects += [part.name for part in traffic.worst_parts]
+        new = {subject: self._cost_since(alert, subject) for subject in subjects if subject not in self.meters}
+        self.meters = {subject: meter for subject, meter in self.meters.items() if subject in subjects}
+        self.meters |= {subject: CostMeter(origin=float(interval_of(since))) for subject, since in new.items()}
+        return new
+
+    def _cost_since(self, alert: Alert, subject: str) -> float:
+        own = [failure for failure in self._failing(alert) if subject in (WHOLE, failure.part)]
+        since = min([alert.started_at, *(failure.traced_to for failure in own)])
+        _, accounted_until = self.last_outage or (NEVER, NEVER)
+        return max(since, accounted_until)
+
+    def measure(self, subject: str, counts: Mapping[TrafficSource, Samples], readable: Sequence[Span]) -> None:
+        """Add some of a subject's counts to the alert's cost."""
+        self.meters[subject].add(counts, readable)
+        if self.alert:
+            self.alert.cost = {name: meter.stretches() for name, meter in self.meters.items()}
 
     # --- The members ---
 
@@ -302,7 +328,9 @@ class JointRule(msgspec.Struct, omit_defaults=True):
         """Forget the alert, which has ended."""
         if alert.severity == "page":
             self.last_outage = (alert.started_at, alert.ended_at or alert.started_at)
+        alert.last_count = self.last_count
         self.alert = None
+        self.meters = {}
         self.muted = MutedFailures()
         self.coverage = Coverage()
         self.retrospect = Retrospect()

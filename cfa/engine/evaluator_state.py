@@ -233,10 +233,7 @@ class EvaluatorState:
             job_runs=runs,
             parts_counted_until=self.traffic.parts_counted_until() if self.traffic else {},
         )
-        # Include the outages that have yet to page. Their failed requests would otherwise count as scattered failures,
-        # which have no exact time, and would show in the minutes before the outage began.
-        of_traffic = self.traffic.pending_outages() if self.traffic else []
-        return record.with_outages([*self.alerts.open_outages(), *of_traffic])
+        return record.with_outages(self.alerts.open_outages())
 
     def _retract_host(self, host: str) -> None:
         """Remove an untrusted host's probes of tables in the last minute from all statistics and open alerts.

@@ -59,13 +59,7 @@ def tick_traffic(state: EvaluatorState, at: float) -> list[IncidentEvent]:
     reports: dict[str, TrafficReport] = {}
     for service in traffic.services:
         state.faults.run(f"service {service}", _tick_service, state, traffic, service, reports, at)
-    # An incident states its downtime, so the outages that have just ended must be on record before it is written.
-    _record_outages(state, traffic)
     events = state.alerts.regroup(at)
-    # The other outages are recorded with their incident, which a new alert has only now.
-    for service in traffic.services:
-        traffic.collect_outages(service, state.alerts.incident_of_traffic(service))
-    _record_outages(state, traffic)
     for service in sorted(state.recorder.open_times.keys() - reports.keys()):
         state.faults.run(f"service {service}", state.recorder.end_failing_times, service)
     for service, report in reports.items():
@@ -82,23 +76,24 @@ def _tick_service(
     alerts = state.alerts
     if not state.config.inventory.has_traffic_alert(service):
         alerts.forget_traffic(service, at)
-        traffic.forget(service, at)
+        traffic.forget(service)
         return
 
     known = KnownOfService(
-        incident=alerts.incident_of_traffic(service),
         resolved_at=alerts.traffic_resolved_at(service),
-        # This only makes the downtime more exact, so a fault in it must not cost the page.
+        # A page can do without this, and without its cost, so a fault in them must not stop it.
         totally_down=state.faults.run(f"service {service}", alerts.totally_down, service),
         is_acknowledged=alerts.is_traffic_acknowledged(service),
         muted_among=partial(alerts.muted_parts, service, at),
     )
+    state.faults.run(f"service {service}", _add_to_cost, state, traffic, service)
     report = traffic.judge(service, known, at)
     if report is None:
         alerts.follow_healthy_traffic(service, at)
     else:
         reports[service] = report
         alerts.follow_traffic(service, without_paged_failures(service, report, state.paged_before_upgrade), at)
+        state.faults.run(f"service {service}", _start_meters, state, traffic, service)
         traffic.mark_reported(service, report)
     # Standing errors spend the error budget without paging, and get a ticket. If a ticket that an older release opened
     # for this service is still open, it has reported them already, so the new one is postponed.
@@ -108,6 +103,15 @@ def _tick_service(
         alerts.follow_standing_errors(service, standing, at)
 
 
-def _record_outages(state: EvaluatorState, traffic: "TrafficDetector") -> None:
-    for outage in traffic.take_outages():
-        state.faults.run(f"service {outage.service}", state.recorder.record_outage, outage)
+def _add_to_cost(state: EvaluatorState, traffic: "TrafficDetector", service: str) -> None:
+    joint = state.alerts.monitor(service).joint
+    for subject, meter in joint.meters.items():
+        readable = state.recorder.watched.readable(service, meter.origin)
+        joint.measure(subject, traffic.arriving_counts(service, subject), readable)
+
+
+def _start_meters(state: EvaluatorState, traffic: "TrafficDetector", service: str) -> None:
+    joint = state.alerts.monitor(service).joint
+    for subject, since in joint.start_meters().items():
+        readable = state.recorder.watched.readable(service, joint.meters[subject].origin)
+        joint.measure(subject, traffic.judged_counts(service, subject, since), readable)

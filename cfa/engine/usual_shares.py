@@ -6,13 +6,15 @@ Without them, a route that has always failed would page after an upgrade. Evalua
 import asyncio
 import logging
 import time
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 
-from cfa.detectors.traffic.past_shares import PastCounts
+from cfa.detectors.traffic.past_shares import OutageTime, PastCounts
+from cfa.detectors.traffic.report import WHOLE
 from cfa.detectors.traffic.usual import HALF_HOUR_SECONDS
 from cfa.engine.engine import Engine
 from cfa.feeds.collector_client import CollectorClient
 from cfa.feeds.port import FeedUnavailable
+from cfa.uptime.recorder import UptimeRecorder
 from fivenines_core.wire.totals import Totals, merge_totals
 
 logger = logging.getLogger("cfa.engine")
@@ -24,6 +26,8 @@ HAND_OVER_SECONDS = 10.0
 """Counts can page after 30 s. So if the ledger is slow, the detector gets what has been read at this pace."""
 RETRY_SECONDS = 2.0
 POLL_SECONDS = 0.1
+MIN_OUTAGE_SHARE = 0.03
+"""A recorded outage below this share counts as ordinary time. Older releases recorded even the usual errors."""
 
 
 class UsualShareReader:
@@ -69,7 +73,22 @@ class UsualShareReader:
         evaluator = self._engine.evaluator
         for service in self._services:
             names = evaluator.config.inventory.renames.all_names(service)
-            outages = [outage for name in names for outage in evaluator.recorder.outages.get(name, {}).values()]
+            outages = [outage for name in names for outage in outage_times(evaluator.recorder, name)]
             shares = await asyncio.to_thread(counts.usual_shares, service, outages)
             evaluator.require_traffic().adopt_usual_shares(service, shares, is_complete=is_complete)
         await self._engine.wait_for_snapshot()
+
+
+def outage_times(recorder: UptimeRecorder, service: str) -> Iterator[OutageTime]:
+    """Yield the times whose failed requests must not be taken for usual ones."""
+    for failing in recorder.failing_times.get(service, {}).values():
+        for part, span in failing.parts.items():
+            yield OutageTime(failing.source, part, span)
+        if not failing.parts and not failing.lone_client and failing.share >= MIN_OUTAGE_SHARE:
+            yield OutageTime(failing.source, WHOLE, (failing.started_at, failing.ended_at))
+    for outage in recorder.outages.get(service, {}).values():
+        by_subject = outage.parts if outage.is_limited_to_parts else outage.parts | {WHOLE: outage.stretches}
+        for subject, stretches in by_subject.items():
+            serious = [stretch for stretch in stretches if stretch.share >= MIN_OUTAGE_SHARE]
+            if serious and not outage.is_blip:
+                yield OutageTime(outage.source, subject, (serious[0].start, serious[-1].end))

@@ -4,6 +4,7 @@ A service is *watched* while canaries, the processes that probe, deliver results
 A *stretch* is a span of downtime, with the *share* of the service that was down in it.
 """
 
+from collections.abc import Sequence
 from math import inf
 from typing import Literal, NamedTuple
 
@@ -166,6 +167,17 @@ class WatchedTime(msgspec.Struct):
             return downtime.within(self._counted_live(service))
         since = min((stretch.start for stretch in downtime.stretches), default=inf)
         return downtime.within(self._checked(service, since))
+
+    def while_checked(self, service: str, stretches: Sequence[Stretch]) -> list[Stretch]:
+        """Return the pieces of some downtime in which the service's checks had results."""
+        checked = self._checked(service, since=min((stretch.start for stretch in stretches), default=inf))
+        return [Stretch(start, end, each.share) for each in stretches for start, end in clip(checked, *each.span)]
+
+    def readable(self, service: str, since: float) -> list[Span]:
+        """Return the times from ``since`` on in which a service's requests would have been counted."""
+        logged = clip([(NEVER, self.logged_until.get(service, NEVER))], since, inf)
+        silences = subtract(logged, self.unreadable.get(service, []))
+        return union([*clip(self.traffic.get(service, []), since, inf), *silences])
 
     def _counted_live(self, service: str) -> list[Span]:
         """Return the times whose requests an alert has seen. It knows nothing of those that were read back."""

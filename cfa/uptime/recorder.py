@@ -147,11 +147,10 @@ class UptimeRecorder:
     def load(self, outages: Iterable[RecordedOutage]) -> None:
         """Add stored outages.
 
-        An open outage of traffic without ``failed`` requests is from an older release. It is closed with the downtime
-        that it has so far.
+        An open outage of traffic is from release 0.4.0 or earlier. It is closed with the downtime that it has so far.
         """
         for outage in outages:
-            if outage.is_ongoing and outage.source != "checks" and not outage.failed:
+            if outage.is_ongoing and outage.source != "checks":
                 self.record_outage(msgspec.structs.replace(outage, is_ongoing=False))
             else:
                 self._keep(outage)
@@ -160,7 +159,7 @@ class UptimeRecorder:
         self.outages.setdefault(outage.service, {})[outage.id] = outage
 
     def record_outage(self, outage: RecordedOutage) -> None:
-        """Add or replace an outage. Those of checks come here once they have ended, and those of traffic as they grow."""
+        """Add or replace an outage that has ended."""
         for name in self._inventory.renames.all_names(outage.service):  # it may have begun under a former name
             self.outages.get(name, {}).pop(outage.id, None)
         self._keep(outage)

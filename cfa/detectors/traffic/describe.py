@@ -17,12 +17,13 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 import numpy as np
 
 from cfa.detectors.traffic.count_table import CountTable
-from cfa.detectors.traffic.recent_counts import SAME_FAULT_FACTOR
 from cfa.detectors.traffic.report import MAX_WORST_PARTS, WHOLE, TrafficFailure
 from cfa.detectors.traffic.source import SourceTraffic
 from cfa.statistics.count_policy import MIN_CONFIRMING_FAILURES, MIN_CONFIRMING_FRACTION
 from fivenines_core.wire.traffic import UNSPLIT, FailedShare, FailingTraffic, TrafficSource
 
+SAME_FAULT_FACTOR = 1.5
+"""If one source sees up to this many times the other's share, both see the same fault."""
 MIN_MISSING_FAILURES = 5
 """A source is called healthy only if it would have counted this many failures at the worst source's share."""
 MIN_FAILURES_TO_NAME = 10

@@ -4,6 +4,7 @@ Each service has its own counts, and the *fault barrier* catches exceptions for 
 judging one service does not cost another its page.
 """
 
+from collections.abc import Iterator
 from dataclasses import replace
 from http import HTTPStatus
 from typing import Any, NamedTuple
@@ -11,16 +12,15 @@ from typing import Any, NamedTuple
 import msgspec
 
 from cfa.config import CfaConfig
+from cfa.detectors.traffic.history import CountHistory
 from cfa.detectors.traffic.paging_rule import Policy
 from cfa.detectors.traffic.part_state import PartFault, fault_of
 from cfa.detectors.traffic.places import Dimension
-from cfa.detectors.traffic.recording import parts_counted_until
-from cfa.detectors.traffic.report import KnownOfService, StandingReport, TrafficReport
+from cfa.detectors.traffic.report import WHOLE, KnownOfService, Samples, StandingReport, TrafficReport
 from cfa.detectors.traffic.sample_counts import SampleCounts
 from cfa.detectors.traffic.service import ServiceTraffic
 from cfa.detectors.traffic.usual import UsualShares
 from cfa.statistics.count_policy import TICK_SECONDS
-from cfa.uptime.record import RecordedOutage
 from fivenines_core.model.fault_barrier import FaultBarrier
 from fivenines_core.model.late_counts import FRESH_SECONDS, GAP_SECONDS
 from fivenines_core.model.spans import Span
@@ -54,7 +54,7 @@ class ReadTime(NamedTuple):
 
 
 class TrafficDetector:
-    """The traffic of all services. Its findings are a report for the alert, and outages for the uptime record."""
+    """The traffic of all services. Its findings are a report for each service's alert."""
 
     stored_type = _StoredState
 
@@ -63,8 +63,6 @@ class TrafficDetector:
         self._false_pages_per_year = config.false_pages_each
         self._faults = faults
         self._state = _StoredState()
-        self._outages: list[RecordedOutage] = []
-        """The outages that have changed. They wait here, so that an exception later in the tick loses none."""
 
     @property
     def services(self) -> list[str]:
@@ -137,17 +135,32 @@ class TrafficDetector:
         traffic = self._state.services.get(service, ServiceTraffic())
         return any(part in source.subjects.failures for source in traffic.sources.values())
 
-    def pending_outages(self) -> list[RecordedOutage]:
-        """Return the failures of all services that go on, but are not on record yet."""
-        outages: list[RecordedOutage] = []
-        for traffic in self._state.services.values():
-            outages += traffic.recording.pending_outages(traffic.sources, self._state.ticked_at)
-        return outages
+    def judged_counts(self, service: str, part: str, since: float) -> dict[TrafficSource, Samples]:
+        """Return a part's counts that end after a time, by each source whose failed requests are downtime."""
+        return {
+            name: history.samples([count for count in history.counts if count.until > since], part)
+            for name, history in self._histories_for_downtime(service, part)
+            if history.until > since
+        }
+
+    def arriving_counts(self, service: str, part: str) -> dict[TrafficSource, Samples]:
+        """Return the counts that the next tick will add to :meth:`judged_counts`."""
+        histories = self._histories_for_downtime(service, part)
+        return {name: history.samples(history.arriving, part) for name, history in histories if history.arriving}
+
+    def _histories_for_downtime(self, service: str, part: str) -> Iterator[tuple[TrafficSource, CountHistory]]:
+        traffic = self._state.services[service]
+        for name, source in traffic.sources.items():
+            history = source.subjects.history
+            has_part = part == WHOLE or part in history.columns
+            has_lone_client = name == "clients" and traffic.lone_client.is_alone
+            if has_part and not has_lone_client and name in self._inventory.services[service].uptime_from:
+                yield name, history
 
     def parts_counted_until(self) -> dict[str, float]:
         """Return for each service the time after which its counts by part are still on their way."""
         now = self._state.ticked_at
-        return {name: parts_counted_until(traffic.sources, now) for name, traffic in self._state.services.items()}
+        return {name: traffic.parts_counted_until(now) for name, traffic in self._state.services.items()}
 
     def _record_scrape(self, target: ScrapeState, at: float) -> ReadTime | None:
         service = owner_of(target.target)
@@ -240,23 +253,13 @@ class TrafficDetector:
         """Judge the counts that have arrived for a service. Return its failures, or None if it has none."""
         traffic = self._state.services[name]
         service = self._inventory.services[name]
-        have_some_ended = traffic.end_failures_found_by(known.resolved_at)
-        if have_some_ended and not traffic.has_failures:
-            # Failures that continue after an operator's resolve form a new outage, so the old one is recorded first.
-            self.collect_outages(name, known.incident)
+        traffic.end_failures_found_by(known.resolved_at)
         traffic.tick(service, self._policy(name), known, at)
-        run = self._faults.run
-        barrier = f"service {name}"
-        recording = traffic.recording
-        report = None
-        if traffic.has_failures:
-            # An exception while measuring the downtime must not cost the page.
-            run(barrier, recording.measure, name, traffic.sources, traffic.lone_client, known.totally_down, at)
-            report = traffic.report(service, at)
+        report = traffic.report(service, at) if traffic.has_failures else None
         for source in traffic.sources.values():
-            # Neither must an exception in tidying up.
-            run(barrier, source.counts.condense, at)
-            run(barrier, source.tidy_up, at)
+            # An exception in tidying up must not cost the page.
+            self._faults.run(f"service {name}", source.counts.condense, at)
+            self._faults.run(f"service {name}", source.tidy_up, at)
         return report
 
     def standing_errors(self, name: str, at: float) -> StandingReport | None:
@@ -270,27 +273,11 @@ class TrafficDetector:
 
     def mark_reported(self, name: str, report: TrafficReport) -> None:
         """Note that a report has been handed over. Until then, each tick reports the end of a failure again."""
-        traffic = self._state.services[name]
-        traffic.recording.note_zone(report.description.zone)
-        traffic.end_failures(report)
+        self._state.services[name].end_failures(report)
 
-    def forget(self, name: str, at: float) -> None:
-        """End the outages of a service that has been removed from the configuration, and forget it."""
-        traffic = self._state.services[name]
-        traffic.end_failures_found_by(at)
-        self._outages += traffic.recording.take_records(traffic.sources, incident=None)
+    def forget(self, name: str) -> None:
+        """Forget a service that has been removed from the configuration."""
         del self._state.services[name]
-
-    def collect_outages(self, name: str, incident: str | None) -> None:
-        """Give a service's outages their ``incident``, and keep them for :meth:`take_outages`."""
-        traffic = self._state.services[name]
-        self._outages += self._faults.run(f"service {name}", traffic.recording.take_records, traffic.sources, incident)
-
-    def take_outages(self) -> list[RecordedOutage]:
-        """Return the outages that have grown or ended since the last call."""
-        outages = self._outages
-        self._outages = []
-        return outages
 
     # --- Snapshots ---
 

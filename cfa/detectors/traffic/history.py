@@ -11,6 +11,7 @@ import msgspec
 import numpy as np
 
 from cfa.detectors.traffic.count_table import Array, CountTable
+from cfa.detectors.traffic.report import WHOLE, Samples
 from cfa.detectors.traffic.sample_counts import SampleCounts
 from fivenines_core.wire.marks import NEVER, Timestamp
 from fivenines_core.wire.traffic import HIGHEST_PARTS_MAX, OTHER
@@ -42,6 +43,12 @@ class _Packed(msgspec.Struct, frozen=True, array_like=True, gc=False):
         if self.total:
             numbers = np.frombuffer(self.data, self.number_type)
             sums[: len(numbers)] += numbers
+
+    def at(self, column: int | None) -> int:
+        """Return the number in a column, or without one, the total."""
+        if column is None:
+            return self.total
+        return int(np.frombuffer(self.data, self.number_type)[column : column + 1].sum())
 
 
 class _Count(msgspec.Struct, array_like=True, gc=False):
@@ -121,6 +128,13 @@ class CountHistory(msgspec.Struct):
     def table(self) -> CountTable:
         """Return all counts."""
         return self._table_of(self.counts)
+
+    def samples(self, counts: Sequence[_Count], part: str) -> Samples:
+        """Return a part's requests in some of the counts. ``WHOLE`` has those of all parts."""
+        column = None if part == WHOLE else self.columns[part]
+        rows = [(count.since, count.until, count.requests.at(column), count.failed.at(column)) for count in counts]
+        since, until, requests, failed = np.array(rows, float).T
+        return Samples(since, until, requests - failed, failed)
 
     def _table_of(self, counts: Sequence[_Count]) -> CountTable:
         requests = np.zeros((len(counts), len(self.columns)), np.float32)

@@ -7,7 +7,6 @@ import msgspec
 from cfa.config.policy import TRAFFIC_WAIT_SECONDS
 from cfa.detectors.traffic.report import WHOLE
 from cfa.detectors.traffic.source import SourceTraffic
-from fivenines_core.wire.marks import NEVER, Timestamp
 from fivenines_core.wire.traffic import TrafficSource
 
 
@@ -15,11 +14,12 @@ class LoneClient(msgspec.Struct):
     """The lone client of one service. ``name`` is None while it has none."""
 
     name: str | None = None
-    alone_at: Timestamp = NEVER
-    """The latest tick in which nothing else failed."""
+    is_alone: bool = False
+    """True if nothing else has failed in the latest tick."""
 
-    def follow(self, sources: Mapping[TrafficSource, SourceTraffic], now: float) -> None:
+    def follow(self, sources: Mapping[TrafficSource, SourceTraffic]) -> None:
         """Take in a tick."""
+        self.is_alone = False
         clients = sources.get("clients")
         if clients is None or not clients.failures:
             self.name = None
@@ -32,7 +32,7 @@ class LoneClient(msgspec.Struct):
         do_servers_fail = any(subject == WHOLE or subject in servers.subjects.failures for subject in at_servers)
         if not do_servers_fail and (found := clients.places.lone_client(clients.counts, clients.healthy_share)):
             self.name = found
-            self.alone_at = now
+            self.is_alone = True
             return
         if self.name is None:
             return

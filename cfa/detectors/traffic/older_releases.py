@@ -9,9 +9,7 @@ from typing import Any
 import msgspec
 
 from cfa.detectors.traffic.failure import Failure
-from cfa.detectors.traffic.recording import Recording
 from cfa.detectors.traffic.report import WHOLE
-from cfa.detectors.traffic.source_outages import EndedOutage, SourceOutages
 from cfa.detectors.traffic.subjects import Subjects
 from cfa.detectors.traffic.tally import Tally
 from cfa.statistics.paging_limits import SHORTEST, WINDOWS, serious_share
@@ -54,7 +52,6 @@ def upgrade_service(service: Stored, main: Collection[tuple[str, str]], allowed:
         "sources": sources,
         "probes": service["probes"],
         "lone_client": service["lone_client"],
-        "recording": _recording(service),
     }
 
 
@@ -88,15 +85,3 @@ def _without_parts(places: Stored) -> Stored:
         requests.pop("part", None)
         failures.pop("part", None)
     return places
-
-
-def _recording(service: Stored) -> Stored:
-    """Mark the open outages that are on record as ended, so that a failure which goes on is not charged twice."""
-    recording = Recording()
-    for name, source in service["sources"].items():
-        outage = source["outage"]
-        if outage and outage["is_reported"]:
-            ended = EndedOutage(WHOLE, outage["since"], outage["until"])
-            recording.by_source[name] = SourceOutages(name, ended=[ended])
-    stored: Stored = msgspec.to_builtins(recording)
-    return stored

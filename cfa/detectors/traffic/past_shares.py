@@ -8,6 +8,7 @@ its requests that fail in ordinary times. The *ledger* is the collector's databa
 
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Mapping, Sequence
+from typing import NamedTuple
 
 import numpy as np
 
@@ -17,19 +18,24 @@ from cfa.detectors.traffic.subjects import BROKEN_SHARE
 from cfa.detectors.traffic.usual import HALF_HOUR_SECONDS, KEPT_HALF_HOURS, UsualShares
 from cfa.statistics.counting import good_and_bad, is_counted
 from cfa.statistics.paging_limits import DEAD_SHARE, NEVER_USUAL_SHARE
-from cfa.uptime.record import RecordedOutage
 from fivenines_core.model.renames import Renames
-from fivenines_core.model.spans import Stretch
+from fivenines_core.model.spans import Span
 from fivenines_core.model.subject import part_of, service_of
 from fivenines_core.wire.observation import Level, Vantage
 from fivenines_core.wire.totals import Totals
-from fivenines_core.wire.traffic import TrafficSource
+from fivenines_core.wire.traffic import EvidenceSource, TrafficSource
 
-MIN_OUTAGE_SHARE = 0.03
-"""A recorded outage below this share counts as ordinary time. Older releases recorded even the usual errors."""
 _SOURCES: dict[Vantage, TrafficSource] = {Vantage.SERVER: "servers", Vantage.CUSTOMER: "clients"}
 _ByPart = dict[str, tuple[int, int]]
 """Each part's requests, and those of them that failed."""
+
+
+class OutageTime(NamedTuple):
+    """A time in which a source saw a part fail, or the ``WHOLE`` service."""
+
+    source: EvidenceSource
+    subject: str
+    span: Span
 
 
 class PastCounts:
@@ -49,11 +55,10 @@ class PastCounts:
         for (service, source), by_part in self._by_source(totals).items():
             self._sources[service][source].add(start, by_part)
 
-    def usual_shares(self, service: str, outages: Sequence[RecordedOutage]) -> dict[TrafficSource, UsualShares]:
+    def usual_shares(self, service: str, outages: Sequence[OutageTime]) -> dict[TrafficSource, UsualShares]:
         """Return a service's usual shares, without the half hours of its ``outages``."""
-        lasting = [outage for outage in outages if not outage.is_blip]
         return {
-            source: half_hours.usual_shares([outage for outage in lasting if outage.source in (source, "checks")])
+            source: half_hours.usual_shares([outage for outage in outages if outage.source in (source, "checks")])
             for source, half_hours in self._sources[service].items()
         }
 
@@ -91,7 +96,7 @@ class _HalfHours:
         columns = np.array([self._columns[part] for part in by_part], np.int32)
         self._rows[start] = (columns, np.array(list(by_part.values()), np.float32).T)
 
-    def usual_shares(self, outages: Sequence[RecordedOutage]) -> UsualShares:
+    def usual_shares(self, outages: Sequence[OutageTime]) -> UsualShares:
         starts = sorted(self._rows)
         sums = self._sums(starts)
         shares = sums.share
@@ -116,21 +121,15 @@ class _HalfHours:
         return Sums(requests, failed)
 
 
-def _in_outages(starts: Array, columns: Mapping[str, int], outages: Sequence[RecordedOutage]) -> Array:
+def _in_outages(starts: Array, columns: Mapping[str, int], outages: Sequence[OutageTime]) -> Array:
     """Return for each half hour and part whether an outage of that part, or of the whole service, overlaps it."""
-
-    def touched_by(stretches: Sequence[Stretch]) -> Array:
-        stretches = [stretch for stretch in stretches if stretch.share >= MIN_OUTAGE_SHARE]
-        if not stretches:
-            return np.zeros(len(starts), bool)
-        return (starts < stretches[-1].end) & (stretches[0].start < starts + HALF_HOUR_SECONDS)
-
     is_in_outage = np.zeros((len(starts), len(columns)), bool)
-    for outage in outages:
-        if not outage.is_limited_to_parts:
-            is_in_outage[touched_by(outage.stretches)] = True
-        for part in outage.parts.keys() & columns.keys():
-            is_in_outage[touched_by(outage.parts[part]), columns[part]] = True
+    for _, subject, (since, until) in outages:
+        is_touched = (starts < until) & (since < starts + HALF_HOUR_SECONDS)
+        if subject == WHOLE:
+            is_in_outage[is_touched] = True
+        elif subject in columns:
+            is_in_outage[is_touched, columns[subject]] = True
     return is_in_outage
 
 

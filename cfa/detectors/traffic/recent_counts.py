@@ -10,8 +10,6 @@ import msgspec
 from fivenines_core.model.spans import Span
 from fivenines_core.wire.marks import Timestamp
 
-SAME_FAULT_FACTOR = 1.5
-"""If one source sees up to this many times the other's share, both see the same fault."""
 JOINED_SECONDS = 10.0
 """The precision to which the times of counts matter."""
 KEPT_SECONDS = 360.0

@@ -9,7 +9,8 @@ from typing import NamedTuple
 
 import msgspec
 
-from fivenines_core.model.spans import Span, Stretch
+from cfa.detectors.traffic.count_table import Array
+from fivenines_core.model.spans import Span
 from fivenines_core.wire.incident import Severity
 from fivenines_core.wire.marks import NEVER, Timestamp
 from fivenines_core.wire.traffic import FailedShare, FailingTraffic, TrafficSource
@@ -119,9 +120,15 @@ class TrafficReport(msgspec.Struct, frozen=True, kw_only=True):
     description: FailingTraffic
     lone_host: str | None
     """The ledger's name for the lone client, if nothing else has failed in this tick."""
-    stretches: tuple[Stretch, ...]
-    part_stretches: dict[str, tuple[Stretch, ...]]
-    """Their downtime so far, and that of the worst parts, by each source that counts for uptime."""
+
+
+class Samples(NamedTuple):
+    """Some counts of a part, or of all parts together. Each array has an entry for each count."""
+
+    since: Array
+    until: Array
+    good: Array
+    failed: Array
 
 
 class StandingReport(NamedTuple):
@@ -142,10 +149,8 @@ class StandingReport(NamedTuple):
 class KnownOfService(NamedTuple):
     """The state of a service's alert, checks and mutes, which a tick needs besides the counts."""
 
-    incident: str | None
-    """The incident that its failing traffic belongs to."""
     resolved_at: float
-    """When an operator last resolved such an incident."""
+    """When an operator last resolved the incident about its traffic."""
     totally_down: Sequence[Span]
     """The latest time in which all of its checks were down everywhere."""
     is_acknowledged: bool

@@ -1,6 +1,7 @@
 """Judge one service's traffic at each tick, and report its failures (pure)."""
 
 from collections.abc import Iterator
+from math import inf
 
 import msgspec
 
@@ -13,7 +14,6 @@ from cfa.detectors.traffic.level import level_of, shown_time
 from cfa.detectors.traffic.lone_client import LoneClient
 from cfa.detectors.traffic.own_probes import OwnProbes
 from cfa.detectors.traffic.paging_rule import Policy
-from cfa.detectors.traffic.recording import Recording
 from cfa.detectors.traffic.report import WHOLE, KnownOfService, Level, TrafficFailure, TrafficReport
 from cfa.detectors.traffic.source import SourceTraffic
 from cfa.detectors.traffic.standing import StandingErrors, moves_to_ticket
@@ -44,7 +44,6 @@ class ServiceTraffic(msgspec.Struct):
     probes: dict[str, OwnProbes] = {}
     lone_client: LoneClient = msgspec.field(default_factory=LoneClient)
     standing: StandingErrors = msgspec.field(default_factory=StandingErrors)
-    recording: Recording = msgspec.field(default_factory=Recording)
     echoes: dict[TrafficSource, Echo] = {}
     """The sources whose failure of the whole is explained by the other source's parts."""
     dark_at: Timestamp = NEVER
@@ -85,11 +84,16 @@ class ServiceTraffic(msgspec.Struct):
             if name in service.part_labels:
                 source.follow_label(service.part_labels[name], policy, now)
             _tick_source(source, policy, known, now)
-        self.lone_client.follow(self.sources, now)
+        self.lone_client.follow(self.sources)
         self.echoes = {name: echo for name, echo in self.echoes.items() if WHOLE in self.sources[name].failures}
         are_checks_down = any(until >= now - TICK_SECONDS for _, until in known.totally_down)
         if are_checks_down and all(now - each.succeeded_at > each.sample_seconds for each in self.sources.values()):
             self.dark_at = now
+
+    def parts_counted_until(self, now: float) -> float:
+        """Return the time after which counts by part are still on their way, or infinity if none are expected."""
+        delivering = (source for source in self.sources.values() if source.knows_parts and not source.is_stale(now))
+        return min((source.subjects.history.until for source in delivering), default=inf)
 
     # --- The report to the alert ---
 
@@ -105,17 +109,12 @@ class ServiceTraffic(msgspec.Struct):
             idle_sources=tuple(name for name, source in self.sources.items() if source.is_idle(now)),
             dark_at=self.dark_at,
             description=description,
-            lone_host=self._lone_host(now),
-            stretches=self.recording.downtime(service.uptime_from),
-            part_stretches={
-                part.name: self.recording.downtime_of(part.name, self.sources, service.uptime_from)
-                for part in description.worst_parts
-            },
+            lone_host=self._lone_host(),
         )
 
-    def _lone_host(self, now: float) -> str | None:
+    def _lone_host(self) -> str | None:
         lone = self.lone_client
-        return self.sources["clients"].hosts.ledger_names.get(lone.name) if lone.name and lone.alone_at == now else None
+        return self.sources["clients"].hosts.ledger_names.get(lone.name) if lone.name and lone.is_alone else None
 
     def _failures_of(
         self, name: TrafficSource, table: CountTable, service: MonitoredService, now: float
@@ -195,18 +194,12 @@ class ServiceTraffic(msgspec.Struct):
             if reasons:
                 source.end_failures(reasons)
 
-    def end_failures_found_by(self, at: float) -> bool:
-        """Forget the failures that an operator's resolve has dealt with, and return whether there were any.
-
-        If they go on, they are found anew.
-        """
-        have_some_ended = False
+    def end_failures_found_by(self, at: float) -> None:
+        """Forget the failures that an operator's resolve has dealt with. If they go on, they are found anew."""
         for source in self.sources.values():
             resolved = [subject for subject, failure in source.failures.items() if failure.found_at <= at]
             if resolved:
                 source.end_failures(dict.fromkeys(resolved, RESOLVED))
-                have_some_ended = True
-        return have_some_ended
 
 
 def _tick_source(source: SourceTraffic, policy: Policy, known: KnownOfService, now: float) -> None:

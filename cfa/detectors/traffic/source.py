@@ -25,6 +25,7 @@ from cfa.incidents.removal import NO_LONGER_WATCHED, NO_RECENT_RESULTS
 from cfa.statistics.count_policy import PAUSES_VANISHED, TICK_SECONDS, VANISHED_SECONDS
 from cfa.statistics.paging_limits import HOUR, SHORTEST, WINDOWS, serious_share
 from fivenines_core.wire.marks import NEVER, Timestamp
+from fivenines_core.wire.traffic import UNSPLIT
 
 RELABEL_SECONDS = 1.5 * TICK_SECONDS
 """Counts by the old ``part`` setting may arrive for this long after a reload."""
@@ -82,6 +83,11 @@ class SourceTraffic(msgspec.Struct, kw_only=True):
         """
         whole = self.failures.get(WHOLE)
         return whole.healthy_share if whole else MAX_BACKGROUND_SHARE
+
+    @property
+    def knows_parts(self) -> bool:
+        """True if it tells tenants or routes apart."""
+        return bool(self.part_label) or any(part != UNSPLIT for part in self.subjects.history.columns)
 
     def concentration(self, dimension: Dimension) -> str | None:
         """Return the one zone, version or host that has the failures while others work, or None."""
