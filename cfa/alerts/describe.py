@@ -89,7 +89,6 @@ def recorded_outage(alert: Alert, at: float) -> RecordedOutage:
         service=alert.service,
         started_at=alert.started_at,
         stretches=alert.stretches(at),
-        probe_seconds=alert.downtime.probe_seconds,
         incident=alert.incident_id,
         summary=how_it_fails([alert]),
         scope=scope,

@@ -257,7 +257,7 @@ class ServiceAlerts:
         """Return the downtime of these alerts."""
         outages = []
         for alert in alerts:
-            # A single location's trouble is no downtime. A joint alert's is recorded by its members and its sources.
+            # A single location's trouble is no downtime. Of a joint alert's, only its members' is recorded.
             if alert.kind == "location" or alert.traffic:
                 continue
             try:
@@ -373,6 +373,13 @@ class ServiceAlerts:
             return 0.0
         pending = [failure for failure in monitor.joint.failures if failure.is_failing and not failure.is_due]
         return max((failure.until - failure.since for failure in pending), default=0.0)
+
+    def pending_sources(self, service: str) -> dict[str, float]:
+        """Return since when each source has seen requests fail without a page or a ticket being due."""
+        monitor = self._monitors.get(service)
+        failures = monitor.joint.failures if monitor else []
+        pending = [each for each in failures if each.is_failing and not each.is_due and not each.is_stale]
+        return {failure.source: failure.traced_to for failure in pending}
 
     def is_failing(self, incident: Incident, service: str, since: float) -> bool:
         """Return whether a service's alert in an incident is failing, with a failed probe at ``since`` or later."""

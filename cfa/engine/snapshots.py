@@ -159,8 +159,6 @@ def set_back(evaluator: EvaluatorState, seconds: int) -> None:
     state["checks"]["watched"] = watched
     _load_state(evaluator, state)
     evaluator.recorder.watched.keep(NEVER, evaluator.feed_at)
-    # Note the period that the clock will now pass through a second time.
-    evaluator.recorder.watched.repeated.append((evaluator.feed_at, evaluator.feed_at + seconds))
 
     # These sections keep their counts in arrays with one slot for each period, which the shift above cannot move.
     for detector in evaluator.counter_detectors:

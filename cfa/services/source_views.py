@@ -23,7 +23,7 @@ _ROLES = {"servers": "server", "clients": "client"}
 def source_figures(evaluator: Evaluator, book: UptimeBook, service: str) -> list[SourceFigures]:
     """Return each source's figures of the last 30 days."""
     unreadable = unreadable_sources(evaluator, service, book.at)
-    pending = _pending_sources(evaluator, service)
+    pending = evaluator.alerts.pending_sources(service)
     failing = _failing_sources(book, service) | pending.keys()
     end = ceil(book.at)
     figures = []
@@ -80,10 +80,5 @@ def _are_servers_read(target: ScrapeState) -> list[bool]:
 
 def _failing_sources(book: UptimeBook, service: str) -> set[str]:
     """Return the sources with an outage on record that goes on."""
-    return {outage.source for outage in book.record.outages.get(service, {}).values() if outage.is_ongoing}
-
-
-def _pending_sources(evaluator: Evaluator, service: str) -> dict[str, float]:
-    """Return since when each source has seen a failure that goes on, but is not on record as an outage yet."""
-    outages = evaluator.traffic.pending_outages() if evaluator.traffic else []
-    return {outage.source: outage.started_at for outage in outages if outage.service == service and outage.is_ongoing}
+    of_checks = {outage.source for outage in book.record.outages.get(service, {}).values() if outage.is_ongoing}
+    return of_checks | {time.source for time in book.record.failing_times.get(service, {}).values() if time.is_ongoing}

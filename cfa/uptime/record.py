@@ -6,11 +6,10 @@ A *stretch* is a span of downtime, with the *share* of the service that was down
 
 from collections.abc import Sequence
 from math import inf
-from typing import Literal, NamedTuple
+from typing import NamedTuple
 
 import msgspec
 
-from cfa.uptime.charged_once import Measurement
 from fivenines_core.model.spans import Span, Stretch, clip, intersect, subtract, union
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 from fivenines_core.wire.marks import NEVER, Scope, ServiceName, Timestamp
@@ -20,7 +19,6 @@ RETENTION_SECONDS = 400 * 86400.0
 """Outages, incidents and pages are kept for a year and a month, so that last year's week can be reported."""
 MEMORY_SECONDS = 91 * 86_400.0
 """Outages stay in memory for as many days as the status page shows. Reports read older ones from the database."""
-OTHER_SOURCE: dict[EvidenceSource, EvidenceSource] = {"servers": "clients", "clients": "servers"}
 
 
 class FailedRequests(NamedTuple):
@@ -54,9 +52,7 @@ class RecordedOutage(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=Tr
     is_blip: bool = False
     is_ongoing: bool = False
     source: EvidenceSource = "checks"
-    """Who saw it. Each source has its own record of an outage. That of a lone client has stretches with a share of 0."""
-    probe_seconds: float = 0.0
-    """The downtime for which each failed probe stands, if only some probes failed."""
+    """Who saw it. Only releases up to 0.4.0 recorded outages of traffic, and only those have the fields below."""
     parts: dict[str, tuple[Stretch, ...]] = {}
     """The tenants or routes that it names, each with its own downtime from its first to its last failing count."""
     is_limited_to_parts: bool = False
@@ -69,31 +65,15 @@ class RecordedOutage(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=Tr
     """
     knows_parts: bool = True
     """False if its source, such as a balancer, counts all tenants or routes together."""
-    estimate: Literal["dead", "unexplained"] | None = None
-    """Set if it is not stored, but worked out for a part (:mod:`cfa.uptime.dead_parts`, :mod:`cfa.uptime.unexplained`)."""
 
     @property
     def seconds(self) -> float:
         """Its downtime."""
         return sum(stretch.seconds for stretch in self.stretches)
 
-    @property
-    def adds_to(self) -> EvidenceSource | None:
-        """The source to whose simultaneous outages it adds, because it is about other requests, if there is one."""
-        if self.estimate == "unexplained":
-            return OTHER_SOURCE[self.source]
-        return self.source if self.failed else None
-
     def overlaps(self, other: "RecordedOutage") -> bool:
         """Return whether both went on at some moment."""
         return self.started_at < other.ended_at and other.started_at < self.ended_at
-
-    @property
-    def measurement(self) -> Measurement:
-        """Its downtime, for the comparison with other sources."""
-        return Measurement(
-            self.stretches, is_of_checks=self.source == "checks", probe_seconds=self.probe_seconds, adds_to=self.adds_to
-        )
 
     @property
     def ended_at(self) -> float:
@@ -137,8 +117,6 @@ class WatchedTime(msgspec.Struct):
     """The spans in which each service had results, by the service's name."""
     traffic: dict[str, list[Span]] = {}
     """The spans in which each service's servers or clients could be read. They do not depend on ``running``."""
-    repeated: list[Span] = []
-    """The times of day that passed twice, because the clock was set back from their end to their start."""
     estimated_until: Timestamp = NEVER
     """The time of the last result before this record began, for example at an upgrade.
 
@@ -147,26 +125,17 @@ class WatchedTime(msgspec.Struct):
     late: dict[str, list[Span]] = {}
     """The spans of ``traffic`` whose failed requests were counted only afterwards."""
     read_back: dict[str, dict[str, list[Span]]] = {}
-    """By service and source, the spans that were read afterwards from a log or Prometheus. No outage has measured them."""
+    """By service and source, the spans that were read afterwards from a log or Prometheus."""
     logged_until: dict[str, Timestamp] = {}
     """Until when each service had an access log. Up to then, a gap in ``traffic`` is a silence, unless ``unreadable``."""
     unreadable: dict[str, list[Span]] = {}
     """The spans in which the lines of each service's log could not be counted."""
     refused_probes: dict[str, dict[str, list[Span]]] = {}
     """By service and route, the intervals in which probes failed with a status, such as 401, that is no server error."""
-    revised_at: Timestamp | None = None
-    """The upgrade from 86820ba9 or earlier, or None until the first result. Earlier counts keep the figures they had."""
 
     def of_service(self, service: str, since: float) -> list[Span]:
         """Return the times from ``since`` on in which a service was watched live, by any source."""
         return union([*self._checked(service, since), *clip(self._counted_live(service), since, inf)])
-
-    def while_watched(self, service: str, downtime: Measurement) -> Measurement:
-        """Return the parts of some downtime in which its own source had results for the service."""
-        if not downtime.is_of_checks:
-            return downtime.within(self._counted_live(service))
-        since = min((stretch.start for stretch in downtime.stretches), default=inf)
-        return downtime.within(self._checked(service, since))
 
     def while_checked(self, service: str, stretches: Sequence[Stretch]) -> list[Stretch]:
         """Return the pieces of some downtime in which the service's checks had results."""
@@ -207,9 +176,6 @@ class WatchedTime(msgspec.Struct):
         self.late = _clipped(self.late, start, end)
         self.read_back = {name: _clipped(sources, start, end) for name, sources in self.read_back.items()}
         self.refused_probes = {name: _clipped(routes, start, end) for name, routes in self.refused_probes.items()}
-        if self.revised_at is not None:
-            self.revised_at = min(self.revised_at, end)
-        self.repeated = [(since, until) for since, until in self.repeated if until > start]
 
 
 def _clipped(spans_by_service: dict[str, list[Span]], start: float, end: float) -> dict[str, list[Span]]:

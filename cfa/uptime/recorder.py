@@ -11,7 +11,7 @@ from cfa.config.policy import BLIND_SECONDS, GRACE_SECONDS
 from cfa.uptime.record import MEMORY_SECONDS, RETENTION_SECONDS, FailingTime, RecordedOutage, WatchedTime
 from fivenines_core.model.inventory import UNLISTED_CHECK, Inventory
 from fivenines_core.model.spans import Span, Stretch, clip, insert, length, subtract, union, whole_second
-from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of, whole_intervals
+from fivenines_core.wire.interval import INTERVAL_SECONDS, whole_intervals
 from fivenines_core.wire.marks import NEVER
 from fivenines_core.wire.observation import Outcome
 from fivenines_core.wire.series import CutOff, Reading, TrafficTimes
@@ -54,7 +54,6 @@ class UptimeRecorder:
 
     def record_report(self, at: float) -> None:
         """Record that a canary has reported. Reports at most ``BLIND_SECONDS`` apart join into one span."""
-        self._note_revision(at)
         # The span runs from the start of this second to ``at``, rounded to the nearest second.
         insert(self.watched.running, float(floor(at)), whole_second(at), max_gap=BLIND_SECONDS)
 
@@ -82,7 +81,6 @@ class UptimeRecorder:
 
     def record_traffic(self, service: str, since: float, until: float) -> None:
         """Count a service as watched in a time in which its servers or clients could be read."""
-        self._note_revision(until)
         insert(self.watched.traffic.setdefault(service, []), since, until, max_gap=BLIND_SECONDS)
 
     def record_log(self, service: str, at: float) -> None:
@@ -91,7 +89,6 @@ class UptimeRecorder:
 
     def record_times(self, times: TrafficTimes, at: float) -> None:
         """Take in the times that a log or the history in Prometheus has shown."""
-        self._note_revision(at)
         for since, until in times.watched:
             self.record_traffic(times.service, since, until)
         for since, until in times.read_back:
@@ -105,16 +102,6 @@ class UptimeRecorder:
     def counts_valid_until(self, read_at: float) -> float:
         """Return the time up to which counts that were read from the ledger at ``read_at`` are still current."""
         return min((day for day, at in self._changed_at.items() if read_at < at + RESEAL_SECONDS), default=inf)
-
-    def _note_revision(self, at: float) -> None:
-        """Set ``revised_at``, from which the present rules for downtime apply, unless it is set already.
-
-        A record that has times but no ``revised_at`` is from an older release, whose figures must stay as they were.
-        """
-        watched = self.watched
-        if watched.revised_at is None:
-            is_upgrade = watched.running or watched.traffic or watched.estimated_until
-            watched.revised_at = float(interval_of(at)) if is_upgrade else NEVER
 
     def record_late_count(self, service: str, since: float, until: float) -> None:
         """Note that the failed requests of a time were counted only at its end."""
@@ -249,7 +236,7 @@ class UptimeRecorder:
         Uptime up to the latest report is estimated from now on. The outages that are still in memory are saved again.
         """
         last_report_at = max((end for _, end in self.watched.running), default=NEVER)
-        self.watched = WatchedTime(estimated_until=last_report_at, revised_at=self.watched.revised_at)
+        self.watched = WatchedTime(estimated_until=last_report_at)
         self._unsaved = self._all_outages()
         self._unsaved_times = {time.id: time for time in self._all_times()}
 

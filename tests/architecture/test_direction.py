@@ -1,6 +1,8 @@
 """Findings flow from the detectors to the alerts and to uptime, and only the engine connects them."""
 
 import re
+import subprocess
+import sys
 
 from tests.architecture.source_tree import ROOT
 
@@ -29,6 +31,14 @@ def within(names, *modules):
 
 def test_no_detector_imports_the_services_alerts_or_the_recorder_of_uptime():
     assert not within(imported_by("detectors"), "alerts", "uptime.recorder")
+
+
+def test_the_detector_for_traffic_needs_nothing_of_uptime_even_indirectly():
+    assert not within(imported_by("detectors/traffic"), "uptime")
+    modules = [f"cfa.detectors.traffic.{path.stem}" for path in (ROOT / "cfa/detectors/traffic").glob("[a-z]*.py")]
+    program = f"import sys, {', '.join(modules)}; print(*sys.modules)"
+    loaded = subprocess.check_output([sys.executable, "-c", program], cwd=ROOT, text=True).split()
+    assert not within(loaded, "uptime")
 
 
 def test_no_detector_imports_anothers_alert():

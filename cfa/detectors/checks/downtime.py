@@ -76,8 +76,6 @@ class DowntimeMeter(EndedStretches):
     """The sampled downtime that has been added to ``ended`` so far."""
     sampled_until: Timestamp = NEVER
     """The end of the latest stretch of sampled downtime."""
-    probe_seconds: float = 0.0
-    """The most downtime for which a single sampled failure stands."""
     scope: Scope | None = None
     """What all failing targets had in common: any of their check, address and zone. None before the first failure.
 
@@ -158,7 +156,6 @@ class DowntimeMeter(EndedStretches):
         start = max(at, self.sampled_until)
         self.sampled_until = start + agreed_seconds - self.sampled_seconds  # only the seconds not yet counted
         self.sampled_seconds = agreed_seconds
-        self.probe_seconds = max(self.probe_seconds, seconds)
         self.add(Stretch(start, self.sampled_until))
 
     def stretches(self, at: float) -> tuple[Stretch, ...]:

@@ -109,7 +109,7 @@ def write_state(config: Config, tenants: Sequence[str], faults: Sequence[Fault],
 def _snapshot(config: CfaConfig, since: int, until: float) -> Snapshot:
     evaluator = Evaluator(config)
     checked = {name: [(float(since), until)] for name in config.inventory.services}
-    evaluator.recorder.watched = WatchedTime([(since, until)], checked, {"api": [(since, until)]}, revised_at=since)
+    evaluator.recorder.watched = WatchedTime([(since, until)], checked, {"api": [(since, until)]})
     return Snapshot(cursor=0, received_at=until, judgement=evaluator.snapshot(), answered=b"[]")
 
 

@@ -9,8 +9,8 @@ FAULTS = {
         "since",
     ),
     "unwatched_time_costs_nothing": Fault(
-        "cfa.uptime.charged_once:Measurement.within",
-        "clip(spans, *each.span)",
+        "cfa.uptime.record:WatchedTime.while_checked",
+        "clip(checked, *each.span)",
         "[each.span]",
     ),
 }

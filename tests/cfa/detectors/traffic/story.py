@@ -4,7 +4,6 @@ from collections import defaultdict
 from collections.abc import Callable
 from dataclasses import dataclass
 
-from cfa.uptime.charged_once import downtime_seconds
 from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
 from fivenines_core.wire.series import FeedEntry, Reading, ScrapeState, Series
 from tests.cfa.detectors.checks.story import Story
@@ -106,6 +105,6 @@ class TrafficStory(Story):
         self.act("acknowledge", self.sent[-1].incident.id)
 
     def downtime(self, service: str = "api") -> float:
-        """Return the recorded downtime, each moment by its worst source."""
-        outages = self.evaluator.recorder.outages.get(service, {}).values()
-        return downtime_seconds([outage.measurement for outage in outages])
+        """Return what the open and recent incidents say that they have cost."""
+        affected = [each for incident in self.evaluator.incidents() for each in incident.affected]
+        return sum(each.downtime_seconds or 0.0 for each in affected if each.service == service)

@@ -7,7 +7,9 @@ import pytest
 
 from cfa.detectors.traffic.past_shares import PastCounts
 from cfa.detectors.traffic.report import WHOLE
-from cfa.uptime.record import RecordedOutage
+from cfa.engine.usual_shares import outage_times
+from cfa.uptime.record import FailingTime, RecordedOutage
+from cfa.uptime.recorder import UptimeRecorder
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.spans import Stretch
 from fivenines_core.wire.counts import OUTCOMES
@@ -27,11 +29,14 @@ def totals(failed):
     return Totals("tables", keys, np.arange(len(keys)), zeros, zeros, counts)
 
 
-def usual(half_hours, *outages):
+def usual(half_hours, *outages, times=()):
     counts = PastCounts(["api"], Inventory().renames)
     for number, failed in reversed(list(enumerate(half_hours))):
         counts.add(1800 * number, totals(failed))
-    return counts.usual_shares("api", outages)["servers"]
+    recorder = UptimeRecorder(Inventory())
+    recorder.load(outages)
+    recorder.load_failing_times(times)
+    return counts.usual_shares("api", list(outage_times(recorder, "api")))["servers"]
 
 
 def outage(half_hours, *parts, share=1.0, **fields):
@@ -55,6 +60,13 @@ def test_an_outage_is_not_usual(parts, is_ongoing):
     shares = usual(
         [{"acme": 1000, "elm": 0}] * 5 + [{"acme": 0, "elm": 0}] * 2, outage(5, *parts, is_ongoing=is_ongoing)
     )
+    assert (shares.of("acme"), shares.of(WHOLE)) == (0, 0)
+
+
+@pytest.mark.parametrize("parts", [{}, {"acme": (0, 9000)}])
+def test_the_failing_time_of_an_incident_is_not_usual(parts):
+    time = FailingTime(id="t", service="api", source="servers", started_at=0, ended_at=9000, share=0.5, parts=parts)
+    shares = usual([{"acme": 1000, "elm": 0}] * 5 + [{"acme": 0, "elm": 0}] * 2, times=[time])
     assert (shares.of("acme"), shares.of(WHOLE)) == (0, 0)
 
 

@@ -38,9 +38,7 @@ async def rows_of(month, *down, line="shop", since=None, watched_from=None, now=
             else {"service": "api", "source": "servers", "parts": {"acme": stretches}}
         )
         outages.append(RecordedOutage(id=str(start), started_at=start, stretches=stretches, **seen))
-    record = UptimeRecord(
-        watched=WatchedTime(watched, {"shop": watched, "api": watched}, {"api": watched}, revised_at=0)
-    )
+    record = UptimeRecord(watched=WatchedTime(watched, {"shop": watched, "api": watched}, {"api": watched}))
     figures = CustomerFigures(CONFIG.model_copy(update={"customers": (customer,)}), record.with_outages(outages), now)
     return await figures.rows(Ledger([]), month)
 
