@@ -15,9 +15,9 @@ from cfa.reports.generating.collectors import fetch_revisions, open_collectors
 from cfa.reports.generating.order import Order
 from cfa.uptime.book import UptimeRecord
 from cfa.uptime.record import RETENTION_SECONDS
-from fivenines_core.model.spans import clip
+from cfa.uptime.requests.runs import MAX_SILENCE_SECONDS, SURROUNDING_SECONDS
 
-AROUND_SECONDS = 6 * 3_600
+AROUND_SECONDS = SURROUNDING_SECONDS + MAX_SILENCE_SECONDS
 """A run of failures may cross the edge of a period, so the hours around it matter too."""
 
 
@@ -50,8 +50,7 @@ def _record_between(record: UptimeRecord, since: float, until: float) -> tuple[o
     """Return what the record says about a time. A field that is not named here is included whole."""
     watched = copy(record.watched)
     watched.keep(since, until)
-    watched.logged_until = {service: min(at, until) for service, at in watched.logged_until.items()}
-    watched.unreadable = {service: clip(spans, since, until) for service, spans in watched.unreadable.items()}
+    counted_until = {service: at for service, at in record.parts_counted_until.items() if at < until}
     windows = [window for window in record.windows if window.start < until]
     failures = [
         failure
@@ -60,7 +59,13 @@ def _record_between(record: UptimeRecord, since: float, until: float) -> tuple[o
         if failure.started_at < until and failure.ended_at >= since
     ]
     rest = structs.replace(
-        record, watched=watched, windows=windows, outages={}, failing_times={}, job_runs={}, parts_counted_until={}
+        record,
+        watched=watched,
+        windows=windows,
+        outages={},
+        failing_times={},
+        job_runs={},
+        parts_counted_until=counted_until,
     )
     return failures, rest
 
