@@ -1,7 +1,7 @@
 """Close the month for 1,000 customers: compute all drafts, mail them without PDF, and time pages meanwhile.
 
 ``fivenines up`` starts an hour after the end of a month in which each tenant was counted in every interval, and goes on
-scraping them. ``BENCH_CUSTOMERS`` changes their number.
+scraping them. ``BENCH_CUSTOMERS`` changes their number, and ``BENCH_ERRORS=0.001`` lets that share of all requests fail.
 """
 
 import asyncio
@@ -19,13 +19,13 @@ from typing import Any
 import aiohttp
 
 from benchmarks.figures import Result
-from benchmarks.tenant_pages import COUNTER, Replica, serving
+from benchmarks.tenant_pages import COUNTER, ERROR_SHARE, Replica, serving
 from cfa.reports.model.period import Period
 from collector.queries.ledger import LedgerReader
 from fivenines.config import load
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 from tests.cfa.customers.closed_month import DAY, SLAS, settings_for
-from tests.cfa.customers.stored_month import Fault, write_state
+from tests.cfa.customers.stored_month import USUAL_SHARE, Fault, write_state
 from tests.cfa.mail_server import Mailbox, mail_server
 from tests.cfa.people.company import TOKEN
 from tests.cfa.shell_world import eventually
@@ -92,7 +92,9 @@ class Installation:
     async def start(self) -> None:
         """Write the month, roll it up as the collector would have done hour by hour, and start the program."""
         config = load(self._config_file)
-        write_state(config, TENANTS, faults(), range(MONTH.start, STARTS_AT, INTERVAL_SECONDS))
+        write_state(
+            config, TENANTS, faults(), range(MONTH.start, STARTS_AT, INTERVAL_SECONDS), ERROR_SHARE or USUAL_SHARE
+        )
         with contextlib.closing(LedgerReader(config.collector.data_dir)) as reader:
             await reader.roll_up_parts()
         (self._folder / "weasyprint.py").write_text("raise ImportError\n")  # as if the PDF extra were not installed

@@ -2,7 +2,7 @@
 
 Three replicas and one balancer count every tenant in every interval, at a request a second. One request in 20,000
 fails. Each service has a blip a day, and once a week a tenth of all requests fail for five minutes. Packing an interval
-is slow, so a few dozen different ones repeat.
+is slow, so a few dozen different ones repeat. With ``BENCH_ERRORS=0.001``, that share of the requests fails throughout.
 """
 
 import contextlib
@@ -11,22 +11,24 @@ from pathlib import Path
 
 import numpy as np
 
+from benchmarks.tenant_pages import ERROR_SHARE
 from cfa.state.database import Commit, EngineDatabase
-from cfa.uptime.record import RecordedOutage
+from cfa.uptime.record import FailingTime, RecordedOutage
 from collector.ledger import columns
 from collector.ledger.ledger import Ledger
 from collector.ledger.series_numbers import SeriesRegistry
+from collector.ledger.slot_sums import Sheet
 from fivenines_core.model.spans import Stretch
 from fivenines_core.wire.counts import OUTCOMES
 from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
 from fivenines_core.wire.series import Series
+from tests.collector.stored_slots import kept_sheet, scattered, write_slots
 
 REPLICAS = 3
 DIFFERENT_INTERVALS = 41
 INTERVALS_A_DAY = 288
-USUAL_SHARE = 0.00005
+USUAL_SHARE = ERROR_SHARE or 0.00005
 OUTAGE_SHARE = 0.1
-NAMED_TENANTS = 256
 
 
 def all_series(services: list[str], tenants: int) -> Iterator[Series]:
@@ -55,18 +57,33 @@ def interval(service_count: int, tenants: int, failed_share: float, seed: int) -
     return table
 
 
-def outages_of(service: str, starts: range) -> Iterator[RecordedOutage]:
-    """Yield a service's records."""
+def sheets_of(table: columns.Table, services: list[str], tenants: int, seed: int) -> dict[str, Sheet | None]:
+    """Return the slots that are kept of each service in an interval. The replicas together have the balancer's."""
+    names = [f"tenant-{tenant}" for tenant in range(tenants)]
+    sheets = {}
+    for number, service in enumerate(services):
+        first = (REPLICAS * len(services) + number) * tenants
+        at_balancer = table[2:, first : first + tenants]
+        good = scattered(at_balancer[OUTCOMES.index(Outcome.SUCCESS)], seed)
+        failed = scattered(at_balancer[OUTCOMES.index(Outcome.SERVER_FAULT)], seed + 1)
+        sheets[service] = kept_sheet(names, good, failed)
+    return sheets
+
+
+def blips_of(service: str, starts: range) -> Iterator[RecordedOutage]:
+    """Yield the records of a service's checks."""
     for at in starts[10::INTERVALS_A_DAY]:
         stretches = (Stretch(at, at + 3),)
         yield RecordedOutage(id=f"{at} {service}", service=service, started_at=at, stretches=stretches, is_blip=True)
+
+
+def failing_times_of(service: str, starts: range) -> Iterator[FailingTime]:
+    """Yield the times in which the engine saw a service's requests fail."""
     for at in outage_starts(starts):
-        stretches = tuple(Stretch(minute, minute + 60, OUTAGE_SHARE) for minute in range(at, at + 300, 60))
-        parts = {f"tenant-{tenant}": stretches for tenant in range(NAMED_TENANTS)}
         for source in ("servers", "clients"):
             name = f"{at} {source} {service}"
-            yield RecordedOutage(
-                id=name, service=service, started_at=at, stretches=stretches, source=source, parts=parts
+            yield FailingTime(
+                id=name, service=service, source=source, started_at=at, ended_at=at + 300, share=OUTAGE_SHARE
             )
 
 
@@ -81,14 +98,18 @@ def write_state(state: Path, services: list[str], tenants: int, starts: range) -
         registry = SeriesRegistry(database)
         registry.intern_all(all_series(services, tenants))
 
-        def packed(failed_share: float, seed: int) -> tuple[bytes, bytes]:
+        def packed(failed_share: float, seed: int) -> tuple[bytes, bytes, dict[str, Sheet | None]]:
             table = interval(len(services), tenants, failed_share, seed)
-            return columns.pack_table(columns.regroup(table, registry.map_to_summary_ids())), columns.pack_table(table)
+            summary = columns.regroup(table, registry.map_to_summary_ids())
+            return columns.pack_table(summary), columns.pack_table(table), sheets_of(table, services, tenants, seed)
 
         usual = [packed(USUAL_SHARE, seed) for seed in range(DIFFERENT_INTERVALS)]
         for number, at in enumerate(starts):
-            bodies = packed(OUTAGE_SHARE, at) if at in outage_starts(starts) else usual[number % len(usual)]
+            *bodies, sheets = packed(OUTAGE_SHARE, at) if at in outage_starts(starts) else usual[number % len(usual)]
             database.execute("INSERT INTO sealed VALUES (?, 1, ?, ?, ?, 'first')", (at, at + 900, *bodies))
+            for vantage in (Vantage.SERVER, Vantage.CUSTOMER):
+                write_slots(database, at, vantage, sheets)
     with EngineDatabase(state / "cfa" / "cfa.sqlite") as engine_database:
-        outages = tuple(outage for service in services for outage in outages_of(service, starts))
-        engine_database.apply(Commit(outages=outages), starts.stop)
+        blips = tuple(blip for service in services for blip in blips_of(service, starts))
+        failing_times = tuple(each for service in services for each in failing_times_of(service, starts))
+        engine_database.apply(Commit(outages=blips, failing_times=failing_times), starts.stop)

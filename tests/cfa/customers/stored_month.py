@@ -4,7 +4,8 @@ Each tenant makes ten requests a second. Outside the outages, one request in 100
 """
 
 import contextlib
-from collections.abc import Mapping, Sequence
+from collections import defaultdict
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
 import numpy as np
@@ -13,18 +14,20 @@ from cfa.config import CfaConfig
 from cfa.engine.evaluator import Evaluator
 from cfa.incidents.incident import Incident
 from cfa.state.database import Commit, EngineDatabase, Snapshot
-from cfa.uptime.record import FailedRequests, RecordedOutage, WatchedTime
+from cfa.uptime.record import FailingTime, RecordedOutage, WatchedTime
 from cfa.uptime.terms import TermsHistory
 from collector.ledger import columns
 from collector.ledger.ledger import Ledger
 from collector.ledger.series_numbers import SeriesRegistry
 from fivenines.config import Config
-from fivenines_core.model.spans import Stretch, seconds_between
+from fivenines_core.model.spans import Stretch
 from fivenines_core.wire.counts import OUTCOMES
 from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of
 from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
 from fivenines_core.wire.series import Series
+from fivenines_core.wire.slots import SLOT_SECONDS, SLOTS_PER_INTERVAL
 from tests.cfa.sample_report import outage
+from tests.collector.stored_slots import kept_sheet, write_slots
 
 REQUESTS_PER_SECOND = 10
 REQUESTS_PER_INTERVAL = REQUESTS_PER_SECOND * INTERVAL_SECONDS
@@ -53,52 +56,53 @@ class Fault:
         incident = outage(self.start, seconds, seconds, "marker-note", service=self.service)
         return replace(incident, summary=f"{self.service} fails")
 
-    def failed_requests(self, tenant: str) -> tuple[FailedRequests, ...]:
-        """Return a tenant's failed requests in each interval."""
+    def failed_requests(self, tenant: str) -> Iterator[tuple[int, np.ndarray]]:
+        """Yield each interval in which a tenant fails, with the failed requests of its slots."""
         end = self.start + self.tenants[tenant]
-        failed = []
         for at in range(interval_of(self.start), end, INTERVAL_SECONDS):
-            seconds = seconds_between([Stretch(self.start, end)], at, at + INTERVAL_SECONDS)
-            failed.append(FailedRequests(at, at + INTERVAL_SECONDS, REQUESTS_PER_SECOND * seconds))
-        return tuple(failed)
+            edges = np.arange(at, at + INTERVAL_SECONDS + 1, SLOT_SECONDS)
+            yield at, REQUESTS_PER_SECOND * np.diff(edges.clip(self.start, end))
 
-    def records(self, tenant_count: int) -> list[RecordedOutage]:
-        """Return one record for the checks, and one for each tenant."""
-        common = {"service": self.service, "started_at": self.start, "incident": self.id}
-        records = []
-        if self.check_seconds:
-            down = Stretch(self.start, self.start + self.check_seconds)
-            records.append(RecordedOutage(id=self.id, stretches=(down,), summary="HTTP 500 on GET /health", **common))
-        for tenant, seconds in self.tenants.items():
-            down = Stretch(self.start, self.start + seconds)
-            records.append(
-                RecordedOutage(
-                    id=f"{self.id} {tenant}",
-                    source="servers",
-                    scope={"table": f"api/{tenant}"},
-                    stretches=(down._replace(share=1 / tenant_count),),
-                    parts={tenant: (down,)},
-                    is_limited_to_parts=True,
-                    failed=self.failed_requests(tenant),
-                    failed_by_part={tenant: self.failed_requests(tenant)},
-                    **common,
-                )
-            )
-        return records
+    def outage_of_checks(self) -> RecordedOutage:
+        """Return the record of the checks."""
+        return RecordedOutage(
+            id=self.id,
+            service=self.service,
+            started_at=self.start,
+            incident=self.id,
+            stretches=(Stretch(self.start, self.start + self.check_seconds),),
+            summary="HTTP 500 on GET /health",
+        )
+
+    def failing_time(self, tenant_count: int) -> FailingTime:
+        """Return what links the tenants' failed requests to the incident."""
+        return FailingTime(
+            id=f"{self.id} servers",
+            service=self.service,
+            source="servers",
+            started_at=self.start,
+            ended_at=self.start + max(self.tenants.values()),
+            incident=self.id,
+            share=len(self.tenants) / tenant_count,
+            parts={tenant: (self.start, self.start + seconds) for tenant, seconds in self.tenants.items()},
+        )
 
 
-def write_state(config: Config, tenants: Sequence[str], faults: Sequence[Fault], starts: range) -> None:
+def write_state(
+    config: Config, tenants: Sequence[str], faults: Sequence[Fault], starts: range, usual_share: float = USUAL_SHARE
+) -> None:
     """Write the counts, the incidents and the watched time. The customers have been configured throughout.
 
     Only the intervals in ``starts`` and those of the faults get counts. Fewer are quicker to read, and each has more failures.
     """
     since = starts.start
     until = starts.stop
-    _write_counts(config, tenants, faults, range(since, interval_of(until), starts.step))
+    _write_counts(config, tenants, faults, range(since, interval_of(until), starts.step), usual_share)
     incidents = [fault.incident() for fault in faults]
     commit = Commit(
         incidents=tuple((incident.closed_at or until, incident) for incident in incidents),
-        outages=tuple(record for fault in faults for record in fault.records(len(tenants))),
+        outages=tuple(fault.outage_of_checks() for fault in faults if fault.check_seconds),
+        failing_times=tuple(fault.failing_time(len(tenants)) for fault in faults if fault.tenants),
         snapshot=_snapshot(config.cfa, since, until),
     )
     with EngineDatabase(config.cfa.data_dir / "cfa.sqlite") as database:
@@ -113,14 +117,16 @@ def _snapshot(config: CfaConfig, since: int, until: float) -> Snapshot:
     return Snapshot(cursor=0, received_at=until, judgement=evaluator.snapshot(), answered=b"[]")
 
 
-def _write_counts(config: Config, tenants: Sequence[str], faults: Sequence[Fault], starts: range) -> None:
+def _write_counts(
+    config: Config, tenants: Sequence[str], faults: Sequence[Fault], starts: range, usual_share: float
+) -> None:
     dice = np.random.default_rng(0)
-    usual = dice.poisson(USUAL_SHARE * REQUESTS_PER_SECOND * starts.step, (DIFFERENT_INTERVALS, len(tenants)))
-    in_outages: dict[float, np.ndarray] = {}
+    usual = dice.poisson(usual_share * REQUESTS_PER_SECOND * starts.step, (DIFFERENT_INTERVALS, len(tenants)))
+    in_outages: dict[int, np.ndarray] = defaultdict(lambda: np.zeros((len(tenants), SLOTS_PER_INTERVAL), np.int64))
     for fault in faults:
         for tenant in fault.tenants:
-            for start, _, requests in fault.failed_requests(tenant):
-                in_outages.setdefault(start, np.zeros(len(tenants)))[tenants.index(tenant)] += requests
+            for start, requests in fault.failed_requests(tenant):
+                in_outages[start][tenants.index(tenant)] += requests
 
     with contextlib.closing(Ledger(config.collector.data_dir)) as ledger, ledger.transaction() as database:
         registry = SeriesRegistry(database)
@@ -138,5 +144,11 @@ def _write_counts(config: Config, tenants: Sequence[str], faults: Sequence[Fault
 
         usual_bodies = [packed(failed) for failed in usual]
         for number, at in enumerate(sorted({*starts, *in_outages})):
-            bodies = packed(in_outages[at]) if at in in_outages else usual_bodies[number % DIFFERENT_INTERVALS]
+            bodies = (
+                packed(in_outages[at].sum(axis=1)) if at in in_outages else usual_bodies[number % DIFFERENT_INTERVALS]
+            )
             database.execute("INSERT INTO sealed VALUES (?, 1, ?, ?, ?, 'first')", (at, at + 900, *bodies))
+        # The usual failures are too few for a bad minute, so only the outages have slots.
+        for at, failed in in_outages.items():
+            sheet = kept_sheet(tenants, REQUESTS_PER_SECOND * SLOT_SECONDS - failed, failed)
+            write_slots(database, at, Vantage.SERVER, {"api": sheet})
