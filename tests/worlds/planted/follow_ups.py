@@ -64,7 +64,7 @@ FAULTS = {
         "self.starts_at",
     ),
     "an_excluded_window_counts": Fault(
-        "cfa.uptime.pieces:split_at_excuses",
+        "cfa.uptime.pieces:_split_at_excuses",
         "spans = subtract(spans, excused)",
         "pass",
     ),

@@ -60,9 +60,9 @@ FAULTS = {
         "*(own & failing_alike)",
     ),
     "traffic_balancer_surplus_not_rescaled": Fault(
-        "cfa.uptime.unexplained:_compare",
-        "(share - explained) / (1 - explained)",
-        "(share - explained)",
+        "cfa.uptime.requests.everybody:lost_downtime",
+        "(lengths - explained).round(6)",
+        "lengths",
     ),
 }
 

@@ -12,6 +12,7 @@ from tests.worlds.world import Service
 
 TOLERANCE = 0.1
 MIN_REQUESTS, INTERVAL = 30, 300
+SLOT = 10
 DEAD_AFTER = 10
 """A quiet part is down once so many of its requests have failed in a row."""
 
@@ -108,9 +109,21 @@ def _true_downtime(truth: TrafficTruth, service: Service, part: str) -> float:
     """Return the downtime outside planned work. Work on a needed service counts as that while it is down."""
     planned = _excluded(truth, service.name)
     for window in _excluded(truth, service.needs):
-        causes = [each for each in truth.faults(service.needs) if each.is_wide]
+        causes = [
+            each
+            for each in truth.faults(service.needs)
+            if each.is_wide and each.at < window.end and window.at < each.end
+        ]
         planned += [Span(max(window.at, each.at), min(window.end, each.end)) for each in causes]
-    return _sum_outside(failed_shares(truth, service, part), planned)
+    # The manual's rules take planned work off the checks to the second, and off requests in whole slots.
+    planned_slots = [_whole_slots(each, truth.world.epoch) for each in planned]
+    of_checks = [Span(each.at, each.end) for each in _failures_of(truth, service, part) if each.is_of_checks]
+    seconds = 0.0
+    for second, share in enumerate(failed_shares(truth, service, part)):
+        excused = planned if _is_within(second, of_checks) else planned_slots
+        if not _is_within(second, excused):
+            seconds += share
+    return seconds
 
 
 def failed_shares(truth: TrafficTruth, service: Service, part: str) -> list[float]:
@@ -147,5 +160,9 @@ def _excluded(truth: TrafficTruth, name: str | None) -> list[Span]:
     return [Span(act.at, act.end) for act in windows if act.is_excluded and not act.part]
 
 
-def _sum_outside(shares: list[float], spans: list[Span]) -> float:
-    return sum(share for second, share in enumerate(shares) if not any(each.at <= second < each.end for each in spans))
+def _whole_slots(span: Span, epoch: float) -> Span:
+    return Span(span.at - (epoch + span.at) % SLOT, span.end + -(epoch + span.end) % SLOT)
+
+
+def _is_within(second: int, spans: list[Span]) -> bool:
+    return any(each.at <= second < each.end for each in spans)
