@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator
 
-from dashboards.console import wording
+from dashboards.console import part_wording, wording
 from fivenines_core.model.formatting import duration, join_names
 from fivenines_core.wire.api_outages import Outage, Outages
 
@@ -23,14 +23,11 @@ def facts(outage: Outage) -> Iterator[str]:
     """Yield an outage's figures, such as ``down 25 min`` and ``89 failed requests``."""
     if outage.downtime_seconds:
         yield wording.downtime(outage.downtime_seconds)
-    if round(outage.estimated_downtime_seconds):
-        yield f"{duration(outage.estimated_downtime_seconds)} of it estimated"
+    yield from part_wording.basis(outage)
     if outage.excluded_downtime_seconds:
         yield f"{duration(outage.excluded_downtime_seconds)} excluded"
     if outage.planned_downtime_seconds:
         yield f"{duration(outage.planned_downtime_seconds)} in planned work"
-    if outage.failed_requests:
-        yield wording.plural(outage.failed_requests, "failed request")
     if len(outage.parts) > NAMED_PARTS_MAX:
         yield f"for {outage.parts[0]} and {len(outage.parts) - 1:,} others"
     elif outage.parts:

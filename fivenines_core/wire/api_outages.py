@@ -11,8 +11,6 @@ class Outage(PartOutage, frozen=True, kw_only=True):
 
     id: str
     parts: tuple[str, ...] = ()
-    failed_requests: int = 0
-    estimated_downtime_seconds: float = 0.0
     planned_downtime_seconds: float = 0.0
     excluded_downtime_seconds: float = 0.0
 
