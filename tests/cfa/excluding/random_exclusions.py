@@ -13,6 +13,7 @@ from cfa.incidents.exclusions import after_action
 from cfa.reports.generating.customers import read_lines
 from cfa.reports.model.period import Period
 from cfa.uptime.book import UptimeBook
+from fivenines_core.model.outage_id import outage_id
 from tests.cfa.uptime.true_story import PER_SECOND, SERVICE, Fault, TrueStory
 from tests.cfa.world import START
 
@@ -63,6 +64,10 @@ class ExclusionStory(TrueStory):
         """Respond as a ledger without exclusions does."""
         return []
 
+    def totals(self, *query, **options):
+        """Respond as the ledger does."""
+        return self._ledger.totals(*query, **options)
+
     def record(self, exclusions=()):
         """Return the engine's record with these exclusions."""
         return structs.replace(self.evaluator.uptime_record(MONTH.start, []), excluded=exclusions)
@@ -86,24 +91,31 @@ class ExclusionStory(TrueStory):
 
     def incidents(self) -> list[str]:
         """Return the incidents that name the tenant, or are about everybody."""
-        outages = self.record().outages.get(SERVICE, {}).values()
+        record = self.record()
+        outages = [*record.outages.get(SERVICE, {}).values(), *record.failing_times.get(SERVICE, {}).values()]
         is_of_everybody = not self.faults[1].parts
         return sorted(
             {each.incident for each in outages if each.incident and (is_of_everybody or self.tenant in each.parts)}
         )
 
-    def after(self, kind, exclusions=()):
-        """Return the exclusions once those incidents are excluded for the tenant, or included again."""
-        for incident in self.incidents():
+    async def outages(self) -> list[str]:
+        """Return the ids of the tenant's outages."""
+        own = f"{SERVICE}/{self.tenant}"
+        rows = (await self.timelines())[own].outage_rows(MONTH.start, MONTH.end)
+        return [outage_id(own, row.began_at, row.ended_at) for row in rows]
+
+    def after(self, kind, ids, exclusions=()):
+        """Return the exclusions once these incidents or outages are excluded for the tenant, or included again."""
+        for incident in ids:
             action = OperatorAction(kind=kind, by="ada", subject=incident, services=(f"{SERVICE}/{self.tenant}",))
             exclusions = after_action(exclusions, action, NOW)
         return exclusions
 
 
-async def problems(story: ExclusionStory) -> list[str]:
+async def problems(story: ExclusionStory, ids: list[str]) -> list[str]:
     """Return the promises that the exclusion breaks."""
     own = f"{SERVICE}/{story.tenant}"
-    exclusions = story.after("exclude")
+    exclusions = story.after("exclude", ids)
     before = await story.figures()
     after = await story.figures(exclusions)
     found = [f"{name} changed" for name in LINES if name not in (SERVICE, own) and before[name] != after[name]]
@@ -126,7 +138,7 @@ async def problems(story: ExclusionStory) -> list[str]:
     changed = [name for name in LINES if before[name].downtime_seconds != after[name].downtime_seconds]
     if await story.preview(exclusions) != {name: after[name].downtime_seconds for name in changed}:
         found.append("the preview differs")
-    if await story.figures(story.after("include", exclusions)) != before:
+    if await story.figures(story.after("include", ids, exclusions)) != before:
         found.append("undoing differs")
     return found
 
@@ -136,13 +148,14 @@ async def main(first: int, stop: int) -> None:
     counts: Counter[str] = Counter()
     for seed in range(first, stop):
         story = ExclusionStory(seed)
-        if not story.incidents():
-            counts["without an incident"] += 1
-        elif found := await problems(story):
-            counts["wrong"] += 1
-            print(seed, story.tenant, story.every, "; ".join(found), flush=True)
-        else:
-            counts["right"] += 1
+        for kind, ids in {"incidents": story.incidents(), "outages": await story.outages()}.items():
+            if not ids:
+                counts[f"without {kind}"] += 1
+            elif found := await problems(story, ids):
+                counts[f"wrong by {kind}"] += 1
+                print(seed, kind, story.tenant, story.every, "; ".join(found), flush=True)
+            else:
+                counts[f"right by {kind}"] += 1
     print(dict(counts))
 
 

@@ -10,4 +10,5 @@ from tests.cfa.excluding.random_exclusions import ExclusionStory, problems
 async def test_a_random_story(seed):
     story = ExclusionStory(seed)
     assert story.incidents()
-    assert await problems(story) == []
+    assert await problems(story, story.incidents()) == []
+    assert await problems(story, await story.outages()) == []
