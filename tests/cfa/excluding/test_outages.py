@@ -28,7 +28,7 @@ async def test_an_exclusion_in_a_logs_past_can_be_undone_after_a_rename(tmp_path
         assert f"down 1 h · 360 failed requests\n  {outage}\n" in listed
 
         done = await run(site, f"incidents exclude {outage} --reason firewall --public-reason Yours", answer="y\n")
-        assert "Exclude it for api/acme?" in done.stdout
+        assert "Exclude it for api/acme?" in done.stderr
         assert "birch" not in done.stdout
         assert (await site.outages("api/birch"))["exclusions"] == []
 
