@@ -12,10 +12,8 @@ from numpy.typing import NDArray
 
 from fivenines_core.model.part_detail import PartDetail
 from fivenines_core.wire.codec import UnobservedRow
-from fivenines_core.wire.counts import OUTCOMES
 from fivenines_core.wire.exclusion import LedgerExclusion
 from fivenines_core.wire.interval import INTERVAL_SECONDS
-from fivenines_core.wire.observation import BAD
 from fivenines_core.wire.totals import Ints, Totals, merge_totals
 
 DETAILED_SECONDS = 3_600
@@ -57,7 +55,7 @@ class CombinedLedgers:
         if kind != "tables" or parts != "failing" or len(self._sources) == 1:
             return merged
         # A ledger leaves out a part that had no failure there, although it may have had one at another collector.
-        failing = merged.take(merged.counts[[OUTCOMES.index(outcome) for outcome in BAD]].any(axis=0))
+        failing = merged.failing()
         left_out = []
         for source, own in zip(self._sources, per_ledger, strict=True):
             is_answered = await asyncio.to_thread(_is_among, failing, own)

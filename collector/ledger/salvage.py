@@ -156,9 +156,9 @@ def _adopt_orphans(pages: Pages, database: sqlite3.Connection, tables: list[_Tab
         if row[0] not in sealed:
             table.insert(database, None, row)
     # Likewise, recent slots may have been settled since, and would then count twice.
-    settled = {start for (start,) in database.execute("SELECT start FROM main.slots")}
     for table, rowid, row in recent_slots:
-        if row[table.names.index("start")] not in settled:
+        start = row[table.names.index("start")]
+        if not database.execute("SELECT 1 FROM main.slots WHERE start = ?", (start,)).fetchone():
             table.insert(database, rowid, row)
 
 

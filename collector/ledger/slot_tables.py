@@ -156,5 +156,5 @@ def add_up(pieces: Iterable[bytes]) -> Sheet:
             raise damage from error
         if columns:
             rows = sheet.find_rows(parts)
-            sheet.counts[np.ix_(columns, rows)] += np.array(counts, np.int64)
+            sheet.counts[np.ix_(np.array(columns), rows)] += np.array(counts, np.int64)
     return sheet

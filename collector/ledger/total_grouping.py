@@ -14,14 +14,14 @@ from numpy.typing import NDArray
 from collector.ledger.columns import EXCLUDED, FLAGS, RECUSED, Table
 from fivenines_core.model.subject import service_of_key
 from fivenines_core.wire.counts import OUTCOMES
-from fivenines_core.wire.observation import BAD, Vantage
+from fivenines_core.wire.observation import Vantage
 from fivenines_core.wire.series import Series
 from fivenines_core.wire.totals import KINDS, TotalKey, Totals, key_of, sum_groups
 
 
 def failing_traffic(totals: Totals) -> Totals:
     """Return the rows that the kind ``hosts`` needs: those in which real requests of a service failed."""
-    failing = totals.take(totals.counts[[OUTCOMES.index(outcome) for outcome in BAD]].any(axis=0))
+    failing = totals.failing()
     used, key = np.unique(failing.key, return_inverse=True)
     keys = tuple(totals.keys[number] for number in used.tolist())
     is_traffic = np.array(

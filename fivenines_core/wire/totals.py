@@ -21,7 +21,7 @@ from numpy.typing import NDArray
 
 from fivenines_core.wire.codec import IntervalRow
 from fivenines_core.wire.counts import BUCKETS, LATENCY_COLUMNS, OUTCOME_COLUMNS, OUTCOMES
-from fivenines_core.wire.observation import Level, OperationClass, Vantage
+from fivenines_core.wire.observation import BAD, Level, OperationClass, Vantage
 from fivenines_core.wire.series import Series
 from fivenines_core.wire.slots import SLOT_COLUMNS
 
@@ -142,6 +142,11 @@ class Totals:
         return type(self)(
             self.kind, self.keys, self.key[rows], self.start[rows], self.version[rows], self.counts[:, rows]
         )
+
+    def failing(self) -> Self:
+        """Return the rows that have a failure. The kind must have outcomes."""
+        failures = self.counts[[OUTCOMES.index(outcome) for outcome in BAD]]
+        return self.take(np.flatnonzero(failures.any(axis=0)))
 
 
 def _pack(column: Ints) -> bytes:

@@ -244,7 +244,7 @@ def test_a_ledger_of_the_first_schema_is_upgraded(tmp_path: Path) -> None:
         t
         for t in schema.TABLES
         if not t.startswith(("CREATE TABLE series", "CREATE TABLE sealed"))
-        and t not in {*schema.SINCE_3, *schema.SINCE_4, *schema.SINCE_5, *schema.SINCE_7}
+        and t not in {*schema.SINCE_3, *schema.SINCE_4, *schema.SINCE_5, *schema.SINCE_7, *schema.SINCE_8}
     ]
     columns_of_1 = ", ".join(f"[{name}] TEXT" for name in schema.SERIES_COLUMNS if name != "level")
     with sqlite3.connect(database_path(tmp_path)) as database:

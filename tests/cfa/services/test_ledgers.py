@@ -21,9 +21,12 @@ END = START + 600
 
 
 class NotingClient(CollectorClient):
+    """A client that notes how much detail each query asks for."""
+
     details = ()
 
     async def totals(self, kind, start, end, parts="all"):
+        """Note the detail, and fetch the totals."""
         self.details += (parts,)
         return await super().totals(kind, start, end, parts)
 
