@@ -12,13 +12,13 @@ from typing import Any, NamedTuple
 import msgspec
 
 from cfa.config import CfaConfig
-from cfa.detectors.traffic.history import CountHistory
 from cfa.detectors.traffic.paging_rule import Policy
 from cfa.detectors.traffic.part_state import PartFault, fault_of
 from cfa.detectors.traffic.places import Dimension
 from cfa.detectors.traffic.report import WHOLE, KnownOfService, Samples, StandingReport, TrafficReport
 from cfa.detectors.traffic.sample_counts import SampleCounts
 from cfa.detectors.traffic.service import ServiceTraffic
+from cfa.detectors.traffic.subjects import Subjects
 from cfa.detectors.traffic.usual import UsualShares
 from cfa.statistics.count_policy import TICK_SECONDS
 from fivenines_core.model.fault_barrier import FaultBarrier
@@ -137,25 +137,23 @@ class TrafficDetector:
 
     def judged_counts(self, service: str, part: str, since: float) -> dict[TrafficSource, Samples]:
         """Return a part's counts that end after a time, by each source whose failed requests are downtime."""
+        sources = self._sources_of_downtime(service, part)
         return {
-            name: history.samples([count for count in history.counts if count.until > since], part)
-            for name, history in self._histories_for_downtime(service, part)
-            if history.until > since
+            name: subjects.samples_after(part, since) for name, subjects in sources if subjects.history.until > since
         }
 
     def arriving_counts(self, service: str, part: str) -> dict[TrafficSource, Samples]:
         """Return the counts that the next tick will add to :meth:`judged_counts`."""
-        histories = self._histories_for_downtime(service, part)
+        histories = [(name, subjects.history) for name, subjects in self._sources_of_downtime(service, part)]
         return {name: history.samples(history.arriving, part) for name, history in histories if history.arriving}
 
-    def _histories_for_downtime(self, service: str, part: str) -> Iterator[tuple[TrafficSource, CountHistory]]:
+    def _sources_of_downtime(self, service: str, part: str) -> Iterator[tuple[TrafficSource, Subjects]]:
         traffic = self._state.services[service]
         for name, source in traffic.sources.items():
-            history = source.subjects.history
-            has_part = part == WHOLE or part in history.columns
+            has_part = part == WHOLE or part in source.subjects.history.columns
             has_lone_client = name == "clients" and traffic.lone_client.is_alone
             if has_part and not has_lone_client and name in self._inventory.services[service].uptime_from:
-                yield name, history
+                yield name, source.subjects
 
     def parts_counted_until(self) -> dict[str, float]:
         """Return for each service the time after which its counts by part are still on their way."""

@@ -7,7 +7,7 @@ import msgspec
 from cfa.detectors.traffic.count_table import CountTable
 from cfa.detectors.traffic.history import CountHistory
 from cfa.statistics.paging_limits import DEAD_FAILURES
-from fivenines_core.wire.marks import Timestamp
+from fivenines_core.wire.marks import NEVER, Timestamp
 
 
 class Run(msgspec.Struct, array_like=True, gc=False):
@@ -17,6 +17,8 @@ class Run(msgspec.Struct, array_like=True, gc=False):
     count: int = 0
     in_outages: int = 0
     """So many of them belong to failures that have ended."""
+    since: Timestamp = NEVER
+    """The start of the counts in which it began."""
 
     @property
     def is_dead(self) -> bool:
@@ -36,8 +38,9 @@ class FailedRuns(msgspec.Struct):
         failed = arrived.failed.sum(axis=0)
         has_succeeded = arrived.requests.sum(axis=0) > failed
         self.by_part = {part: run for part, run in self.by_part.items() if not has_succeeded[history.columns[part]]}
+        since = float(arrived.since.min())
         for part in history.parts_in((failed > 0) & ~has_succeeded):
-            run = self.by_part.setdefault(part, Run(history.until))
+            run = self.by_part.setdefault(part, Run(history.until, since=since))
             run.at = history.until
             run.count += int(failed[history.columns[part]])
 

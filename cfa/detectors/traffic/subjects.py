@@ -13,7 +13,7 @@ import numpy as np
 from cfa.detectors.traffic.count_table import Array, CountTable
 from cfa.detectors.traffic.failure import Failure
 from cfa.detectors.traffic.history import DAY_SECONDS, CountHistory
-from cfa.detectors.traffic.report import WHOLE
+from cfa.detectors.traffic.report import WHOLE, Samples
 from cfa.detectors.traffic.runs import FailedRuns
 from cfa.detectors.traffic.usual import HALF_HOUR_SECONDS, KEPT_HALF_HOURS, UsualShares
 from cfa.statistics.paging_limits import DEAD_FAILURES, DEAD_SHARE, NEVER_USUAL_SHARE
@@ -98,6 +98,16 @@ class Subjects(msgspec.Struct, kw_only=True):
     def counts_of(self, subject: str, table: CountTable, in_whole: Array) -> CountTable:
         """Return one subject's counts in a table."""
         return table.together(in_whole) if subject == WHOLE else table.select(self.history.columns[subject])
+
+    def samples_after(self, part: str, at: float) -> Samples:
+        """Return a part's counts that end after a time, of which there must be one."""
+        samples = self.history.samples([count for count in self.history.counts if count.until > at], part)
+        # A quiet tenant is found to be dead only after its first failure has been joined into a count of minutes.
+        run = self.runs.by_part.get(part)
+        if run and samples.since[0] < run.since < samples.until[0]:
+            samples.since[0] = run.since
+            samples.good[0] = 0
+        return samples
 
     def table_outside_outages(self) -> CountTable:
         """Return all counts, without the requests that only look good because their failures have been forgotten."""

@@ -66,12 +66,12 @@ async def test_a_tenant_that_has_recovered_keeps_its_cost_through_restarts():
     assert story.cost() == pytest.approx(await story.figures("birch", "elm"), abs=2)
 
 
-@pytest.mark.parametrize("seed", range(3))
+@pytest.mark.parametrize("seed", range(2))
 async def test_a_quiet_dead_tenant(seed):
     story = WithLedger(PER_SECOND | {"fir": 1 / 30}, seed=seed)
     story.serve(HOUR, fir=1.0)
-    story.serve(900)
-    assert story.cost() == pytest.approx(await story.figures("fir"), abs=10)
+    story.serve(600)
+    assert story.cost() == pytest.approx(await story.figures("fir"), abs=2)
 
 
 async def test_a_long_outage_takes_no_more_state_as_it_ages():

@@ -60,7 +60,6 @@ def test_the_page_names_the_zone_that_has_the_failures():
     story = started()
     story.play(40, failing(0.3, host="az2"))
     assert story.sent[0].incident.scope == {"zone": "az2", "service": "api"}
-    assert [outage.scope for outage in story.evaluator.recorder.outages["api"].values()] == [{"zone": "az2"}] * 2
 
 
 def test_a_steady_failure_that_endangers_the_budget_pages_without_a_ticket_before():

@@ -6,17 +6,16 @@ import pytest
 from cfa.api.public.summary import page_content
 from cfa.messages.view import incident_view
 from cfa.reports.model.incidents import ReportedIncident
-from cfa.uptime.ledger.part_counts import PartCounts
 from dashboards.console.incident import duration_of
 from fivenines_core.wire import api_incidents
-from tests.cfa.detectors.traffic.story import ALL_THREE, TrafficStory, failing
-from tests.cfa.status_story import StatusStory
+from tests.cfa.detectors.traffic.story import ALL_THREE, failing
+from tests.cfa.status_story import CountedStory
 from tests.cfa.world import START
 
 ELM_FAILS = failing(1, part="elm")
 
 
-class _Story(StatusStory, TrafficStory):
+class _Story(CountedStory):
     def __init__(self, every=2):
         super().__init__({"api": ALL_THREE}, every=every, status_pages={"elm": {"services": ["api/elm"]}})
         self.per_second = dict.fromkeys(("acme", "birch", "cedar", "elm"), 20)
@@ -27,7 +26,7 @@ class _Story(StatusStory, TrafficStory):
         return self.stored[self.incident_id]
 
     def outages_on(self, page):
-        situation = self.situation(PartCounts(["api"], self.config.cfa.inventory.renames))
+        situation = self.situation()
         (incident,) = page_content(page, situation, {}).summary.incidents
         return incident.outages
 
