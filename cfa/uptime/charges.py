@@ -57,4 +57,5 @@ def charge(evidence: UptimeEvidence, pieces: Sequence[Piece], excuses: Sequence[
         return Charges(of_probes, NO_DOWNTIME, by_source)
     recorded = [piece.stretch for piece in pieces if piece.excuse is None or piece.excuse not in excuses]
     of_checks = added_up([*recorded, *of_probes.stretches([(-inf, inf)])])
-    return Charges(of_probes, worst_source(downtimes, of_checks), by_source)
+    late = union(span for source in evidence.requests for span in source.requests.late_time)
+    return Charges(of_probes, worst_source(downtimes, of_checks, late), by_source)

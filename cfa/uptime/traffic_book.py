@@ -14,6 +14,7 @@ from cfa.uptime.requests.worst import worst_source
 from cfa.uptime.source_requests import SourceRequests
 from fivenines_core.model.spans import Span, clip, intersect, subtract, union
 from fivenines_core.wire.interval import whole_intervals
+from fivenines_core.wire.slots import SLOT_SECONDS
 from fivenines_core.wire.traffic import TrafficSource
 
 
@@ -93,7 +94,8 @@ class TrafficBook:
         balancers = [
             own for other, own in self.sources.items() if own.source in counting and not self.knows_parts(other)
         ]
-        compared = clip(self.readable, -inf, until)
+        # The servers may have counted only some of their last slot.
+        compared = clip(self.readable, -inf, until if until == inf else until - until % SLOT_SECONDS)
         return worst_source([lost_downtime(own.charged(masks).requests, servers, compared) for own in balancers])
 
     def _places(self, number: int) -> dict[Place, Requests]:

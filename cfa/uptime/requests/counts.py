@@ -6,7 +6,7 @@ from typing import NamedTuple, TypeVar
 
 import numpy as np
 
-from cfa.uptime.requests.downtime import Array, overlap_seconds, slot_times
+from cfa.uptime.requests.downtime import Array, overlap_seconds, slot_times, spans_of
 from fivenines_core.model.spans import Span, clip, union
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 from fivenines_core.wire.slots import BAD_MINUTE_PERCENT, SLOT_SECONDS, SLOTS_PER_INTERVAL
@@ -100,6 +100,11 @@ class Requests:
     def intervals(self) -> Array:
         """The starts of all its intervals."""
         return np.union1d(self.slots.starts, self.sums.starts)
+
+    @property
+    def late_time(self) -> list[Span]:
+        """The intervals over which the failures of late counts were spread."""
+        return spans_of(self.slots.starts[self.slots.is_late])
 
     @property
     def has_failures(self) -> bool:

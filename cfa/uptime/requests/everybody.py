@@ -21,6 +21,8 @@ WORKED_SECONDS = 3_600
 """A run of the whole service is a *total outage* if this many tenants fail in it that had worked in this time before."""
 MIN_LOST_SHARE = 0.01
 """A balancer's milder failures are not compared with those of the servers."""
+MIN_LOST_SECONDS = 1.0
+"""Two sources never count quite the same requests, so a smaller excess is not charged to healthy tenants."""
 
 
 def possible_total_outages(of_service: Requests, readable: Sequence[Span]) -> list[Span]:
@@ -65,7 +67,7 @@ def lost_downtime(balancer: Requests, servers: Requests, readable: Sequence[Span
     failure_of_slots = np.searchsorted([end for _, end in failures], starts, "right")
 
     more = balancer.by_slot(intervals, readable).failed - servers.by_slot(intervals, readable).failed
-    more = more[is_compared] * lengths / SLOT_SECONDS
+    more = more[is_compared] * (lengths > 0)
     lost = np.bincount(failure_of_slots, more)
     lost[lost.round() <= 1] = 0.0  # a single request may have been counted just outside
     confirmed = divided(lost, np.bincount(failure_of_slots, more.clip(0)))[failure_of_slots]
@@ -73,4 +75,5 @@ def lost_downtime(balancer: Requests, servers: Requests, readable: Sequence[Span
     explained = downtime_of(servers, readable).seconds_in(starts, ends)
     shares = divided((seen.seconds_in(starts, ends) - explained).clip(0), (lengths - explained).round(6))
     seconds = shares * confirmed * lengths
-    return Downtime(starts, ends, seconds, estimated=seconds).take(seconds > 0)
+    is_clear = np.bincount(failure_of_slots, seconds)[failure_of_slots] >= MIN_LOST_SECONDS
+    return Downtime(starts, ends, seconds, estimated=seconds).take(is_clear & (seconds > 0))

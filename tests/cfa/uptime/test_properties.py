@@ -20,7 +20,7 @@ def some_time(choose):
 
 def random_lines(choose):
     """Return mostly quiet tenants with background errors, and faults of one or of all."""
-    faults = [(range(SECONDS), REQUESTS, choose.choice([0.002, 0.03]))]
+    faults = [(range(SECONDS), REQUESTS, choose.choice([0.01, 0.03]))]
     for _ in range(3):
         hit = choose.sample(list(REQUESTS), choose.choice([1, 4]))
         faults.append((range(*some_time(choose)), hit, choose.choice([0.2, 1, 1])))

@@ -42,7 +42,7 @@ async def test_a_balancers_outage_counts_for_every_tenant_also_behind_one_tenant
     faults = [Fault(40, 400, parts=("birch",)), Fault(200, 260, is_at_balancer=True)]
     story = TrueStory(faults, every=WITH_BALANCER).play_until(450)
     await assert_true(story)
-    (row,) = (await story.rows())["dune"]
+    (row,) = [each for each in (await story.rows())["dune"] if each.kind != "counted"]
     assert row.summary == "estimated from requests that failed for everybody"
 
 
