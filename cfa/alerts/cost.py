@@ -17,7 +17,7 @@ from cfa.uptime.requests.downtime import NO_DOWNTIME, Downtime
 from cfa.uptime.requests.rules import downtime_of
 from cfa.uptime.requests.runs import LASTING_MINUTES, MAX_SILENCE_SECONDS
 from cfa.uptime.requests.worst import worst_source
-from fivenines_core.model.spans import Span, Stretch, clip
+from fivenines_core.model.spans import Span, Stretch, clip, union
 from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of
 from fivenines_core.wire.marks import Timestamp
 from fivenines_core.wire.traffic import TrafficSource
@@ -50,6 +50,8 @@ class _SourceSlots(msgspec.Struct):
             return NO_DOWNTIME
         starts = sorted(self.intervals)
         good, failed = np.stack([self.intervals[start] for start in starts], axis=1)
+        if not failed.any():
+            return NO_DOWNTIME
         slots = Slots(np.array(starts, float), good, failed, is_late=np.zeros(len(starts), bool))
         return downtime_of(Requests(slots=slots), readable)
 
@@ -67,7 +69,9 @@ class CostMeter(msgspec.Struct):
     sources: dict[TrafficSource, _SourceSlots] = {}
     seconds: dict[int, float] = {}
     """The downtime of each interval, by its worst source."""
-    settled_until: int = 0
+    readable: list[tuple[float, float]] = []
+    """A copy of the record's times, which do not move when the clock is set back."""
+    settled_end: int = 0
     settled_seconds: float = 0.0
     """The downtime of all intervals that are beyond ``REACH_SECONDS``."""
 
@@ -78,8 +82,9 @@ class CostMeter(msgspec.Struct):
         for name, samples in counts.items():
             own = samples._replace(since=samples.since - self.origin, until=samples.until - self.origin)
             self.sources.setdefault(name, _SourceSlots(start=float(own.since.min()))).add(own)
-        unsettled = clip([(start - self.origin, end - self.origin) for start, end in readable], self.settled_until, inf)
-        downtime = worst_source([source.downtime(unsettled) for source in self.sources.values()])
+        own_times = [(start - self.origin, end - self.origin) for start, end in readable]
+        self.readable = clip(union([*self.readable, *own_times]), self.settled_end, inf)
+        downtime = worst_source([source.downtime(self.readable) for source in self.sources.values()])
 
         latest = interval_of(max(source.end for source in self.sources.values()))
         starts = np.unique(downtime.intervals)
@@ -91,7 +96,7 @@ class CostMeter(msgspec.Struct):
         self._settle(latest - REACH_SECONDS)
 
     def _settle(self, until: int) -> None:
-        self.settled_until = max(self.settled_until, until)
+        self.settled_end = max(self.settled_end, until)
         for start in [start for start in self.seconds if start < until]:
             self.settled_seconds += self.seconds.pop(start)
         for source in self.sources.values():
@@ -101,7 +106,7 @@ class CostMeter(msgspec.Struct):
         """Return the downtime, with a stretch for each interval, and one for all that are settled."""
         stretches = []
         if self.settled_seconds:
-            stretches.append(self._stretch(0, self.settled_until, self.settled_seconds))
+            stretches.append(self._stretch(0, self.settled_end, self.settled_seconds))
         return stretches + [
             self._stretch(start, INTERVAL_SECONDS, each) for start, each in sorted(self.seconds.items())
         ]

@@ -2,7 +2,14 @@
 
 import pytest
 
+from cfa.engine import snapshots
+from cfa.services.reading import read_record
+from cfa.state.database import Commit, EngineDatabase
+from cfa.uptime.record import RETENTION_SECONDS
+from fivenines_core.wire.observation import Vantage
+from fivenines_core.wire.series import FeedEntry, ScrapeState, TrafficTimes
 from tests.cfa.detectors.checks.story import down
+from tests.cfa.detectors.traffic.busy_service import BusyService
 from tests.cfa.detectors.traffic.story import COUNTED, TrafficStory, failing
 from tests.cfa.world import START
 
@@ -67,6 +74,50 @@ def test_a_failure_that_goes_on_after_a_resolve_by_hand_has_a_new_time():
     story.play(66, failing(1.0))
     assert seen(story) == [(20, 80), (80, 150)]
     assert [each.is_ongoing for each in times_of(story)] == [False, True]
+
+
+def failing_tenant():
+    story = BusyService()
+    story.serve(60)
+    story.serve(60, birch=1.0)
+    return story
+
+
+def test_times_are_stored_until_they_expire(tmp_path):
+    recorder = failing_tenant().evaluator.recorder
+    with EngineDatabase(tmp_path / "cfa.sqlite") as database:
+        database.apply(Commit(failing_times=recorder.take_unsaved_times()), START)
+        assert read_record(tmp_path / "cfa.sqlite", "local", START, START).failing_times == recorder.failing_times != {}
+        database.delete_expired(START + RETENTION_SECONDS + 121)
+        assert not database.failing_times(START)
+
+
+def test_a_stored_time_ends_if_its_snapshot_is_lost():
+    story = BusyService()
+    story.evaluator.recorder.load_failing_times(times_of(failing_tenant()))
+    assert [each.is_ongoing for each in times_of(story)] == [False]
+
+
+def test_a_clock_that_is_set_back_moves_no_recorded_time_and_loses_no_cost():
+    story = failing_tenant()
+    snapshots.set_back(story.evaluator, 1000)
+    story.second -= 1000
+    story.serve(60, birch=1.0)
+    assert seen(story) == [(-940, -820, "birch"), (60, 120, "birch")]
+    assert story.downtime() == pytest.approx(36, abs=2)
+
+
+def test_a_logs_silence_is_readable_but_not_its_unreadable_lines():
+    evaluator = BusyService().evaluator
+    at = START + 100
+    log = ScrapeState(target="api/log", zone="", role="server", up=True, at=at, is_log=True)
+    times = TrafficTimes(service="api", source="servers", unreadable=((START + 10, START + 20),))
+    evaluator.step(
+        FeedEntry(
+            cursor=0, received_at=at, host="", zone="", vantage=Vantage.SERVER, targets=(log,), traffic_times=times
+        )
+    )
+    assert evaluator.recorder.watched.readable("api", START) == [(START, START + 10), (START + 20, at)]
 
 
 def test_a_lone_client_has_the_ledgers_name():

@@ -11,11 +11,14 @@ import pytest
 
 from cfa.config import CfaConfig
 from cfa.engine.evaluator import Evaluator
+from cfa.incidents.notification import Notification
 from cfa.state.older_notifications import decode_notification
 from cfa.statistics.count_policy import VANISHED_SECONDS
+from cfa.uptime.record import RecordedOutage
 from tests.cfa.detectors.checks.story import Story, down
 from tests.cfa.detectors.diagnosis.customer_calls import calls
 from tests.cfa.detectors.rules.archive_samples import archive_entry
+from tests.cfa.detectors.traffic.busy_service import BALANCER, BusyService
 from tests.cfa.engine.stored_snapshots import SNAPSHOTS
 from tests.cfa.on_call import messages, older_message, with_kinds
 from tests.cfa.service_world import feed
@@ -183,6 +186,27 @@ def test_a_return_an_acknowledgement_and_a_mute_are_restored_for_each_alert():
         ("resolve", "recovered", 430, 1, "wiki"),
         ("resolve", "recovered", 1020, 2, "blog"),
     ]
+
+
+def test_an_open_outage_of_traffic_keeps_its_page_and_its_cost():
+    """Until version 15 the detector recorded it. The tenant birch, with 30 % of the requests, has been down for 200 s."""
+    stored = msgspec.msgpack.decode(zlib.decompress((SNAPSHOTS / "failing_tenant.15").read_bytes()))
+    outages = msgspec.convert(stored["outages"], list[RecordedOutage])
+    story = BusyService(settings=BALANCER)
+    story.background = 0.0
+    story.evaluator = Evaluator.restore(story.config.cfa, stored["snapshot"])
+    story.evaluator.recorder.load(outages)
+    story.upgrade(stored["second"], msgspec.convert(stored["sent"], list[Notification]))
+    closed = story.evaluator.recorder.take_unsaved()
+    assert [(each.seconds, each.is_ongoing) for each in closed] == [(each.seconds, False) for each in outages]
+    assert story.downtime() == pytest.approx(60, abs=2)
+
+    story.serve(100, birch=1.0)
+    story.serve(60)
+    assert story.kinds() == ["resolve"]
+    (affected,) = story.sent[-1].incident.affected
+    assert affected.downtime_seconds == pytest.approx(90, abs=2)
+    assert affected.traffic.worst_parts[0].downtime_seconds == pytest.approx(300)
 
 
 def assert_continues(story, version, at, known, rest):

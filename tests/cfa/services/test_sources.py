@@ -93,4 +93,4 @@ def test_a_failure_shows_from_its_start_before_it_pages_and_is_not_recorded_if_i
     assert book.timeline("api").stretches(world.START, book.at) == [(world.START + 60, world.START + 70, 0.5)]
     story.play(60)
     assert not story.sent
-    assert not board_of(story.evaluator).book.record.outages
+    assert not board_of(story.evaluator).book.record.failing_times

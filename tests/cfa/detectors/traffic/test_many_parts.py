@@ -131,10 +131,8 @@ def test_a_tenant_that_outlasts_an_outage_of_all_is_charged_from_its_first_failu
     story.serve(120, 1.0, last=0.8)
     story.serve(60, last=1.0)
     story.serve(60)
-    outages = story.evaluator.recorder.outages["api"].values()
-    for source in ROLES:
-        stretches = [each for outage in outages if outage.source == source for each in outage.parts["t99"]]
-        assert sum(each.seconds for each in stretches) == pytest.approx(0.8 * 120 + 60, rel=0.07)
+    (part,) = story.to()[-1].incident.affected[0].traffic.worst_parts
+    assert (part.name, part.downtime_seconds) == ("t99", pytest.approx(0.8 * 120 + 60, rel=0.07))
 
 
 @pytest.mark.slow
