@@ -1,5 +1,6 @@
-about: The checks have timed the outage, and its retries add no downtime after its end.
+about: After a gap, one count covers a minute. A few seconds of retries in it cost 25 s after the outage's end.
 trial: traffic
+breaks: [charged_once, false_part_downtime]
 world:
   services:
   - name: oak

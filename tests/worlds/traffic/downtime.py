@@ -12,7 +12,7 @@ from tests.worlds.world import Service
 
 TOLERANCE = 0.1
 MIN_REQUESTS, INTERVAL = 30, 300
-SLOT = 10
+SLOT, MINUTE = 10, 60
 DEAD_AFTER = 10
 """A quiet part is down once so many of its requests have failed in a row."""
 
@@ -123,7 +123,16 @@ def _true_downtime(truth: TrafficTruth, service: Service, part: str) -> float:
         excused = planned if _is_within(second, of_checks) else planned_slots
         if not _is_within(second, excused):
             seconds += share
-    return seconds
+    return seconds + sum(_silence_after(truth, each, part) for each in _failures_of(truth, service, part))
+
+
+def _silence_after(truth: TrafficTruth, failure: Failure, part: str) -> float:
+    """Return the downtime after the callers have given up. By the manual, their last slot stands for up to a minute."""
+    for pause in truth.world.happenings(("idle",), failure.service.name):
+        if pause.at == failure.end and pause.part in (WHOLE, part) and not failure.is_of_checks:
+            rest_of_interval = -(truth.world.epoch + pause.at) % INTERVAL
+            return failure.share * min(MINUTE - SLOT, pause.seconds, rest_of_interval)
+    return 0.0
 
 
 def failed_shares(truth: TrafficTruth, service: Service, part: str) -> list[float]:
