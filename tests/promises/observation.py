@@ -13,6 +13,7 @@ from prometheus_client.parser import text_string_to_metric_families
 from collector.bulk.sender import CounterSender
 from collector.observation import OperationClass, Vantage
 from collector.series import Series
+from tests.promises.contracts_stack import WEEK
 from tests.promises.outage_stack import ping
 from tests.promises.services_stack import BACKUP, ServicesStack
 from tests.promises.store_stack import SERVERS, StoreStack
@@ -33,6 +34,7 @@ FIELDS_KEYED_BY_DATA = {
     "calls",
     "versions",
     "rows_by_version",
+    "drafts",
 }
 """Objects whose keys are data and not field names. Paths have `*` in place of those keys."""
 STABLE_LABELS = {"alertname", "severity", "category", "service", "region", "test"}
@@ -354,6 +356,34 @@ async def observe_tenants(stack: ServicesStack, observations: Observations, ids:
         observations.sample("tenants command fields", TENANTS_COMMANDS, command_fields),
         observations.sample("tenants metrics", ["cfa"], lambda server: _metrics(stack, server)),
         observations.sample("tenants metric labels", ["cfa"], lambda server: _metric_labels(stack, server)),
+    )
+
+
+CONTRACTS_REQUESTS = (
+    *(f"cfa GET {path}" for path in (
+        f"/v1/customers?period={WEEK}", f"/v1/customers/report?customer=cedar&period={WEEK}&format=json",
+        "/v1/services/api", "/v1/services/api/part?part=cedar", "/v1/incidents/{open}", "/v1/incidents/{api}/exclusions",
+        "/v1/incidents/{api}/exclusions/preview?service=api/birch", "/v1/history?service=api/acme&range=1h",
+    )),
+    "collector GET /v1/targets",
+)  # fmt: skip
+CONTRACTS_COMMANDS = (f"customers --month {WEEK}",)
+
+
+async def observe_contracts(stack: ServicesStack, observations: Observations, ids: dict[str, str]) -> None:
+    """Observe what only the contracts' state folder has: a log, customers, sent reports and excluded incidents."""
+
+    async def command_fields(command: str) -> set[str]:
+        return set(field_paths(await stack.run(command)))
+
+    servers = ["cfa", "collector"]
+    await asyncio.gather(
+        observations.sample(
+            "contracts response fields", CONTRACTS_REQUESTS, lambda source: _response_fields(stack, source, **ids)
+        ),
+        observations.sample("contracts command fields", CONTRACTS_COMMANDS, command_fields),
+        observations.sample("contracts metrics", servers, lambda server: _metrics(stack, server)),
+        observations.sample("contracts metric labels", servers, lambda server: _metric_labels(stack, server)),
     )
 
 

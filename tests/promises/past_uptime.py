@@ -15,8 +15,21 @@ DOWNTIME = {
     "85ce5e7f-outage": {"blog": 71, "books": 17, "music": 52, "shop": 71, "wiki": 0},
     "85ce5e7f-teams": {"billing": 93, "blog": 9, "books": 22, "forum": 0, "music": 0, "shop": 62, "wiki": 42},
     "86820ba9-tenants": {"api": 14.5, "files": 23.4, "search": 0.04},
+    "2a55aea3-contracts": {"api": 512.5, "files": 0},
 }
 """Each service's seconds of downtime until the release stopped."""
+MOVED = {
+    # Excluding cedar now takes its failures out of the service too: a quarter of the requests, for 27 s.
+    ("86820ba9-tenants", "files"): 16.65,
+    # The open outage's last failures were counted, but not yet recorded. The release dropped them.
+    ("2a55aea3-contracts", "api"): 517.6,
+}
+"""The seconds by today's rules, where they differ from what the release reported."""
+WITHOUT_SLOTS = {("85ce5e7f-teams", "billing"), ("2a55aea3-contracts", "api")}
+"""Services with failed requests that have neither slots nor a recorded outage, so that their downtime is an estimate.
+
+85ce5e7f did not call it one.
+"""
 SPREAD = {("bb358b5-state", "shop"): (61, 250), ("5dc1857-services", "shop"): (51, 58)}
 """The bounds for outages that were open then, because an estimate spreads failures evenly over their interval.
 
@@ -42,10 +55,11 @@ def assert_past_uptime(folder: Path, fixture: str, stopped_at: float, run_second
     uptime, rows = data.uptime(end=stopped_at), data.downtime(end=stopped_at)
     assert set(uptime["service"]) == DOWNTIME[fixture].keys()
     for row in uptime.itertuples():
-        seconds = DOWNTIME[fixture][row.service]
+        seconds = MOVED.get((fixture, row.service), DOWNTIME[fixture][row.service])
+        has_estimate = is_estimated(release) or (fixture, row.service) in WITHOUT_SLOTS
         low, high = SPREAD.get((fixture, row.service), (seconds, seconds))
         assert low - run_seconds - 2 <= row.downtime_seconds <= high + 2, row
-        assert (row.uptime == 1, row.uptime_estimated) == (not seconds, is_estimated(release)), row
+        assert (row.uptime == 1, row.uptime_estimated) == (not seconds, has_estimate), row
         own = rows[rows["service"] == row.service]
         assert own["downtime_seconds"].sum() == pytest.approx(row.downtime_seconds, abs=0.01)
     return dict(zip(uptime["service"], uptime["downtime_seconds"], strict=True))

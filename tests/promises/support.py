@@ -19,10 +19,13 @@ RECORDS: dict[str, dict[str, Any]] = {
     path.stem: json.loads(path.read_text(encoding="utf-8")) for path in sorted(HERE.glob("*.json"))
 }
 """The recorded interface of each release, by its commit."""
-BORROWED_FOLDERS = {"86820ba9": "85ce5e7f"}
-"""Releases whose interface was observed on an earlier release's folders `services`, `outage` and `teams`.
+BORROWED_FOLDERS = {
+    "86820ba9": {"services": "85ce5e7f", "outage": "85ce5e7f", "teams": "85ce5e7f"},
+    "2a55aea3": {"services": "85ce5e7f", "outage": "85ce5e7f", "teams": "85ce5e7f", "tenants": "86820ba9"},
+}
+"""Releases whose interface was observed on earlier releases' folders, with the release that wrote each kind of folder.
 
-Each folder costs the tests a run of `fivenines up`. This way, one run checks the records of both releases.
+Each folder costs the tests a run of `fivenines up`. This way, one run checks the records of several releases.
 """
 TIMEOUT_SECONDS = 120.0
 
@@ -40,16 +43,17 @@ def releases_with_folder(kind: str) -> list[str]:
 def record_for_folders_of(release: str) -> dict[str, Any]:
     """Return the release's record, with the entries that later releases showed on its state folders."""
     record = copy.deepcopy(RECORDS[release])
-    borrowers = [borrower for borrower, lender in BORROWED_FOLDERS.items() if lender == release]
-    for borrower in borrowers:
-        for section in filter(_is_observed_on_borrowed_folder, RECORDS[borrower]):
+    for borrower, lenders in BORROWED_FOLDERS.items():
+        borrowed_sections = [section for section in RECORDS[borrower] if lenders.get(_folder_of(section)) == release]
+        for section in borrowed_sections:
             for source, entries in RECORDS[borrower][section].items():
                 record[section].setdefault(source, []).extend(entries)
     return record
 
 
-def _is_observed_on_borrowed_folder(section: str) -> bool:
-    return section in ("alerts", "command fields") or section.startswith(("services ", "outage ", "teams "))
+def _folder_of(section: str) -> str:
+    """Return the kind of folder on which a section was observed. All but two such sections begin with its name."""
+    return "services" if section in ("alerts", "command fields") else section.partition(" ")[0]
 
 
 def environment_at(at: float) -> dict[str, str]:

@@ -81,10 +81,14 @@ class TenantsSite(Site):
         return "\n".join(lines) + "\n"
 
 
+def tenants_stack(folder: Path, at: float, failing: set[str]) -> contextlib.AbstractAsyncContextManager[ServicesStack]:
+    """Run `fivenines up` in the folder, while these services fail."""
+    return stack_with_site(folder, TenantsSite(failing, received={name: [] for name in RECEIVERS}, started_at=at))
+
+
 @contextlib.asynccontextmanager
-async def tenants_stack(folder: Path, at: float, failing: set[str]) -> AsyncIterator[ServicesStack]:
+async def stack_with_site(folder: Path, site: TenantsSite) -> AsyncIterator[ServicesStack]:
     """Serve the counters, the destinations and the mail server, and run `fivenines up` in the folder."""
-    site = TenantsSite(failing, received={name: [] for name in RECEIVERS}, started_at=at)
     async with contextlib.AsyncExitStack() as exits:
         exits.enter_context(reserved_ports(__file__))
         for port in (RECEIVERS_PORT, *SERVICE_PORTS.values()):
@@ -92,7 +96,7 @@ async def tenants_stack(folder: Path, at: float, failing: set[str]) -> AsyncIter
         loop = asyncio.get_running_loop()
         mail_server = await loop.create_server(lambda: SMTP(site, hostname="localhost"), "127.0.0.1", MAIL_PORT)
         exits.callback(mail_server.close)
-        yield await exits.enter_async_context(running_stack(folder, at, site, PORTS))
+        yield await exits.enter_async_context(running_stack(folder, site.started_at, site, PORTS))
 
 
 @contextlib.asynccontextmanager

@@ -18,8 +18,15 @@ import pytest
 from cfa.uptime.record import RecordedOutage
 from tests.promises.messages import Message, action_of, incident_of, webhook_alerts
 from tests.promises.observation import Observations, observe_tenants
+from tests.promises.past_uptime import MOVED
 from tests.promises.services_stack import ServicesStack, ledger_counts, restore_backup, unpack
-from tests.promises.support import RECORDS, incident_fields, only_recorded_fields, poll, releases_with_folder
+from tests.promises.support import (
+    incident_fields,
+    only_recorded_fields,
+    poll,
+    record_for_folders_of,
+    releases_with_folder,
+)
 from tests.promises.tenants_stack import (
     FAILING,
     alertmanager_alerts,
@@ -38,6 +45,8 @@ FAILING_TENANTS = ("api/acme", "search/elm")
 INCIDENT_FIELDS = ("severity", "scope", "services", "opened_at", "first_failure_at", "paged_at")
 FIGURES = ("downtime_seconds", "planned_seconds", "planned_downtime_seconds", "uptime_estimated")
 OUTAGE_FIELDS = ("kind", "began_at", "ended_at", "downtime_seconds", "incident", "is_ongoing", "seen_by")
+CEDAR_EXCLUDED_SECONDS = 27
+"""The release excluded 20 of cedar's 36 seconds. An exclusion now covers each slot of ten seconds that it touches."""
 
 
 @dataclass
@@ -109,7 +118,7 @@ async def recover(stack: ServicesStack, run: Run) -> None:
 
 async def run_upgrade(folder: Path, release: str) -> Upgrade:
     """Open the folder while the failures continue, and then end them."""
-    record = RECORDS[release]
+    record = record_for_folders_of(release)
     observations = Observations([record])
     async with reopen_tenants(folder, release) as (stack, before):
         upgrade = Upgrade(stack.folder, before)
@@ -229,16 +238,20 @@ def test_recovery_closes_the_same_incidents(run: Run) -> None:
 
 
 def test_the_closed_outage_and_the_healthy_tenants_keep_their_figures(run: Run) -> None:
-    assert pick(run.after["services"]["files"], *FIGURES) == pick(run.before["services"]["files"], *FIGURES)
+    before, after = run.before["services"]["files"], run.after["services"]["files"]
+    assert pick(after, *FIGURES) == pick(before, *FIGURES) | {"downtime_seconds": MOVED["86820ba9-tenants", "files"]}
+    assert after["downtime_seconds"] + after["excluded_downtime_seconds"] == pytest.approx(before["downtime_seconds"])
     figures = (*FIGURES, "failed_requests", "scattered_seconds")
     for name in run.before["tenants"].keys() - FAILING_TENANTS:
         before, after = run.before["tenants"][name], run.after["tenants"][name]
         expected = pick(before, *figures)
+        recorded_outages = [pick(outage, *OUTAGE_FIELDS) for outage in before["outages"]]
         if name == "files/cedar":  # its exclusion is no longer called planned work (docs/reference/upgrade.md)
-            assert after["excluded_downtime_seconds"] == before["planned_downtime_seconds"]
+            assert after["excluded_downtime_seconds"] == CEDAR_EXCLUDED_SECONDS
+            expected["downtime_seconds"] += before["planned_downtime_seconds"] - CEDAR_EXCLUDED_SECONDS
+            recorded_outages[0]["downtime_seconds"] = expected["downtime_seconds"]
             expected |= {"planned_seconds": 0, "planned_downtime_seconds": 0, "failed_requests": 0}
         assert pick(after, *figures) == expected, name
-        recorded_outages = [pick(outage, *OUTAGE_FIELDS) for outage in before["outages"]]
         assert [pick(outage, *OUTAGE_FIELDS) for outage in after["outages"]] == recorded_outages, name
 
 
