@@ -108,7 +108,7 @@ class RecordedTraffic:
         real = Requests(slots=counted.slots).by_slot(intervals, self._readable)
         times = slot_times(intervals)
         lengths = overlap_seconds(self._readable, times, times + SLOT_SECONDS)
-        shares = divided(Downtime.of_stretches(stretches).seconds_in(times, times + SLOT_SECONDS), lengths).round(6)
+        shares = divided(Downtime.of_stretches(stretches).seconds_in(times, times + SLOT_SECONDS), lengths).round(9)
         is_older = (lengths > 0) & ((np.cumsum(real.good + real.failed, axis=1) == 0) | (shares > 0))
 
         undated = Requests(sums=counted.sums).by_slot(intervals, self._readable)
@@ -121,11 +121,22 @@ class RecordedTraffic:
         # The outage keeps its number of failures too, unless that leaves too few requests for a share to count in full.
         per_slot = np.where(own * shares.sum(axis=1) > 0, divided(own, shares.sum(axis=1)), good / SLOTS_PER_INTERVAL)
         per_slot = np.maximum(per_slot, divided(np.array(MIN_REQUESTS), is_older.sum(axis=1)))
-        requests = per_slot[:, None] * is_older
-        shares += (1 - shares) * (others / np.maximum(good + others, MIN_REQUESTS))[:, None]
+        requests = np.maximum(per_slot[:, None] * lengths / SLOT_SECONDS, 1) * is_older
+        # A record is some seconds behind the counts. Where the release stopped, the other failures thus came after it.
+        has_stopped = ~is_older[:, -1:]
+        evenly = others / np.maximum(good + others, MIN_REQUESTS)
+        shares += (1 - shares) * np.where(has_stopped, _after_record(others, requests, shares), evenly[:, None])
         slots = Slots(intervals, real.good + requests * (1 - shares), real.failed + requests * shares, real.is_late)
         worked = counted.worked or spans_of(intervals)  # expired counts do not show that nothing succeeded
         return replace(counted.replaced_by(Requests(slots=slots)), worked=worked)
+
+
+def _after_record(failed: Array, requests: Array, shares: Array) -> Array:
+    """Return the share of each slot's successes that some failures take, from the last recorded slot on."""
+    recorded_slots = np.cumsum(shares > 0, axis=1)
+    is_after = recorded_slots == recorded_slots[:, -1:]
+    successes = (requests * (1 - shares) * is_after).sum(axis=1)
+    return np.asarray(is_after * divided(failed, successes).clip(max=1)[:, None])
 
 
 def _times_with_all(record: _Record) -> list[Span]:

@@ -22,7 +22,7 @@ MOVED = {
     # Excluding cedar now takes its failures out of the service too: a quarter of the requests, for 27 s.
     ("86820ba9-tenants", "files"): 16.65,
     # The open outage's last failures were counted, but not yet recorded. The release dropped them.
-    ("2a55aea3-contracts", "api"): 517.6,
+    ("2a55aea3-contracts", "api"): 515.0,
 }
 """The seconds by today's rules, where they differ from what the release reported."""
 WITHOUT_SLOTS = {("85ce5e7f-teams", "billing"), ("2a55aea3-contracts", "api")}

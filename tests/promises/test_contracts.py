@@ -110,8 +110,9 @@ def test_the_open_outage_goes_on(upgrade: Upgrade) -> None:
     assert incident_fields(upgrade.after, *keys) == incident_fields(upgrade.before, *keys)
     before, _ = upgrade.before["tenants"][FAILING]["outages"]
     after, _ = upgrade.after["tenants"][FAILING]["outages"]
-    for key in ("began_at", "incident", "is_ongoing"):
-        assert after[key] == before[key], key
+    assert (after["incident"], after["is_ongoing"]) == (before["incident"], True)
+    # Its first sample of five seconds had one second of downtime. That is now dated next to the rest.
+    assert after["began_at"] == before["began_at"] + 4
     assert after["downtime_seconds"] > before["downtime_seconds"]
 
 
@@ -131,7 +132,10 @@ def test_the_reports_stay_as_they_were_sent(upgrade: Upgrade) -> None:
 def test_another_credit_is_shown_and_can_be_corrected(upgrade: Upgrade) -> None:
     assert [name for name, row in upgrade.after["customers"].items() if row["credit_differs"]] == ["elm"]
     versions = upgrade.after_actions["elm"]["sent"]
-    assert [(each["is_correction"], each["lines"][0]["credit_percent"]) for each in versions] == [(False, 0), (True, 25)]
+    assert [(each["is_correction"], each["lines"][0]["credit_percent"]) for each in versions] == [
+        (False, 0),
+        (True, 25),
+    ]
 
 
 def test_a_later_exclusion_marks_its_report_as_changed(upgrade: Upgrade) -> None:
