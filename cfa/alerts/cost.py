@@ -88,9 +88,8 @@ class CostMeter(msgspec.Struct):
 
         latest = interval_of(max(source.end for source in self.sources.values()))
         starts = np.unique(downtime.intervals)
-        for start, seconds in zip(
-            map(int, starts), downtime.seconds_in(starts, starts + INTERVAL_SECONDS), strict=True
-        ):
+        by_interval = downtime.seconds_in(starts, starts + INTERVAL_SECONDS)
+        for start, seconds in zip(map(int, starts), by_interval, strict=True):
             is_open = start > latest - OPEN_INTERVALS * INTERVAL_SECONDS
             self.seconds[start] = float(seconds if is_open else max(seconds, self.seconds.get(start, 0.0)))
         self._settle(latest - REACH_SECONDS)

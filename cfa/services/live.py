@@ -100,9 +100,8 @@ class LiveUptime:
 
     def _record(self, since: float, at: float) -> UptimeRecord:
         """Return the engine's record from ``since`` on, with the windows and incidents that do not count."""
-        windows = excluded_windows(
-            self.maintenance.windows(since - SURROUNDING_SECONDS, at), self._engine.config.region
-        )
+        maintenance = self.maintenance.windows(since - SURROUNDING_SECONDS, at)
+        windows = excluded_windows(maintenance, self._engine.config.region)
         record = self._engine.evaluator.uptime_record(since, windows)
         return msgspec.structs.replace(record, excluded=self.maintenance.exclusions)
 
@@ -204,10 +203,8 @@ class LiveUptime:
         book = self.book()
         masks = {(service, mask) for service, own in book.limited_masks.items() for mask in own}
         masked_from = self._start_of_new(masks)
-        is_recent = time.monotonic() - self._read_ended_at < COUNTS_REFRESH_SECONDS and not self._have_requests_failed(
-            book
-        )
-        if is_unchanged and is_recent and masked_from == inf:
+        is_recent = time.monotonic() - self._read_ended_at < COUNTS_REFRESH_SECONDS
+        if is_unchanged and is_recent and masked_from == inf and not self._have_requests_failed(book):
             return
         already_read = self._read if basis == self._basis else []
 

@@ -107,7 +107,8 @@ class SourceCounts:
         """Forget everything outside ``[start, end)``."""
         self.watched = clip(self.watched, start, end)
         self.chunks = [_beginning_in(self.failures, start, end)]
-        self.request_chunks = [requests.between(start, end) for requests in self.request_chunks]
+        if self.request_chunks:
+            self.request_chunks = [self.requests.between(start, end)]
         places = {place: requests.between(start, end) for place, requests in self.places.items()}
         self.places = {place: requests for place, requests in places.items() if requests.has_failures}
 
