@@ -14,6 +14,7 @@ from cfa.api.parameters import parse_page
 from cfa.engine.engine import Engine
 from cfa.parts.exporting import PartExporter
 from cfa.parts.live import LiveParts, Ranking
+from cfa.parts.state import uncounted_outages
 from cfa.parts.summary import count_verdicts, overflow_warning, summary_of
 from cfa.services.live import LiveUptime
 from cfa.uptime.part_book import PartBook, PartUptime, divided_services
@@ -132,7 +133,10 @@ class PartsApi:
                 raise web.HTTPNotFound(text=f"{service} does not count the {label} {typed} by name. {warning}")
             text = f"{service} has had no requests of the {label} {typed} in 30 days{_suggestions(ranking, part)}"
             raise web.HTTPNotFound(text=text)
-        return json_response(_with_outages(book, part, ranking.at, self._engine.config.inventory.time_zone))
+        traffic = self._engine.evaluator.traffic
+        is_failing = traffic is not None and traffic.fault_of_part(service, part) == "failing"
+        time_zone = self._engine.config.inventory.time_zone
+        return json_response(_with_outages(book, part, ranking.at, time_zone, is_failing=is_failing))
 
 
 def _search(lines: list[PartUptime], text: str) -> list[PartUptime]:
@@ -150,11 +154,13 @@ def _suggestions(ranking: Ranking, part: str) -> str:
     return f"; try {', '.join(line.part for line in similar[:MAX_SUGGESTIONS])}" if similar else ""
 
 
-def _with_outages(book: PartBook, part: str, counted_at: float, time_zone: str) -> PartWithOutages:
+def _with_outages(book: PartBook, part: str, counted_at: float, time_zone: str, *, is_failing: bool) -> PartWithOutages:
     start, end = book.period
     rows = book.timeline(part).rows(start, end)
     # A row of the kind "counted" holds scattered failed requests. Those are summed up instead of being listed.
     outages = [row for row in reversed(rows) if row.kind != "counted" and row.downtime_seconds]
+    if is_failing:
+        outages = [*uncounted_outages(book.failing_times_of(part), rows), *outages]
     return PartWithOutages(
         **msgspec.to_builtins(book.uptime(part)),
         at=end,

@@ -69,10 +69,7 @@ def next_document(draft: Draft) -> bytes:
 
 
 def needs_review(row: CustomerRow) -> bool:
-    """Return whether a report stays a draft even under ``send: automatically``, because its credit is uncertain."""
+    """Return whether a report stays a draft even under ``send: automatically``, because a figure is uncertain."""
     if any(line.lacks_requests or line.has_only_failures or line.estimated_downtime_seconds for line in row.lines):
         return True
-    return any(
-        line.credit_rests_on_estimate or line.credit_is_minimum or line.uptime_verdict == "not_enough_watched"
-        for line in row.lines
-    )
+    return any(line.credit_is_minimum or line.uptime_verdict == "not_enough_watched" for line in row.lines)

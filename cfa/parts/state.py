@@ -1,7 +1,11 @@
 """Decide the state of one part of a service: that of the service's checks, or of the part's own requests (pure)."""
 
+from collections.abc import Iterable, Iterator, Sequence
+
 from cfa.engine.evaluator import Evaluator
 from cfa.services.state_rule import STATES, ServiceFacts, StateName
+from cfa.uptime.record import FailingTime
+from cfa.uptime.rows import DowntimeRow
 
 
 def part_state(evaluator: Evaluator, facts: ServiceFacts, part: str, *, has_requests: bool) -> StateName:
@@ -18,6 +22,25 @@ def part_state(evaluator: Evaluator, facts: ServiceFacts, part: str, *, has_requ
     if fault and STATES.index(fault) > STATES.index(state):
         return fault
     return state
+
+
+def uncounted_outages(times: Iterable[FailingTime], counted: Sequence[DowntimeRow]) -> Iterator[DowntimeRow]:
+    """Yield the failures that go on, but have no downtime because the ledger's counts are late or out of reach."""
+    for time in times:
+        is_counted = any(row.incident == time.incident and row.ended_at > time.started_at for row in counted)
+        if time.is_ongoing and not time.lone_client and not is_counted:
+            yield DowntimeRow(
+                service=time.service,
+                kind="outage",
+                began_at=time.started_at,
+                ended_at=time.ended_at,
+                downtime_seconds=0.0,
+                planned_downtime_seconds=0.0,
+                incident=time.incident,
+                summary="requests have failed",
+                is_ongoing=True,
+                seen_by=(time.source,),
+            )
 
 
 def _state_by_checks(evaluator: Evaluator, facts: ServiceFacts) -> StateName:

@@ -5,6 +5,7 @@ ledger, the collectors' database, which sums them in five-minute intervals. A ``
 step from one *source*, such as canary probes or the request counters of servers.
 """
 
+import dataclasses
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
 
@@ -110,6 +111,10 @@ def uptime_by_step(timeline: Timeline, starts: range) -> list[Uptime]:
         # A graph shows no budget, so any objective does.
         step = timeline.uptime(start, end, objective=1.0) if end > watched_from else Uptime()
         # Request counts arrive later than the results of checks. A step that still lacks them must not look healthy.
+        if step.uptime and start < awaits_counts_from < end:
+            counted = timeline.uptime(start, awaits_counts_from, objective=1.0)
+            if counted.uptime is not None:
+                step = dataclasses.replace(step, uptime=min(step.uptime, counted.uptime))
         is_unknown = start >= awaits_counts_from and not step.downtime_seconds
         steps.append(Uptime() if is_unknown else step)
     return steps

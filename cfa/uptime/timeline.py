@@ -164,7 +164,10 @@ class Timeline:
         # A failure that has not grown for so long is not waited for.
         if not ends or now - max(ends) > 2 * LATE_SECONDS:
             return inf
-        return min([max(ends), *(each.readable[-1][1] for each in self._evidence.requests if each.readable)])
+        read_until = [each.readable[-1][1] for each in self._evidence.requests if each.readable]
+        if not read_until:
+            return min(time.started_at for time in self._evidence.failing_times if time.is_ongoing)
+        return min(max(ends), *read_until)
 
     def stretches(self, start: float, end: float) -> list[Stretch]:
         """Return the unexcused downtime of a period, in order. That of requests may lie on top of that of checks."""

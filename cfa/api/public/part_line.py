@@ -5,7 +5,8 @@ timeline, and an incident only groups its outages.
 """
 
 from collections import defaultdict
-from collections.abc import Collection, Iterable, Sequence
+from collections.abc import Collection, Sequence
+from dataclasses import replace
 from math import ceil, inf
 
 from cfa.api.public.days import service_days
@@ -28,8 +29,7 @@ from cfa.api.public.windows import PageWindows
 from cfa.config.policy import TRAFFIC_WAIT_SECONDS
 from cfa.incidents.incident import Incident
 from cfa.incidents.maintenance import Window
-from cfa.parts.state import part_state
-from cfa.uptime.record import FailingTime
+from cfa.parts.state import part_state, uncounted_outages
 from cfa.uptime.rows import DowntimeRow
 from cfa.uptime.timeline import Uptime
 from fivenines_core.model.inventory import BUDGET_SECONDS
@@ -63,24 +63,9 @@ class PartLineBuilder:
             row for row in self._timeline.outage_rows(*book.period) if row.kind == "outage" and row.incident
         ]
         if self._measured == "failing" or self._has_own_failure:
-            self._add_uncounted_outages(book.failing_times_of(part))
-
-    def _add_uncounted_outages(self, times: Iterable[FailingTime]) -> None:
-        """Add the failures that go on, but have no downtime because the ledger's counts are late or out of reach."""
-        for time in times:
-            is_listed = any(row.incident == time.incident and row.ended_at > time.started_at for row in self._outages)
-            if time.is_ongoing and not time.lone_client and not is_listed:
-                beginning = DowntimeRow(
-                    service=self._service,
-                    kind="outage",
-                    began_at=time.started_at,
-                    ended_at=time.started_at,
-                    downtime_seconds=0.0,
-                    planned_downtime_seconds=0.0,
-                    incident=time.incident,
-                    is_ongoing=True,
-                )
-                self._outages.append(beginning)
+            uncounted = uncounted_outages(book.failing_times_of(part), self._outages)
+            # Nothing of them is known but their start, from which they are listed as ongoing.
+            self._outages += [replace(row, ended_at=row.began_at) for row in uncounted]
 
     def build(self, target: float | None) -> Line:
         """Return the line. It is judged by the ``target``, or else by its service's objective."""

@@ -90,8 +90,6 @@ def _figures(report: Report, line: ServiceUptime, durations: Durations) -> Itera
     downtime = NO_DATA if line.downtime_seconds is None else durations.downtime(line.downtime_seconds)
     yield Figure(f"Uptime{mark}", uptime, f"{wording.goal(report)} {wording.percent(line.objective)}")
     yield Figure(f"Downtime{mark}", downtime, f"{durations.allowed(line.objective)} allowed")
-    if line.failed_requests and not line.has_only_failures:
-        yield Figure("Failed requests", f"{line.failed_requests:,}")
     if line.credit_percent:
         remark = "rests on estimated downtime" if line.credit_rests_on_estimate else ""
         yield Figure("Credit", wording.credit(line), remark)
@@ -109,6 +107,8 @@ def _notes(line: ServiceUptime, durations: Durations) -> Iterator[str]:
         return
     if line.has_only_failures:
         yield "No request succeeded in this period, so the downtime may have been longer than the requests show."
+    elif line.failed_requests:
+        yield f"Of these requests, {line.failed_requests:,} failed."
 
     # Uptime is a share of the watched time, while the time allowed is a share of the whole period. So the uptime can be
     # below the objective or a credit tier although the downtime is within what that allows.

@@ -52,7 +52,8 @@ def _outage_rows(part: PartWithOutages) -> RenderableType:
     for outage in reversed(part.outages[:MAX_OUTAGES]):
         began = local_time(outage.began_at, part.time_zone, now=part.at)
         text = "; ".join([part_wording.cause(outage), *part_wording.basis(outage)])
-        rows.add_row(began, duration(outage.downtime_seconds), _line(text))
+        down = duration(outage.downtime_seconds) if outage.downtime_seconds else "not counted yet"
+        rows.add_row(began, down, _line(text))
     return Padding.indent(rows, 2)
 
 

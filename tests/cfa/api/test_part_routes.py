@@ -118,7 +118,8 @@ async def test_status_shows_a_tenant_and_never_calls_a_misspelt_one_healthy(conf
     async with engine(config):
         shown = (await status(config, "shop/t7")).output
         assert "shop/t7   96.15 %   missed" in shown
-        assert "2 min 30 s in scattered failed requests" in shown
+        # This ledger has no slots, like that of an older release.
+        assert "2 min 30 s 50 % of requests failed; estimated; 50 failed requests" in " ".join(shown.split())
         assert json.loads((await status(config, f"shop/{ODD_NAME}", "--json")).stdout)["part"] == ODD_NAME
         misspelt = await status(config, "shop/larg")
         assert misspelt.exit_code == 2
@@ -139,7 +140,7 @@ async def test_the_console_links_to_a_tenant_of_any_name(config):
     assert SUMMARY in text_of(listing)
     assert link in listing
     assert "=a/../&lt;b&gt;" in odd
-    assert "Down 2 min 30 s in the 1 h 5 min measured; 30 days allow 26 s" in text_of(worst)
+    assert "Down 2 min 30 s (estimated) in the 1 h 5 min measured; 30 days allow 26 s" in text_of(worst)
 
 
 async def test_without_the_ledger_no_tenant_has_a_figure(tmp_path):

@@ -41,6 +41,7 @@ class Office:
         self.now = DECEMBER.start + 15 * 86_400
         self.watched_from = 0
         self.outages = []
+        self.readings = []
 
     async def start(self, settings: str = SETTINGS) -> None:
         """Start as the engine does, with nothing but the database."""
@@ -54,18 +55,21 @@ class Office:
         self.desk = Desk(self.config, self, self.sent, lambda: self.now)
         self.closing = Closing(self.config, self.history, self.desk, self.sent, lambda: self.now)
 
-    def set_downtime(self, seconds: float, **fields) -> None:
+    def set_downtime(self, seconds: float) -> None:
         """Replace December's outage."""
         down = Stretch(DECEMBER.end - seconds, DECEMBER.end)
-        self.outages = [RecordedOutage(id="1", service="shop", started_at=down.start, stretches=(down,), **fields)]
+        self.outages = [RecordedOutage(id="1", service="shop", started_at=down.start, stretches=(down,))]
 
     async def get(self, period: Period) -> Computed:
         """Return the drafts, as the child process computes them."""
         watched = [(self.watched_from, self.now)]
-        record = UptimeRecord(watched=WatchedTime(watched, {"shop": watched}), terms=self.database.terms())
+        counted = {"shop": watched} if self.readings else {}
+        record = UptimeRecord(watched=WatchedTime(watched, {"shop": watched}, counted), terms=self.database.terms())
         figures = CustomerFigures(self.config, record.with_outages(self.outages), self.now)
         contracts = periods_for(self.config.customers, self.history, period, self.now)
-        drafts = [Draft(row, pack(report)) async for row, report in figures.reports(Ledger([]), contracts)]
+        drafts = [
+            Draft(row, pack(report)) async for row, report in figures.reports(Ledger([], self.readings), contracts)
+        ]
         return Computed(self.now, drafts, self.now)
 
     async def acme(self, period: Period = DECEMBER):

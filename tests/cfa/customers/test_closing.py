@@ -4,6 +4,7 @@ import pytest
 
 from cfa.reports.model.period import Period
 from tests.cfa.customers.office import CLOSED_AT, DECEMBER, SETTINGS, office_in
+from tests.cfa.sample_requests import reading
 
 AUTOMATIC = SETTINGS.replace("manually", "automatically")
 
@@ -42,10 +43,14 @@ async def test_a_stop_over_the_ends_of_months_loses_no_report(tmp_path):
         assert await close(office) == (["2026-12", "2027-01"], {})
 
 
-@pytest.mark.parametrize(("seconds", "is_held"), [(3600, True), (60, False)])
-async def test_an_estimate_holds_a_report_only_if_a_credit_rests_on_it(tmp_path, seconds, is_held):
+@pytest.mark.parametrize(("pause_seconds", "is_held"), [(600, True), (60, False)])
+async def test_estimated_downtime_keeps_a_report_a_draft(tmp_path, pause_seconds, is_held):
     async with office_in(tmp_path, AUTOMATIC) as office:
-        office.set_downtime(seconds, estimate="dead")
+        start = DECEMBER.end - 86_400
+        office.readings = [reading("shop/requests", at, failed=1) for at in range(start, start + 3601, pause_seconds)]
+        office.readings.append(reading("shop/requests", start - 600, good=100))
+        (line,) = (await office.acme()).lines
+        assert (line.credit_percent, line.credit_rests_on_estimate) == (10, is_held)
         _, drafts = await close(office)
         assert bool(drafts) == is_held
 

@@ -117,7 +117,6 @@ async def tenants_report(
     record = UptimeRecord(since=incidents_needed_from(period, now), watched=watched, windows=WINDOWS).with_outages(
         OUTAGES
     )
+    ledger = Ledger(rows, FAILURES_IN_WORK if rows else ())
     audience = Audience(services=names, public=public)
-    return await compute_report(
-        CONFIG, period, Ledger(rows, FAILURES_IN_WORK), [SHARED, OF_CHECKS], now, record=record, audience=audience
-    )
+    return await compute_report(CONFIG, period, ledger, [SHARED, OF_CHECKS], now, record=record, audience=audience)

@@ -9,19 +9,15 @@ from dashboards.console.incident import card, silence_scope
 from fivenines_core.wire.api_history import Graph
 from fivenines_core.wire.api_incidents import Incident
 from fivenines_core.wire.observation import Vantage
-from tests.cfa.detectors.traffic.story import ALL_THREE, TrafficStory, failing
+from tests.cfa.detectors.traffic.story import ALL_THREE, failing
 from tests.cfa.services.board_support import board_of, count, rows
-from tests.cfa.status_story import StatusStory
+from tests.cfa.status_story import CountedStory
 from tests.cfa.world import START
-
-
-class PublicStory(TrafficStory, StatusStory):
-    """A story of traffic with a status page."""
 
 
 @pytest.fixture
 def story():
-    story = PublicStory({"api": ALL_THREE})
+    story = CountedStory({"api": ALL_THREE})
     story.play(10)
     return story
 
@@ -50,10 +46,17 @@ def test_failing_traffic_stays_a_disruption_without_canaries(story):
 
 
 def test_the_graph_shows_no_recovery_where_counts_have_yet_to_arrive(story):
-    story.play(55, failing(0.2))
-    timeline = board_of(story.evaluator).book.timeline("api")
-    graph = with_uptime(Graph(), timeline, range(int(START) + 50, int(START) + 70, 10))
-    assert graph.uptime == [pytest.approx(0.8, abs=0.01), None]
+    def uptimes(book, step_seconds):
+        starts = range(int(START) + 50, int(START) + 90, step_seconds)
+        return with_uptime(Graph(), book.timeline("api"), starts).uptime
+
+    story.play(50, failing(0.2))
+    story.situation()
+    story.play(25, failing(0.2))
+    assert uptimes(story.book(), 10) == [pytest.approx(0.8, abs=0.01), None, None, None]
+    assert uptimes(story.book(), 40) == [pytest.approx(0.8, abs=0.01)]
+    without_ledger = board_of(story.evaluator).book
+    assert uptimes(without_ledger, 40) == [None]
 
 
 @pytest.mark.slow

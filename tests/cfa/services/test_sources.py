@@ -9,8 +9,9 @@ from cfa.uptime.book import UptimeBook, UptimeRecord
 from cfa.uptime.sources import sources_of
 from fivenines_core.wire.totals import sum_rows
 from tests.cfa import world
-from tests.cfa.detectors.traffic.story import TrafficStory, failing
+from tests.cfa.detectors.traffic.story import ALL_THREE, TrafficStory, failing
 from tests.cfa.services.board_support import board_of
+from tests.cfa.status_story import CountedStory
 from tests.cfa.uptime.uptime_support import END, START, WATCHED, clients, inventory_of, outage, servers
 
 BOTH = {"servers": "tenant", "clients": "tenant"}
@@ -84,13 +85,13 @@ def test_an_unreadable_source_is_named_with_its_time_until_it_is_read_again(read
 
 @pytest.mark.slow
 def test_a_failure_shows_from_its_start_before_it_pages_and_is_not_recorded_if_it_ends():
-    story = TrafficStory()
+    story = CountedStory({"api": ALL_THREE})
     story.play(60)
     story.play(15, failing(0.5, source="clients"))
-    book = board_of(story.evaluator).book
+    book = story.situation().book
     figures = source_figures(story.evaluator, book, "api")
     assert [each.pending_since for each in figures] == [None, None, world.START + 60]
-    assert book.timeline("api").stretches(world.START, book.at) == [(world.START + 60, world.START + 70, 0.5)]
+    assert book.timeline("api").stretches(world.START, world.START + 70) == [(world.START + 60, world.START + 70, 0.5)]
     story.play(60)
     assert not story.sent
-    assert not board_of(story.evaluator).book.record.failing_times
+    assert not story.book().failing_times("api")

@@ -3,6 +3,7 @@
 import msgspec
 import pytest
 
+from cfa.api.part_routes import _with_outages
 from cfa.api.public.addressees import UpdateAddressees
 from cfa.api.public.summary import page_content
 from cfa.incidents.public_updates import is_in_report
@@ -251,11 +252,27 @@ def test_an_outage_is_ongoing_while_the_ledger_is_out_of_reach(story, fault, rea
     story.is_ledger_reachable = False
     story.play(60, fault)
     story.publish("We are on it", "api")
-    for name in ("birch", "/status"):
-        assert (story.times(name), story.ending(name)) == ([(20, None)], None)
+    # Without counts, a service has its incident's start, which is the middle of the first failing sample.
+    starts = {"birch": 20, "/status": 20 if read_after_seconds else 21}
+    for name, start in starts.items():
+        assert (story.times(name), story.ending(name)) == ([(start, None)], None)
         assert story.page(name).services[0].days[-1].state in ("disrupted", "degraded")
     assert story.page("birch").state == "disrupted"
     assert bool(story.times("acme")) == (fault is not BIRCH_FAILS)
+
+
+@pytest.mark.slow
+def test_operators_see_a_tenants_outage_before_the_ledger_has_it(story):
+    def listed():
+        part = _with_outages(story.situation().parts_of("api"), "birch", 0.0, "UTC", is_failing=True)
+        return [(outage.is_ongoing, round(outage.downtime_seconds)) for outage in part.outages]
+
+    assert listed() == []
+    story.is_ledger_reachable = False
+    story.play(60, BIRCH_FAILS)
+    assert listed() == [(True, 0)]
+    story.is_ledger_reachable = True
+    assert listed() == [(True, 60)]
 
 
 @pytest.mark.slow
