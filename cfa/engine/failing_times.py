@@ -61,7 +61,7 @@ def _failing_subjects(report: TrafficReport, recent: Sequence[FailingTime]) -> I
     starts = {failure.part: failure.traced_to for failure in report.failures}
     alone_until = max((time.ended_at for time in recent if time.lone_client), default=NEVER)
     for failure in report.failures:
-        start = failure.traced_to
+        start = failure.traced_to - failure.onset_seconds
         _, end = failure.last_count
         if failure.source == "clients" and report.description.lone_client:
             if report.lone_host:

@@ -12,6 +12,7 @@ from itertools import accumulate
 
 from msgspec.structs import replace
 
+from cfa.detectors.traffic.count_table import CountTable
 from cfa.detectors.traffic.failure import STRAY_FRACTION, Failure
 from cfa.detectors.traffic.tally import Tally, total
 from cfa.statistics.change_point import change_point
@@ -103,6 +104,14 @@ def _failing_length(counts: Sequence[Tally], healthy_share: float) -> int:
     # The running sum grows while the counts fail more than ``boundary`` allows, so the failure ends at its peak.
     surpluses = list(accumulate(count.bad - boundary * count.requests for count in counts))
     return surpluses.index(max(surpluses)) + 1
+
+
+def onset_seconds(failure: Failure, counts: CountTable) -> float:
+    """Return the length of the sample before ``traced_to`` if it has failures too, and otherwise zero."""
+    earlier = failure.traced_to - failure.sample_seconds
+    rows = (earlier < counts.until) & (counts.until <= failure.traced_to)
+    has_failed = counts.failed[rows].sum() > failure.healthy_share * counts.requests[rows].sum()
+    return failure.sample_seconds if has_failed else 0.0
 
 
 def trace_back(failure: Failure, counts: Sequence[Tally]) -> None:

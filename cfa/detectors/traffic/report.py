@@ -47,6 +47,8 @@ class TrafficFailure(msgspec.Struct, frozen=True, kw_only=True):
     """The times that its first and its latest count with a failure cover."""
     traced_to: Timestamp
     """Its subject has looked like this since then. That may be long before it met the paging rule."""
+    onset_seconds: float = 0.0
+    """A quiet part's first failures may lie so long before that. They are too few to date it, but belong to it."""
     worked_at: Timestamp
     """The latest time from which its subject was seen to do clearly better."""
     sample_seconds: float

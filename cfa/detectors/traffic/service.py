@@ -7,6 +7,7 @@ import msgspec
 
 from cfa.config.policy import TRAFFIC_WAIT_SECONDS
 from cfa.detectors.traffic.count_table import CountTable
+from cfa.detectors.traffic.dating import onset_seconds
 from cfa.detectors.traffic.describe import describe
 from cfa.detectors.traffic.echo import Echo, follow_echo
 from cfa.detectors.traffic.failure import Failure
@@ -142,6 +143,7 @@ class ServiceTraffic(msgspec.Struct):
                 first_count=failure.counted.first_failing,
                 last_count=failure.counted.last_failing,
                 traced_to=failure.traced_to,
+                onset_seconds=0.0 if subject == WHOLE else onset_seconds(failure, counts),
                 worked_at=failure.worked_at,
                 sample_seconds=failure.sample_seconds,
                 limit=failure.limit,
