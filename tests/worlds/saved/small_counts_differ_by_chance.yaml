@@ -1,5 +1,6 @@
-about: Chance must not cut an outage into steps that are too short for a share of a tenant.
+about: With two or three requests in a slot, the slots' shares differ by chance from the share of all requests.
 trial: traffic
+breaks: [false_part_downtime]
 world:
   services:
   - name: oak

@@ -54,7 +54,8 @@ def _compare(
     error = allowed_error(truth, service, true)
     subject = f"{service.name}/{part}" if part else service.name
     text = f"{subject} is charged {shown:.1f} s instead of {true:.1f} ± {error:.1f} s"
-    if true > error:
+    # A time of day that passes twice can be down only once.
+    if true > error and not truth.allows(Allowance.TIMES_OF_TWO_CLOCKS, truth.has_clock_step):
         yield from truth.check(shown >= true - error, Violation(truth.world.seconds, against_less, text, service.name))
     yield from truth.check(shown <= true + error, Violation(truth.world.seconds, against_more, text, service.name))
 
