@@ -212,12 +212,6 @@ async def test_every_way_in_gives_the_figures_of_a_report_from_the_log(story, wa
     assert downtimes(await report_of(way(story, tmp_path))) == pytest.approx(expected, abs=0.002)
 
 
-SPREAD_SUCCESS = pytest.mark.xfail(
-    strict=True, reason="a collector without a tenant's failures keeps no slots, so its successes shorten that run"
-)
-
-
-@pytest.mark.parametrize("story", [0, pytest.param(1, marks=SPREAD_SUCCESS)], indirect=True)
 async def test_two_collectors_agree_with_one_within_a_tenth(story, tmp_path):
     expected = await from_the_log_alone(story, tmp_path)
     assert downtimes(await report_of(pushed(story, tmp_path, collectors=2))) == pytest.approx(expected, rel=0.1)

@@ -52,6 +52,8 @@ def rows_of(table: _Table, rows: Array | slice) -> _Table:
 def in_order(tables: Sequence[_Table]) -> _Table:
     """Return the intervals of several tables in one. If one occurs twice, the first table's counts are used."""
     together = tables[0]._make(map(np.concatenate, zip(*tables, strict=True)))
+    if (together.starts[:-1] < together.starts[1:]).all():
+        return together
     _, rows = np.unique(together.starts, return_index=True)
     return rows_of(together, rows)
 
@@ -93,7 +95,7 @@ class Requests:
 
     def replaced_by(self, other: "Requests") -> "Requests":
         """Return a copy in which the intervals of ``other`` take the place of its own."""
-        sums = rows_of(self.sums, ~np.isin(self.sums.starts, other.intervals))
+        sums = rows_of(self.sums, ~are_among(self.sums.starts, other.intervals))
         return Requests(in_order([other.sums, sums]), in_order([other.slots, self.slots]), self.worked)
 
     @property
@@ -150,13 +152,20 @@ class Requests:
             times = slot_times(intervals[rows])
             seconds = overlap_seconds(readable, times, times + SLOT_SECONDS)
             fractions = divided(seconds, seconds.sum(axis=1, keepdims=True))
-            good[rows] += self.sums.good[own, None] * fractions
+            successes = self.sums.good[own, None] * fractions
+            # Beside slots, they stay whole. A fraction of another collector's success in every slot would end any run.
+            whole = np.diff(successes.cumsum(axis=1).round(), prepend=0)
+            good[rows] += np.where(are_among(intervals[rows], self.slots.starts)[:, None], whole, successes)
             failed[rows] += self.sums.failed[own, None] * fractions
         return Slots(intervals, good, failed, is_late)
 
 
+def are_among(values: Array, others: Array) -> Array:
+    """Return for each value whether the sorted ``others`` have it. This takes a fraction of the time of ``np.isin``."""
+    return np.asarray(others.searchsorted(values) < others.searchsorted(values, "right"))
+
+
 def common_rows(first: Array, second: Array) -> tuple[Array, Array]:
     """Return where the values that two sorted arrays share are in the first, and where in the second."""
-    places = second.searchsorted(first)
-    is_shared = places < second.searchsorted(first, "right")
-    return np.flatnonzero(is_shared), places[is_shared]
+    rows = np.flatnonzero(are_among(first, second))
+    return rows, second.searchsorted(first[rows])

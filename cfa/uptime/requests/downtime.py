@@ -124,6 +124,9 @@ def _unbroken(starts: Array, ends: Array) -> list[Span]:
 
 def overlap_seconds(spans: Sequence[Span], starts: Array, ends: Array) -> Array:
     """Return how much of each of many periods lies within ``spans``."""
+    if len(spans) == 1:  # the usual case, and much quicker
+        ((start, end),) = spans
+        return np.asarray(np.maximum(np.minimum(ends, end) - np.maximum(starts, start), 0.0))
     since, until = np.array(spans, float).reshape(-1, 2).T
     return _amounts_in(since, until, until - since, starts, ends)
 

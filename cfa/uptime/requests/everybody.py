@@ -7,7 +7,7 @@ from collections.abc import Sequence
 
 import numpy as np
 
-from cfa.uptime.requests.counts import Requests, divided
+from cfa.uptime.requests.counts import Requests, are_among, divided
 from cfa.uptime.requests.downtime import NO_DOWNTIME, Downtime, overlap_seconds, slot_times, spans_of
 from cfa.uptime.requests.rules import downtime_of, intervals_of
 from cfa.uptime.requests.runs import runs_in
@@ -56,7 +56,7 @@ def lost_downtime(balancer: Requests, servers: Requests, readable: Sequence[Span
 
     # The two date a request differently, so their numbers are compared over each whole failure and its surroundings.
     failures = union((start - GAP_SECONDS, end + GAP_SECONDS) for start, end in failing)
-    undated = servers.sums.starts[np.isin(servers.sums.starts, intervals_of(failing))]
+    undated = servers.sums.starts[are_among(servers.sums.starts, intervals_of(failing))]
     failures = union([*failures, *spans_of(undated)])
     intervals = intervals_of(failures)
     times = slot_times(intervals)

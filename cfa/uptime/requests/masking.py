@@ -9,7 +9,7 @@ from math import ceil
 
 import numpy as np
 
-from cfa.uptime.requests.counts import Requests, Slots, Sums, common_rows, divided, rows_of
+from cfa.uptime.requests.counts import Requests, Slots, Sums, are_among, common_rows, divided, rows_of
 from cfa.uptime.requests.downtime import Array, overlap_seconds, slot_times
 from cfa.uptime.requests.rules import intervals_of
 from fivenines_core.model.late_counts import GAP_SECONDS
@@ -44,7 +44,7 @@ def without_places(
         possible = _failed_in(masked, rows_of(slots, rows), requests)
         excused[rows] += possible * divided(place.sums.failed[own], possible.sum(axis=1)).clip(max=1)[:, None]
 
-    has_slots = np.isin(intervals, requests.slots.starts)[:, None]
+    has_slots = are_among(intervals, requests.slots.starts)[:, None]
     nearest = _nearest_failures(slots.failed, wanted=excused * has_slots)
     return _less(requests, slots, nearest + excused * ~has_slots)
 
@@ -56,7 +56,7 @@ def _is_in(masked: Sequence[Span], intervals: Array) -> Array:
 
 def _failed_in(masked: Sequence[Span], slots: Slots, requests: Requests) -> Array:
     """Return the most that can have failed in masked slots. An outage whose slots are missing is blamed on them first."""
-    is_undated = has_bad_minute(slots.good, slots.failed) & ~np.isin(slots.starts, requests.slots.starts)
+    is_undated = has_bad_minute(slots.good, slots.failed) & ~are_among(slots.starts, requests.slots.starts)
     most = np.where(is_undated[:, None], slots.good + slots.failed, slots.failed)
     return np.asarray(most * _is_in(masked, slots.starts))
 
@@ -78,7 +78,7 @@ def _nearest_failures(failed: Array, wanted: Array) -> Array:
 def _less(requests: Requests, slots: Slots, excused: Array) -> Requests:
     """Return the requests with the ``excused`` failures of some of their ``slots`` turned into successes."""
     is_changed = excused.any(axis=1) & slots.failed.any(axis=1)
-    has_slots = np.isin(slots.starts, requests.slots.starts)
+    has_slots = are_among(slots.starts, requests.slots.starts)
     by_slot = Slots(slots.starts, *_moved(slots.good, slots.failed, excused), slots.is_late)
     sums = Sums(slots.starts, *_moved(slots.good.sum(axis=1), slots.failed.sum(axis=1), excused.sum(axis=1)))
     return requests.replaced_by(

@@ -8,7 +8,7 @@ from typing import NamedTuple
 
 import numpy as np
 
-from cfa.uptime.requests.counts import Requests, Slots, divided, rows_of
+from cfa.uptime.requests.counts import Requests, Slots, are_among, divided, rows_of
 from cfa.uptime.requests.downtime import NO_DOWNTIME, Array, Downtime, overlap_seconds, slot_times
 from cfa.uptime.requests.runs import runs_in
 from fivenines_core.model.spans import Span, subtract
@@ -47,7 +47,7 @@ def downtime_of(
     detailed = np.unique(np.concatenate([requests.detailed_intervals, sums.starts[is_cut], *of_everybody]))
 
     # Most intervals have only background errors, and cost their failed share. They need no work for each slot.
-    plain = rows_of(sums, ~np.isin(sums.starts, detailed, assume_unique=True))
+    plain = rows_of(sums, ~are_among(sums.starts, detailed))
     seconds = _failed_share(plain.good, plain.failed) * INTERVAL_SECONDS
     downtimes = [Downtime(plain.starts, plain.starts + INTERVAL_SECONDS, seconds, np.zeros(len(seconds)))]
     if detailed.size:
@@ -75,7 +75,7 @@ def _slot_by_slot(
     starts = slot_times(slots.starts)
     ends = starts + SLOT_SECONDS
     lengths = overlap_seconds(counting, starts, ends)
-    has_slots = np.isin(slots.starts, requests.slots.starts, assume_unique=True)
+    has_slots = are_among(slots.starts, requests.slots.starts)
     is_bad = has_bad_minute(slots.good, slots.failed)
 
     # Rule 2: a slot costs its failed share of the time that it stands for.

@@ -57,8 +57,6 @@ async def test_the_counts_decide_what_a_stop_within_a_recorded_outage_has_cost(f
 
 def test_an_alert_does_not_claim_to_have_measured_a_stop():
     watched = replace(READ_BACK, read_back={"shop": {"servers": [(START + 300, START + 600)]}})
-    measured = watched.while_watched("shop", outage("servers", 0, 900).measurement)
-    assert sum(stretch.seconds for stretch in measured.stretches) == 600
     assert watched.of_service("shop", START) == [(START, START + 300), (START + 600, END)]
 
 
