@@ -259,7 +259,7 @@ def test_uptime_is_that_of_the_report_and_days_and_rows_add_up_to_it(live) -> No
     for parts in (found["uptime by day"], found["downtime"]):
         sums = parts.groupby("service")["downtime_seconds"].sum().to_dict()
         assert sums == pytest.approx(uptime["downtime_seconds"].to_dict(), abs=0.01)
-    recorded = found["downtime"].query("kind != 'estimated'").set_index("service")
+    recorded = found["downtime"].query("kind in ('outage', 'blip')").set_index("service")
     assert recorded["downtime_seconds"].to_dict() == {"db": 35, "shop": 18, "idle": 2}
 
 
