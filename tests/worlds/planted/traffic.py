@@ -15,9 +15,9 @@ FAULTS = {
         "0.0",
     ),
     "traffic_is_diluted_by_probes": Fault(
-        "cfa.detectors.traffic.own_probes:OwnProbes.take_off",
-        "min(good, probes.good)",
-        "0",
+        "cfa.uptime.ledger.own_probes:without_own_probes",
+        "counts[outcome, rows] -= taken",
+        "pass",
     ),
     "traffic_never_gets_worse": Fault(
         "cfa.alerts.coverage:Coverage.as_failures",
