@@ -72,8 +72,7 @@ def _parts_of(outage: RecordedOutage, outages: Sequence[RecordedOutage]) -> dict
 class RecordedTraffic:
     """A service's recorded outages at one source. The counts know better for the times that were ``read_back``."""
 
-    def __init__(self, outages: Sequence[RecordedOutage], readable: Sequence[Span], read_back: Sequence[Span]) -> None:
-        self._readable = readable
+    def __init__(self, outages: Sequence[RecordedOutage], read_back: Sequence[Span]) -> None:
         self._read_back = read_back
         self._of_service = [_Record(outage.stretches, outage.failed) for outage in outages if outage.seconds]
         self._of_parts: dict[str, list[_Record]] = defaultdict(list)
@@ -87,16 +86,16 @@ class RecordedTraffic:
             if any(seconds_between(record.stretches, *period) for record in records):
                 yield part
 
-    def of_service(self, counted: Requests) -> Requests:
+    def of_service(self, counted: Requests, readable: Sequence[Span]) -> Requests:
         """Return the service's requests with the slots of its outages."""
-        return self._with_slots(counted, self._of_service) if self._of_service else counted
+        return self._with_slots(counted, self._of_service, readable) if self._of_service else counted
 
-    def of_part(self, part: str, counted: Requests) -> Requests:
+    def of_part(self, part: str, counted: Requests, readable: Sequence[Span]) -> Requests:
         """Return a part's requests with the slots of the outages that name it."""
-        return self._with_slots(counted, self._of_parts[part]) if part in self._of_parts else counted
+        return self._with_slots(counted, self._of_parts[part], readable) if part in self._of_parts else counted
 
-    def _with_slots(self, counted: Requests, records: Sequence[_Record]) -> Requests:
-        measured = subtract(self._readable, self._read_back)
+    def _with_slots(self, counted: Requests, records: Sequence[_Record], readable: Sequence[Span]) -> Requests:
+        measured = subtract(readable, self._read_back)
         recorded = added_up(stretch for record in records for stretch in record.stretches)
         stretches = [Stretch(*span, each.share) for each in recorded for span in intersect([each.span], measured)]
         noted = [each for record in records for each in record.failed if not each.is_everything]
@@ -105,13 +104,13 @@ class RecordedTraffic:
         intervals = np.union1d(intervals, np.intersect1d(intervals_of(with_all), counted.sums.starts))
 
         # In the interval of the upgrade, real slots follow the recorded time.
-        real = Requests(slots=counted.slots).by_slot(intervals, self._readable)
+        real = Requests(slots=counted.slots).by_slot(intervals, readable)
         times = slot_times(intervals)
-        lengths = overlap_seconds(self._readable, times, times + SLOT_SECONDS)
+        lengths = overlap_seconds(readable, times, times + SLOT_SECONDS)
         shares = divided(Downtime.of_stretches(stretches).seconds_in(times, times + SLOT_SECONDS), lengths).round(9)
         is_older = (lengths > 0) & ((np.cumsum(real.good + real.failed, axis=1) == 0) | (shares > 0))
 
-        undated = Requests(sums=counted.sums).by_slot(intervals, self._readable)
+        undated = Requests(sums=counted.sums).by_slot(intervals, readable)
         good = undated.good.sum(axis=1)
         failed = undated.failed.sum(axis=1)
         has_all = overlap_seconds(with_all, intervals, intervals + INTERVAL_SECONDS) > 0
@@ -123,7 +122,7 @@ class RecordedTraffic:
         per_slot = np.maximum(per_slot, divided(np.array(MIN_REQUESTS), is_older.sum(axis=1)))
         requests = np.maximum(per_slot[:, None] * lengths / SLOT_SECONDS, 1) * is_older
         # A record is some seconds behind the counts. Where the release stopped, the other failures thus came after it.
-        has_stopped = ~is_older[:, -1:]
+        has_stopped = ~is_older[:, -1:] | np.isin(intervals + INTERVAL_SECONDS, counted.slots.starts)[:, None]
         evenly = others / np.maximum(good + others, MIN_REQUESTS)
         shares += (1 - shares) * np.where(has_stopped, _after_record(others, requests, shares), evenly[:, None])
         slots = Slots(intervals, real.good + requests * (1 - shares), real.failed + requests * shares, real.is_late)

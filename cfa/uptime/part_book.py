@@ -126,7 +126,7 @@ class PartBook:
     def _requests_of(self, part: str) -> Iterator[SourceRequests]:
         counted = self._counts.requests_of(self._settings.name, part)
         for number, source in TRAFFIC_SOURCES.items():
-            requests = self._traffic.older[number].of_part(part, counted.get(number, UNCOUNTED))
+            requests = self._traffic.older[number].of_part(part, counted.get(number, UNCOUNTED), self._readable)
             shared = self._of_everybody.get(number, NOTHING_SHARED)
             if source not in self._sources:
                 # It does not count, but it still shows which of a balancer's failures were everybody's.

@@ -69,7 +69,7 @@ class TrafficBook:
         self.older: dict[int, RecordedTraffic] = {}
         for number, source in TRAFFIC_SOURCES.items():
             own = [outage for outage in older if outage.source == source]
-            self.older[number] = RecordedTraffic(own, readable, read_back_by([source], names, watched.read_back))
+            self.older[number] = RecordedTraffic(own, read_back_by([source], names, watched.read_back))
             if own and source not in map(TRAFFIC_SOURCES.get, self._counted):  # its counts may have expired
                 self._counted[number] = SourceCounts()
 
@@ -77,7 +77,7 @@ class TrafficBook:
             number: SourceRequests(
                 source=TRAFFIC_SOURCES[number],
                 service_names=names,
-                requests=self.older[number].of_service(counts.requests),
+                requests=self.older[number].of_service(counts.requests, readable),
                 readable=readable,
                 places=self._places(number),
             )
@@ -106,5 +106,5 @@ class TrafficBook:
         for source in (number, *others):
             for place, requests in self._counted[source].places.items():
                 if place.host is None and place not in places:
-                    places[place] = self.older[source].of_part(place.part, requests)
+                    places[place] = self.older[source].of_part(place.part, requests, self.readable)
         return places

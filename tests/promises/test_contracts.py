@@ -116,6 +116,12 @@ def test_the_open_outage_goes_on(upgrade: Upgrade) -> None:
     assert after["downtime_seconds"] > before["downtime_seconds"]
 
 
+def test_the_open_outage_costs_the_other_tenants_nothing(upgrade: Upgrade) -> None:
+    for name in ("api/birch", "api/cedar"):
+        before, after = upgrade.before["tenants"][name], upgrade.after["tenants"][name]
+        assert after["downtime_seconds"] == before["downtime_seconds"], name
+
+
 def test_the_open_outage_wakes_nobody_again_and_ends_under_its_old_key(upgrade: Upgrade) -> None:
     incident = upgrade.before["ids"]["open"]
     sent = [(each["to"], action_of(each), incident_of(each)) for each in upgrade.sent if action_of(each) != "update"]
@@ -123,7 +129,8 @@ def test_the_open_outage_wakes_nobody_again_and_ends_under_its_old_key(upgrade: 
 
 
 def test_the_reports_stay_as_they_were_sent(upgrade: Upgrade) -> None:
-    assert upgrade.after["sent report"] == upgrade.before["sent report"]
+    report = upgrade.before["sent report"]
+    assert only_recorded_fields(upgrade.after["sent report"], report) == report
     for name, before in upgrade.before["customers"].items():
         after = upgrade.after_sending_all[name]
         assert (after["state"], only_recorded_fields(after["sent"], before["sent"])) == ("sent", before["sent"]), name

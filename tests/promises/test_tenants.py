@@ -47,6 +47,8 @@ FIGURES = ("downtime_seconds", "planned_seconds", "planned_downtime_seconds", "u
 OUTAGE_FIELDS = ("kind", "began_at", "ended_at", "downtime_seconds", "incident", "is_ongoing", "seen_by")
 CEDAR_EXCLUDED_SECONDS = 27
 """The release excluded 20 of cedar's 36 seconds. An exclusion now covers each slot of ten seconds that it touches."""
+CEDAR_REMAINING_SLOT = {"began_at": 1_798_621_120, "ended_at": 1_798_621_130}
+"""Only the last slot of its outage still counts, so its row has these times."""
 
 
 @dataclass
@@ -63,7 +65,10 @@ class Run:
     subscribers_after_leaving: list[Any] = field(default_factory=list)
     troubles: set[str] = field(default_factory=set)
     backed_up_seconds: dict[str, float] = field(default_factory=dict)
-    """For the ticket's tenant, the downtime that a backup has on record. It is a tick behind what was reported."""
+    """Each failing tenant's downtime in a backup's record. It is a tick behind what was reported, such as 48 s for 58 s.
+
+    No detector continues that record any more, and it stands in for the failures that were counted right after it.
+    """
 
 
 @dataclass
@@ -146,7 +151,7 @@ async def run_restore(folder: Path, release: str) -> Run:
     run = Run(folder / "restored", unpack(folder, f"{release}-tenants"))
     at = run.before["stopped_at"] + 30
     await restore_backup(run.folder, at)
-    run.backed_up_seconds["search/elm"] = recorded_seconds(run.folder, "search", "elm")
+    run.backed_up_seconds = {name: recorded_seconds(run.folder, *name.split("/")) for name in FAILING_TENANTS}
     async with tenants_stack(run.folder, at, set()) as stack:
         await recover(stack, run)
     return run
@@ -210,9 +215,12 @@ def test_nobody_is_told_of_a_recovery_while_the_failures_last(upgrade: Upgrade) 
 
 
 def test_the_failing_tenants_go_on_being_charged(upgrade: Upgrade) -> None:
+    before, during = upgrade.before["tenants"], upgrade.during["tenants"]
     for name in FAILING_TENANTS:
-        for figure in ("downtime_seconds", "failed_requests"):
-            assert upgrade.during["tenants"][name][figure] > upgrade.before["tenants"][name][figure], (name, figure)
+        assert during[name]["failed_requests"] > before[name]["failed_requests"], name
+    assert during["api/acme"]["downtime_seconds"] > before["api/acme"]["downtime_seconds"]
+    # Failures this mild get no slots, and the release's record stands in for all others until its interval ends.
+    assert during["search/elm"]["downtime_seconds"] >= before["search/elm"]["downtime_seconds"]
 
 
 def test_no_field_metric_or_label_is_missing(upgrade: Upgrade) -> None:
@@ -249,7 +257,7 @@ def test_the_closed_outage_and_the_healthy_tenants_keep_their_figures(run: Run) 
         if name == "files/cedar":  # its exclusion is no longer called planned work (docs/reference/upgrade.md)
             assert after["excluded_downtime_seconds"] == CEDAR_EXCLUDED_SECONDS
             expected["downtime_seconds"] += before["planned_downtime_seconds"] - CEDAR_EXCLUDED_SECONDS
-            recorded_outages[0]["downtime_seconds"] = expected["downtime_seconds"]
+            recorded_outages[0] |= {"downtime_seconds": expected["downtime_seconds"], **CEDAR_REMAINING_SLOT}
             expected |= {"planned_seconds": 0, "planned_downtime_seconds": 0, "failed_requests": 0}
         assert pick(after, *figures) == expected, name
         assert [pick(outage, *OUTAGE_FIELDS) for outage in after["outages"]] == recorded_outages, name

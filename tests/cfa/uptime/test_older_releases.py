@@ -42,7 +42,7 @@ def test_a_recorded_outage_keeps_its_seconds(requests: int, notes_failures: bool
             id="1", service="api", source="servers", started_at=stretches[0].start, stretches=stretches, failed=noted
         )
 
-        converted = RecordedTraffic([outage], readable, read_back=[]).of_service(Requests(sums, worked=readable))
+        converted = RecordedTraffic([outage], read_back=[]).of_service(Requests(sums, worked=readable), readable)
         downtime = downtime_of(converted, readable)
         assert downtime.total_seconds == pytest.approx(outage.seconds, abs=1e-4), seed
         assert downtime.estimated_seconds == 0, seed
@@ -58,6 +58,6 @@ def test_the_failures_that_an_open_outage_had_yet_to_record_continue_it() -> Non
     after = Requests.of_samples(np.array([160.0]), np.array([200.0]), good=np.array([0.0]), failed=np.array([400.0]))
     readable = [(0.0, 200.0)]
 
-    converted = RecordedTraffic([outage], readable, read_back=[]).of_service(Requests(before, after.slots, readable))
+    converted = RecordedTraffic([outage], read_back=[]).of_service(Requests(before, after.slots, readable), readable)
     downtime = downtime_of(converted, readable)
     assert (downtime.spans(), downtime.total_seconds) == ([(100, 200)], pytest.approx(100))
