@@ -22,6 +22,9 @@ from fivenines_core.model.spans import Span, Stretch, added_up, intersect, secon
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 from fivenines_core.wire.slots import SLOT_SECONDS, SLOTS_PER_INTERVAL
 
+NEXT_TO_NOTHING = 1e-9
+"""Where no real request is known, this fraction still gives the failed share, but adds no failed request."""
+
 
 class _Record(NamedTuple):
     """One subject's share of an outage."""
@@ -127,7 +130,9 @@ class RecordedTraffic:
         shares += (1 - shares) * np.where(has_stopped, _after_record(others, requests, shares), evenly[:, None])
         slots = Slots(intervals, real.good + requests * (1 - shares), real.failed + requests * shares, real.is_late)
         worked = counted.worked or spans_of(intervals)  # expired counts do not show that nothing succeeded
-        return replace(counted.replaced_by(Requests(slots=slots)), worked=worked)
+        fractions = divided(own + others + real.failed.sum(axis=1), slots.failed.sum(axis=1)).clip(NEXT_TO_NOTHING)
+        real_fractions = dict(zip(intervals.tolist(), fractions.tolist(), strict=True))
+        return replace(counted.replaced_by(Requests(slots=slots)), worked=worked, real_fractions=real_fractions)
 
 
 def _after_record(failed: Array, requests: Array, shares: Array) -> Array:

@@ -104,7 +104,10 @@ class TrafficBook:
         others = [other for other in sorted(self._counted) if self._labels.get(TRAFFIC_SOURCES[other]) != label]
         places = {place: requests for place, requests in self._counted[number].places.items() if place.host is not None}
         for source in (number, *others):
-            for place, requests in self._counted[source].places.items():
+            counts = self._counted[source]
+            first_counted_at = counts.watched[0][0] if counts.watched else inf
+            expired = {Place(part): Requests() for part in self.older[source].parts_in((-inf, first_counted_at))}
+            for place, requests in (expired | counts.places).items():
                 if place.host is None and place not in places:
                     places[place] = self.older[source].of_part(place.part, requests, self.readable)
         return places

@@ -14,7 +14,7 @@ from cfa.feeds.port import FeedUnavailable
 from cfa.reports.generating.collectors import fetch_revisions, open_collectors
 from cfa.reports.generating.order import Order
 from cfa.uptime.book import UptimeRecord
-from cfa.uptime.record import RETENTION_SECONDS
+from cfa.uptime.record import RETENTION_SECONDS, FailingTime, RecordedOutage
 from cfa.uptime.requests.runs import MAX_SILENCE_SECONDS, SURROUNDING_SECONDS
 
 AROUND_SECONDS = SURROUNDING_SECONDS + MAX_SILENCE_SECONDS
@@ -52,12 +52,11 @@ def _record_between(record: UptimeRecord, since: float, until: float) -> tuple[o
     watched.keep(since, until)
     counted_until = {service: at for service, at in record.parts_counted_until.items() if at < until}
     windows = [window for window in record.windows if window.start < until]
-    failures = [
-        failure
-        for by_id in (*record.outages.values(), *record.failing_times.values())
-        for failure in by_id.values()
-        if failure.started_at < until and failure.ended_at >= since
+    recorded: list[RecordedOutage | FailingTime] = [
+        each for by_id in record.outages.values() for each in by_id.values()
     ]
+    recorded += [each for by_id in record.failing_times.values() for each in by_id.values()]
+    failures = [each for each in recorded if each.started_at < until and each.ended_at >= since]
     rest = structs.replace(
         record,
         watched=watched,

@@ -1,7 +1,7 @@
 """Hold one subject's requests as one source has counted them (pure)."""
 
-from collections.abc import Sequence
-from dataclasses import dataclass
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field, replace
 from typing import NamedTuple, TypeVar
 
 import numpy as np
@@ -46,12 +46,12 @@ NO_SLOTS = Slots(np.zeros(0), _NO_ROWS, _NO_ROWS, np.zeros(0, bool))
 
 def rows_of(table: _Table, rows: Array | slice) -> _Table:
     """Return some of a table's intervals."""
-    return table._make(column[rows] for column in table)
+    return type(table)(*[column[rows] for column in table])
 
 
 def in_order(tables: Sequence[_Table]) -> _Table:
     """Return the intervals of several tables in one. If one occurs twice, the first table's counts are used."""
-    together = tables[0]._make(map(np.concatenate, zip(*tables, strict=True)))
+    together = type(tables[0])(*map(np.concatenate, zip(*tables, strict=True)))
     if (together.starts[:-1] < together.starts[1:]).all():
         return together
     _, rows = np.unique(together.starts, return_index=True)
@@ -71,6 +71,8 @@ class Requests:
     slots: Slots = NO_SLOTS
     worked: Sequence[Span] = ()
     """The intervals in which it may have had a success. Nothing else is kept of the healthy ones."""
+    real_fractions: Mapping[float, float] = field(default_factory=dict)
+    """For each interval whose slots were made up from an older record, the fraction of their requests that is real."""
 
     @classmethod
     def of_samples(cls, since: Array, until: Array, good: Array, failed: Array) -> "Requests":
@@ -96,7 +98,7 @@ class Requests:
     def replaced_by(self, other: "Requests") -> "Requests":
         """Return a copy in which the intervals of ``other`` take the place of its own."""
         sums = rows_of(self.sums, ~are_among(self.sums.starts, other.intervals))
-        return Requests(in_order([other.sums, sums]), in_order([other.slots, self.slots]), self.worked)
+        return replace(self, sums=in_order([other.sums, sums]), slots=in_order([other.slots, self.slots]))
 
     @property
     def intervals(self) -> Array:
@@ -133,9 +135,13 @@ class Requests:
         """Return the good and the failed requests of the slots that a period touches, or else of its intervals."""
         own = self.between(start, end)
         times = slot_times(own.slots.starts)
-        is_touched = (times + SLOT_SECONDS > start) & (times < end)
-        good = own.sums.good.sum() + own.slots.good[is_touched].sum()
-        failed = own.sums.failed.sum() + own.slots.failed[is_touched].sum()
+        weights = (times + SLOT_SECONDS > start) & (times < end)
+        if self.real_fractions:
+            weights = (
+                weights * np.array([self.real_fractions.get(at, 1.0) for at in own.slots.starts.tolist()])[:, None]
+            )
+        good = own.sums.good.sum() + (own.slots.good * weights).sum(dtype=float)
+        failed = own.sums.failed.sum() + (own.slots.failed * weights).sum(dtype=float)
         return float(good), float(failed)
 
     def by_slot(self, intervals: Array, readable: Sequence[Span]) -> Slots:

@@ -95,7 +95,7 @@ class Downtime:
     @cached_property
     def intervals(self) -> Array:
         """The start of the interval in which each stretch begins."""
-        return self.start // INTERVAL_SECONDS * INTERVAL_SECONDS
+        return np.asarray(self.start // INTERVAL_SECONDS * INTERVAL_SECONDS)
 
     def seconds_in(self, starts: Array, ends: Array) -> Array:
         """Return the downtime of many periods at once."""
@@ -138,5 +138,5 @@ def _amounts_in(since: Array, until: Array, amounts: Array, starts: Array, ends:
     sums = np.cumsum(amounts)
     edges = np.column_stack([since, until]).ravel()
     sums_at_edges = np.column_stack([sums - amounts, sums]).ravel()
-    inside = np.interp(ends, edges, sums_at_edges) - np.interp(starts, edges, sums_at_edges)
+    inside: Array = np.interp(ends, edges, sums_at_edges) - np.interp(starts, edges, sums_at_edges)
     return np.round(inside, 7)  # rounding removes floating-point noise

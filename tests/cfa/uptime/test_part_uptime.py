@@ -18,6 +18,7 @@ from tests.cfa.uptime.uptime_support import (
     parts_of,
     row,
     servers,
+    timeline_of,
 )
 
 ELM = "shop/elm"
@@ -42,6 +43,16 @@ async def downtime(*evidence, **options):
 
 async def test_a_named_part_is_charged_its_whole_outage_however_few_its_requests():
     assert await downtime(ELM_FAILS, [ELMS_OUTAGE]) == {"acme": 0, "elm": 100}
+
+
+async def test_a_recorded_outage_keeps_its_real_number_of_failed_requests():
+    (only,) = (await parts_of(ELM_FAILS, [ELMS_OUTAGE])).timeline("elm").rows(START, END)
+    assert (only.failed_requests, only.summary) == (3, "100 % of requests failed")
+
+
+async def test_work_on_a_tenant_excuses_its_recorded_outage_although_the_counts_have_expired():
+    timeline = await timeline_of([], [ELMS_OUTAGE], windows=[Excuse(START, END, {"table": ELM})])
+    assert timeline.uptime(START, END, 0.999).downtime_seconds == 0
 
 
 async def test_without_an_outage_few_requests_count_as_thirty():
