@@ -1,4 +1,4 @@
-about: The few failed requests that a record has missed do not stand for the time in which their tenant made none.
+about: After a tenant has given up, its last failed requests stand for a minute, and not for the rest of the interval.
 trial: traffic
 world:
   services:
