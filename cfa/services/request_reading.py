@@ -25,7 +25,7 @@ async def add_requests(book: UptimeBook, ledger: LedgerSource, tables: Totals, s
         return
     for since, until in split(start, end, chunk_seconds(book.inventory, "checks")):
         totals = tables.take((since <= tables.start) & (tables.start < until))
-        if any(counts_own_probes(key, book.inventory) for key in totals.keys):
+        if _has_own_probes(book, totals):
             totals = await ledger.totals("checks", since, until, "large")
         slots = await ledger.totals("slots", since, until, "large")
         book.shares.add_requests(Counted(totals, _real_requests(book, totals), slots))
@@ -54,9 +54,14 @@ async def read_failing_parts(book: UptimeBook, ledger: LedgerSource, start: int,
     failing = await ledger.totals("tables", start, end, "failing")
     if not len(failing.key):
         return Counted.without_slots(failing)
-    if any(counts_own_probes(key, book.inventory) for key in failing.keys):
+    if _has_own_probes(book, failing):
         failing = _with_probes(failing, await ledger.totals("checks", start, end, "large"))
     return Counted(failing, _real_requests(book, failing), await ledger.totals("slots", start, end, "all"))
+
+
+def _has_own_probes(book: UptimeBook, totals: Totals) -> bool:
+    is_any_probed = any(service.probed_parts for service in book.inventory.services.values())
+    return is_any_probed and any(counts_own_probes(key, book.inventory) for key in totals.keys)
 
 
 def _with_probes(failing: Totals, by_check: Totals) -> Totals:

@@ -54,6 +54,12 @@ class Stages(NamedTuple):
     unplanned: Charges
     unexcused: Charges
 
+    def seconds_in(self, start: float, end: float) -> list[float]:
+        """Return each stage's downtime in a period."""
+        if self.everything is self.unexcused:  # there are no excuses
+            return [self.everything.seconds_in(start, end)] * len(self)
+        return [stage.seconds_in(start, end) for stage in self]
+
 
 class Seconds(NamedTuple):
     """Seconds of downtime."""

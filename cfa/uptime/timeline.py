@@ -110,7 +110,7 @@ class Timeline:
         allowed = allowed_seconds(objective, end - start)
         if not watched:
             return Uptime(uptime_verdict="not_enough_watched", downtime_allowed_seconds=allowed)
-        by_stage = (stage.seconds_in(start, end) for stage in self._stages)
+        by_stage = self._stages.seconds_in(start, end)
         down, planned_down, excluded_down = Seconds.of(by_stage, self._between(start, end), digits=3)
         estimated = round(self.estimated_seconds(start, end), 3)
         failed = self._stages.unexcused.failed_in(start, end)

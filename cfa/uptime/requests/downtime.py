@@ -54,6 +54,8 @@ class Downtime:
         """Return the downtime of a period, cut off at its edges."""
         if not self or end <= start:
             return NO_DOWNTIME
+        if start <= self.start[0] and self.end[-1] <= end:
+            return self
         own = self.take(slice(self.end.searchsorted(start, "right"), self.start.searchsorted(end)))
         since = np.maximum(own.start, start)
         until = np.minimum(own.end, end)
@@ -95,7 +97,7 @@ class Downtime:
     @cached_property
     def intervals(self) -> Array:
         """The start of the interval in which each stretch begins."""
-        return np.asarray(self.start // INTERVAL_SECONDS * INTERVAL_SECONDS)
+        return np.asarray(np.floor(self.start / INTERVAL_SECONDS) * INTERVAL_SECONDS)
 
     def seconds_in(self, starts: Array, ends: Array) -> Array:
         """Return the downtime of many periods at once."""

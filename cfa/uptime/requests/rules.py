@@ -49,10 +49,10 @@ def downtime_of(
     # Most intervals have only background errors, and cost their failed share. They need no work for each slot.
     plain = rows_of(sums, ~are_among(sums.starts, detailed))
     seconds = _failed_share(plain.good, plain.failed) * INTERVAL_SECONDS
-    downtimes = [Downtime(plain.starts, plain.starts + INTERVAL_SECONDS, seconds, np.zeros(len(seconds)))]
-    if detailed.size:
-        downtimes.append(_slot_by_slot(requests, detailed, readable, counting, shared))
-    return Downtime.joined(downtimes)
+    by_interval = Downtime(plain.starts, plain.starts + INTERVAL_SECONDS, seconds, np.zeros(len(seconds)))
+    if not detailed.size:
+        return by_interval.take(seconds > 0)
+    return Downtime.joined([by_interval, _slot_by_slot(requests, detailed, readable, counting, shared)])
 
 
 def intervals_of(spans: Iterable[Span]) -> Array:

@@ -9,7 +9,7 @@ from collections.abc import Sequence
 import numpy as np
 
 from cfa.uptime.requests.counts import divided
-from cfa.uptime.requests.downtime import NO_DOWNTIME, Array, Downtime, overlap_seconds
+from cfa.uptime.requests.downtime import NO_DOWNTIME, Array, Downtime
 from fivenines_core.model.spans import Span, Stretch
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 
@@ -22,33 +22,42 @@ def worst_source(sources: Sequence[Downtime], of_checks: Sequence[Stretch] = (),
     failing = [source for source in sources if source]
     if not failing:
         return NO_DOWNTIME
-    if len(failing) == 1 and not of_checks:
-        return failing[0]
-    starts, ends = _compared_periods(failing, late)
-    worst = _worst_in_each(starts, ends, failing)
-    return _beyond(starts, ends, worst, Downtime.of_stretches(of_checks)) if of_checks else worst
+    worst = failing[0] if len(failing) == 1 else _worst_in_each_period(failing, late)
+    return _beyond(worst, Downtime.of_stretches(of_checks), late) if of_checks else worst
 
 
-def _compared_periods(sources: Sequence[Downtime], late: Sequence[Span]) -> tuple[Array, Array]:
-    intervals = np.unique(np.concatenate([source.intervals for source in sources]))
-    single = intervals[overlap_seconds(late, intervals, intervals + INTERVAL_SECONDS) == 0]
-    late_starts, late_ends = np.reshape(late, (-1, 2)).T
-    return np.sort(np.append(single, late_starts)), np.sort(np.append(single + INTERVAL_SECONDS, late_ends))
+def _periods(downtime: Downtime, late: Sequence[Span]) -> tuple[Array, Array]:
+    """Return the start and the end of the period in which each stretch is compared."""
+    starts = downtime.intervals.copy()
+    ends = starts + INTERVAL_SECONDS
+    for start, end in late:
+        rows = slice(*downtime.start.searchsorted([start, end]))
+        starts[rows] = start
+        ends[rows] = end
+    return starts, ends
 
 
-def _worst_in_each(starts: Array, ends: Array, sources: Sequence[Downtime]) -> Downtime:
+def _worst_in_each_period(sources: Sequence[Downtime], late: Sequence[Span]) -> Downtime:
     # Of equally bad sources the first is chosen, which should be the one that has measured the most.
     sources = sorted(sources, key=lambda source: source.estimated_seconds)
-    worst = np.argmax([source.seconds_in(starts, ends).round(6) for source in sources], axis=0)
-    return Downtime.joined(
-        source.take(worst[ends.searchsorted(source.start, "right")] == number) for number, source in enumerate(sources)
-    )
+    starts = [_periods(source, late)[0] for source in sources]
+    periods = np.unique(np.concatenate(starts))
+    rows = [periods.searchsorted(own) for own in starts]
+    seconds = [np.bincount(own, source.seconds, len(periods)) for own, source in zip(rows, sources, strict=True)]
+    worst = np.round(seconds, 6).argmax(axis=0)
+    return Downtime.joined(source.take(worst[rows[number]] == number) for number, source in enumerate(sources))
 
 
-def _beyond(starts: Array, ends: Array, requests: Downtime, checks: Downtime) -> Downtime:
+def _beyond(requests: Downtime, checks: Downtime, late: Sequence[Span]) -> Downtime:
     """Return each period's excess over the checks, placed where the requests were worse than the checks."""
-    periods = ends.searchsorted(requests.start, "right")
-    excess = (requests.seconds_in(starts, ends) - checks.seconds_in(starts, ends)).round(6).clip(0)
-    worse = (requests.seconds - checks.seconds_in(requests.start, requests.end)).clip(0)
-    seconds = worse * divided(excess, np.bincount(periods, worse, len(starts)))[periods]
-    return requests.scaled(seconds / requests.seconds).take(seconds > 0)
+    starts, ends = _periods(requests, late)
+    rows = np.flatnonzero(checks.end.searchsorted(starts, "right") < checks.start.searchsorted(ends))
+    if not rows.size:
+        return requests
+    near = requests.take(rows)
+    _, periods = np.unique(starts[rows], return_inverse=True)
+    excess = np.bincount(periods, near.seconds)[periods] - checks.seconds_in(starts[rows], ends[rows])
+    worse = (near.seconds - checks.seconds_in(near.start, near.end)).clip(0)
+    factors = np.ones(len(starts))
+    factors[rows] = excess.round(6).clip(0) * divided(worse, np.bincount(periods, worse)[periods]) / near.seconds
+    return requests.scaled(factors).take(factors > 0)
