@@ -6,8 +6,9 @@ intervals are looked up where a rule depends on them.
 """
 
 import asyncio
-from collections.abc import Collection, Iterable, Iterator
-from itertools import islice
+from collections import defaultdict
+from collections.abc import Collection, Mapping, Sequence
+from itertools import groupby, islice
 from math import ceil
 
 from cfa.services.chunks import chunk_seconds, split
@@ -16,13 +17,21 @@ from cfa.services.request_reading import read_failing_parts
 from cfa.uptime.book import UptimeBook
 from cfa.uptime.ledger.part_counts import PartCounts
 from cfa.uptime.requests.counts import Requests
-from cfa.uptime.requests.everybody import WITNESSES, had_worked, hour_before, possible_total_outages
+from cfa.uptime.requests.everybody import (
+    WITNESSES,
+    has_worked_just_before,
+    hour_before,
+    possible_total_outages,
+    runs_that_hit,
+)
 from cfa.uptime.requests.runs import SURROUNDING_SECONDS
-from fivenines_core.model.spans import Span, insert
+from fivenines_core.model.spans import Span, clip, insert
 from fivenines_core.wire.interval import whole_intervals
 
 DETAILED_CHUNK_SECONDS = 2 * 3_600
 """All intervals of all parts are read for at most this long a time at once."""
+RUNS_TOGETHER_SECONDS = 6 * 3_600
+"""A quiet service has many short runs, so the failures of all that begin in such a time are read together."""
 
 
 async def read_part_counts(
@@ -73,29 +82,41 @@ async def _find_total_outages(
     traffic = book.traffic(service)
     for source, own in traffic.sources.items():
         runs = possible_total_outages(own.requests, traffic.readable) if traffic.knows_parts(source) else []
-        for since, until in runs:
-            if since < end and start < until and await _is_total(ledger, book, service, source, (since, until)):
-                insert(counts.total_outages.setdefault((service, source), []), since, until)
+        runs = [(since, until) for since, until in runs if since < end and start < until]
+        for _, together in groupby(runs, key=lambda run: run[0] // RUNS_TOGETHER_SECONDS):
+            for run, failing in (await _failing_tenants(ledger, book, (service, source), list(together))).items():
+                if len(failing) >= WITNESSES and await _had_enough_worked(
+                    ledger, book, (service, source), run, failing
+                ):
+                    insert(counts.total_outages.setdefault((service, source), []), *run)
 
 
-async def _is_total(ledger: LedgerSource, book: UptimeBook, service: str, source: int, run: Span) -> bool:
-    """Return whether enough tenants fail in a run that had worked before it. All count, whoever is reported on."""
+async def _failing_tenants(
+    ledger: LedgerSource, book: UptimeBook, counted_by: tuple[str, int], runs: Sequence[Span]
+) -> dict[Span, dict[str, Requests]]:
+    """Return the tenants that fail in each run of a service at a source. All count, whoever is reported on."""
+    service, source = counted_by
     everybody = PartCounts([service], book.inventory.renames)
-    for chunk in _chunks(book, *run):
+    for chunk in _chunks(book, runs[0][0], runs[-1][1]):
         everybody.add_failing(await read_failing_parts(book, ledger, *chunk))
+    failing: dict[Span, dict[str, Requests]] = defaultdict(dict)
+    for part, requests in everybody.failing_parts(service, source):
+        for run in runs_that_hit(requests, runs):
+            failing[run][part] = requests
+        await asyncio.sleep(0)  # the alarm engine shares this event loop
+    return failing
 
-    def failing() -> Iterator[tuple[str, Requests]]:
-        for part, requests in everybody.failing_parts(service, source):
-            _, failed = requests.counted_in(*run)
-            if failed:
-                yield part, requests
 
-    if not _are_enough(failing()):
-        return False
+async def _had_enough_worked(
+    ledger: LedgerSource, book: UptimeBook, counted_by: tuple[str, int], run: Span, failing: Mapping[str, Requests]
+) -> bool:
+    service, source = counted_by
+    before = PartCounts([service], book.inventory.renames)
     for chunk in _chunks(book, *hour_before(run)):
-        everybody.add_sums(chunk, await ledger.totals("tables", *chunk, "summed"))
-    return _are_enough(part for part, requests in failing() if had_worked(requests, run))
+        before.add_sums(chunk, await ledger.totals("tables", *chunk, "summed"))
 
+    def had_worked(part: str) -> bool:
+        earlier = before.requests_of(service, part).get(source, Requests())
+        return bool(clip(earlier.worked, *hour_before(run))) or has_worked_just_before(failing[part], run)
 
-def _are_enough(tenants: Iterable[object]) -> bool:
-    return len(list(islice(tenants, WITNESSES))) == WITNESSES
+    return len(list(islice(filter(had_worked, failing), WITNESSES))) == WITNESSES

@@ -12,7 +12,7 @@ from cfa.uptime.requests.downtime import NO_DOWNTIME, Downtime, overlap_seconds,
 from cfa.uptime.requests.rules import downtime_of, intervals_of
 from cfa.uptime.requests.runs import runs_in
 from fivenines_core.model.late_counts import GAP_SECONDS
-from fivenines_core.model.spans import Span, clip, union
+from fivenines_core.model.spans import Span, union
 from fivenines_core.wire.interval import interval_of
 from fivenines_core.wire.slots import SLOT_SECONDS
 
@@ -37,11 +37,20 @@ def hour_before(run: Span) -> Span:
     return interval_of(start) - WORKED_SECONDS, interval_of(start)
 
 
-def had_worked(tenant: Requests, run: Span) -> bool:
-    """Return whether a tenant had a success in the :func:`hour_before` a run, or between that and the run."""
+def runs_that_hit(tenant: Requests, runs: Sequence[Span]) -> list[Span]:
+    """Return those of the service's runs in which a tenant had a failure."""
+    failed_at = slot_times(tenant.slots.starts)[tenant.slots.failed > 0]
+    undated = slot_times(tenant.sums.starts[tenant.sums.failed > 0])
+    times = np.union1d(failed_at, undated)
+    starts, ends = np.array(runs).T
+    return [runs[index] for index in np.flatnonzero(times.searchsorted(starts) < times.searchsorted(ends))]
+
+
+def has_worked_just_before(tenant: Requests, run: Span) -> bool:
+    """Return whether a tenant had a success between the :func:`hour_before` a run and its start."""
     start, _ = run
     good, _ = tenant.counted_in(interval_of(start), start)
-    return good > 0 or bool(clip(tenant.worked, *hour_before(run)))
+    return good > 0
 
 
 def lost_downtime(balancer: Requests, servers: Requests, readable: Sequence[Span]) -> Downtime:
