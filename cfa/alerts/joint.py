@@ -207,9 +207,10 @@ class JointRule(msgspec.Struct, omit_defaults=True):
 
     def _cost_since(self, alert: Alert, subject: str) -> float:
         own = [failure for failure in self._failing(alert) if subject in (WHOLE, failure.part)]
-        since = min([alert.started_at, *(failure.traced_to for failure in own)])
+        traced_to = min((failure.traced_to for failure in own), default=alert.started_at)
         _, accounted_until = self.last_outage or (NEVER, NEVER)
-        return max(since, accounted_until)
+        # A tenant that was silenced during the last outage has an alert that starts before that ended.
+        return min(alert.started_at, max(traced_to, accounted_until))
 
     def measure(self, subject: str, counts: Mapping[TrafficSource, Samples], readable: Sequence[Span]) -> None:
         """Add some of a subject's counts to the alert's cost."""

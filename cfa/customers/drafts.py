@@ -20,6 +20,7 @@ from cfa.services.live import LiveUptime
 from cfa.state.database import EngineDatabase
 from cfa.uptime.terms import TermsHistory
 from fivenines_core.model.late_counts import MAX_UNREAD_SECONDS
+from fivenines_core.model.subject import owner_of
 from fivenines_core.wire.exclusion import LedgerExclusion
 
 MIN_KEPT_SECONDS = 30.0
@@ -34,6 +35,8 @@ class Computed(NamedTuple):
     at: float
     drafts: list[Draft]
     expires_at: float
+    reading_past: frozenset[str] = frozenset()
+    """The services whose past was still being read when the computation began."""
 
 
 class _Basis(NamedTuple):
@@ -93,7 +96,18 @@ class Drafts:
 
     def _is_current(self, computed: Computed, period: Period) -> bool:
         has_late_counts = self._uptime.counts_valid_until(computed.at) < min(period.end, computed.at)
-        return computed.at <= self._clock() < computed.expires_at and not has_late_counts
+        is_fresh = computed.at <= self._clock() < computed.expires_at
+        return is_fresh and not has_late_counts and computed.reading_past == self._reading_past()
+
+    def _reading_past(self) -> frozenset[str]:
+        evaluator = self._engine.evaluator
+        states = evaluator.servers.targets.values()
+        reading = {owner_of(state.target) for state in states if state.is_reading_past}
+        # A new source's first counts arrive a few seconds before its first state.
+        unreported = evaluator.recorder.watched.read_back.keys() - {owner_of(state.target) for state in states}
+        if self._uptime.counts_valid_until(self._clock()) < inf:
+            reading |= unreported
+        return frozenset(reading)
 
     def _forget_oldest(self) -> None:
         finished = [period for period, computation in self._computations.items() if computation.task.done()]
@@ -107,12 +121,13 @@ class Drafts:
             contracts = periods_for(config.customers, self._history, period, now)
             if not contracts:
                 return Computed(now, [], now)
+            reading_past = self._reading_past()
             since = min(contract.period.start for contract in contracts) - MAX_UNREAD_SECONDS
             incidents = await load_incidents(self._database, config.inventory, since, now, titled_from=inf)
             figures = CustomerFigures(config, await self._uptime.record(since), now, incidents)
             output = await run_in_child("drafts", figures, contracts, program="cfa.customers.jobs")
         drafts = sorted(msgspec.msgpack.decode(output, type=list[Draft]), key=lambda draft: worst_first(draft.row))
-        return Computed(now, drafts, now + max(MIN_KEPT_SECONDS, KEPT_FACTOR * (self._clock() - now)))
+        return Computed(now, drafts, now + max(MIN_KEPT_SECONDS, KEPT_FACTOR * (self._clock() - now)), reading_past)
 
     async def close(self) -> None:
         """Cancel the computations that are in progress."""

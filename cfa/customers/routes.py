@@ -6,11 +6,11 @@ from collections.abc import Callable, Sequence
 from aiohttp import web
 
 from cfa.api.operators import parse_body
+from cfa.config import CfaConfig
 from cfa.customers.closing import Closing
 from cfa.customers.desk import Desk
 from cfa.customers.drafts import Computed
 from cfa.customers.releasing import digest_of
-from cfa.engine.engine import Engine
 from cfa.feeds.port import FeedUnavailable
 from cfa.incidents.actions import MAX_AUTHOR_CHARACTERS
 from cfa.reports.generating.job_process import ReportFailed
@@ -25,9 +25,8 @@ BRIEF_WAIT_SECONDS = 2.0
 class CustomersApi:
     """Handlers for ``/v1/customers``. The application's middleware has already checked access."""
 
-    def __init__(self, engine: Engine, desk: Desk, closing: Closing, clock: Callable[[], float]) -> None:
-        self._engine = engine
-        self._config = engine.config
+    def __init__(self, config: CfaConfig, desk: Desk, closing: Closing, clock: Callable[[], float]) -> None:
+        self._config = config
         self._desk = desk
         self._closing = closing
         self._clock = clock
@@ -35,8 +34,6 @@ class CustomersApi:
     async def list_customers(self, request: web.Request) -> web.Response:
         """Serve ``GET /v1/customers?period=``. With ``wait=false``, the response is 202 while the figures are computed."""
         period = self.period(request.query.get("period"))
-        targets = self._engine.evaluator.servers.targets.values()
-        reading_past = {owner_of(state.target) for state in targets if state.is_reading_past}
         try:
             async with asyncio.timeout(BRIEF_WAIT_SECONDS if request.query.get("wait") == "false" else None):
                 computed = await self.drafts(period)
@@ -52,7 +49,7 @@ class CustomersApi:
             digest=digest_of(rows),
             drafts=self._closing.waiting_drafts(),
             has_mail_server=self._config.customer_mail_server is not None,
-            reading_past=tuple(sorted(reading_past & services)),
+            reading_past=tuple(sorted(computed.reading_past & services)),
         )
         return json_response(customers)
 
