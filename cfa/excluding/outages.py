@@ -6,10 +6,13 @@ from dataclasses import asdict
 import msgspec
 
 from cfa.config import CfaConfig
+from cfa.parts.reading import read_part_counts
+from cfa.reports.figures.failing_parts import with_failing_parts
 from cfa.reports.generating.customers import read_lines
 from cfa.reports.model.period import Period
 from cfa.services.ledgers import LedgerSource
 from cfa.uptime.book import UptimeBook, UptimeRecord
+from cfa.uptime.part_book import divided_services
 from fivenines_core.model.outage_id import OutageTime, outage_id, parse_outage_id
 from fivenines_core.model.subject import owner_of
 from fivenines_core.wire.api_outages import Outage, Outages
@@ -29,6 +32,8 @@ async def read_outages(
 
     timeline = lines.timeline(name)
     rows = timeline.rows(start, end)
+    if name in divided_services(config.inventory) and any(row.seen_by and not row.incident for row in rows):
+        rows = list(with_failing_parts(rows, await read_part_counts(ledger, book, [name], start, end)))
     outages = [
         msgspec.convert(asdict(row) | {"id": outage_id(name, row.began_at, row.ended_at)}, Outage)
         for row in reversed(rows)

@@ -31,15 +31,10 @@ class Charges(NamedTuple):
         """Return the downtime of a period."""
         return self.of_probes.seconds_in([(start, end)]) + self.of_requests.between(start, end).total_seconds
 
-    def requests_in(self, start: float, end: float) -> tuple[float, float]:
-        """Return the good and the failed requests of a failing time, by the source with the most failures."""
-        counts = [each.requests.counted_in(start, end) for each in self.by_source if each.requests.has_failures]
-        return max(counts, key=lambda good_and_failed: good_and_failed[1], default=(0.0, 0.0))
-
     def failed_in(self, start: float, end: float) -> int:
         """Return the failed requests of a period, by the source with the most."""
-        _, failed = self.requests_in(start, end)
-        return round(failed)
+        counts = [each.requests.counted_in(start, end) for each in self.by_source if each.requests.has_failures]
+        return round(max((failed for _, failed in counts), default=0.0))
 
 
 def charge(evidence: UptimeEvidence, pieces: Sequence[Piece], excuses: Sequence[Excuse]) -> Charges:

@@ -22,6 +22,7 @@ MAX_PAUSE_SECONDS = 600
 """Bad minutes this close together are one fault. A quiet tenant does not notice it in every minute."""
 STRAY_FRACTION = 0.1
 """Failures with less than this fraction of an outage's share are the usual errors, and no part of it."""
+MAX_STRAY_SECONDS = 60
 SIMILAR_FRACTION = 0.5
 """Failures next to an incident's times continue its fault if they have this fraction of its share."""
 
@@ -137,16 +138,34 @@ def _join_bad_times(requests: Downtime, recorded: Sequence[Episode], failed_in: 
     """Add bad times to the ``recorded`` episodes that they continue, and yield episodes for the notable others."""
     taken = union(whole_slots(each.start, each.end) for each in recorded)
     faults: list[Span] = []
-    for start, end in subtract(_bad_times(requests), taken):
+    bad_times = subtract(_bad_times(requests), taken)
+    for start, end in bad_times:
         is_after_another = faults and clip(taken, faults[-1][1], start)
         insert(faults, start, end, max_gap=0 if is_after_another else MAX_PAUSE_SECONDS)
 
-    for start, end in faults:
+    for start, end in (_without_strays(clip(bad_times, *fault), requests) for fault in faults):
         same = next((each for each in recorded if _continues(each, start, end, requests)), None)
         if same:
             same.widen(start, end)
         elif end - start >= MIN_SECONDS and _has_evidence(start, end, requests, failed_in):
             yield Episode(start, end)
+
+
+def _without_strays(bad_times: Sequence[Span], requests: Downtime) -> Span:
+    """Return a fault's time without the lone failures that happened to precede or follow it."""
+    spells: list[Span] = []
+    for span in bad_times:
+        insert(spells, *span, max_gap=LATE_SECONDS)
+    if len(spells) == 1:
+        return spells[0]
+    starts, ends = np.array(spells).T
+    seconds = requests.between(starts[0], ends[-1]).seconds_in(starts, ends)
+    # They are summed from each end, because many small ones together are a milder phase of the fault.
+    is_inner = np.minimum(seconds.cumsum(), seconds[::-1].cumsum()[::-1]) >= min(
+        MAX_STRAY_SECONDS, STRAY_FRACTION * seconds.max()
+    )
+    kept = np.flatnonzero(is_inner)
+    return float(starts[kept[0]]), float(ends[kept[-1]])
 
 
 def _has_evidence(start: float, end: float, requests: Downtime, failed_in: FailedIn) -> bool:

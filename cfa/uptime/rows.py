@@ -9,7 +9,7 @@ from typing import Literal, NamedTuple
 import numpy as np
 
 from cfa.uptime.charges import Charges
-from cfa.uptime.episodes import SIMILAR_FRACTION, Episode, episodes_of
+from cfa.uptime.episodes import MIN_FAILURES, SIMILAR_FRACTION, Episode, episodes_of
 from cfa.uptime.evidence import UptimeEvidence
 from cfa.uptime.pieces import Piece
 from cfa.uptime.requests.downtime import Downtime, spans_of
@@ -164,7 +164,7 @@ class Rows:
         sources = {outage.source for outage in episode.of_checks} | {time.source for time in episode.of_requests}
         if not sources:
             charged = zip(self._evidence.requests, self._stages.everything.by_source, strict=True)
-            sources = {own.source for own, (_, downtime) in charged if downtime.within(episode.spans)}
+            sources = {own.source for own, each in charged if each.downtime.within(episode.spans)}
         return tuple(source for source in ALL_SOURCES if source in sources)
 
 
@@ -188,12 +188,16 @@ def _summary_of_checks(episode: Episode, beyond_checks: Downtime) -> str:
 
 
 def _summary_of_requests(charges: Charges, span: Span) -> str:
+    if not any(each.downtime.between(*span) for each in charges.by_source):
+        return ""
     start, end = span
     # The first and the last slot also have the successes from before and after.
     inner = (ceil(start / SLOT_SECONDS) * SLOT_SECONDS, floor(end / SLOT_SECONDS) * SLOT_SECONDS)
-    good, failed = charges.requests_in(*(inner if inner[0] < inner[1] else span))
-    downtime = charges.of_requests.between(start, end)
-    share = failed / (good + failed) if failed else 0.0
-    if share < SIMILAR_FRACTION * downtime.estimated_seconds / (end - start):
+    worst = max(charges.by_source, key=lambda each: each.downtime.between(start, end).total_seconds)
+    share = worst.failed_share(*(inner if inner[0] < inner[1] else span))
+    estimated_share = worst.downtime.between(start, end).estimated_seconds / (end - start)
+    if share is None and charges.failed_in(start, end) >= MIN_FAILURES:
+        return "some requests failed"
+    if (share or 0.0) < SIMILAR_FRACTION * estimated_share:
         return "estimated from requests that failed for everybody"
-    return f"{failed_percent(round(share, 6))} of requests failed" if share else ""
+    return f"{failed_percent(round(share, 6))} of requests failed" if share else "some requests failed"

@@ -7,7 +7,7 @@ from typing import NamedTuple
 
 from cfa.uptime.masks import Mask
 from cfa.uptime.requests.counts import Place, Requests
-from cfa.uptime.requests.downtime import Downtime
+from cfa.uptime.requests.downtime import Downtime, spans_of
 from cfa.uptime.requests.masking import without_places, without_times
 from cfa.uptime.requests.rules import NOTHING_SHARED, Shared, downtime_of
 from fivenines_core.model.spans import Span, subtract, union
@@ -21,6 +21,16 @@ class Charged(NamedTuple):
 
     requests: Requests
     downtime: Downtime
+    masked: Sequence[Span]
+
+    def failed_share(self, start: float, end: float) -> float | None:
+        """Return the share that failed in a period's unmasked time, or None if it has healthy intervals without counts."""
+        own = self.requests.between(start, end)
+        if subtract(own.worked, spans_of(own.intervals)):
+            return None
+        counts = [self.requests.counted_in(*span) for span in subtract([(start, end)], self.masked)]
+        failures = sum(failed for _, failed in counts)
+        return failures / sum(good + failed for good, failed in counts) if failures else 0.0
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -53,7 +63,7 @@ class SourceRequests:
             requests = without_places(requests, places, self.readable)
         if masked:
             requests = without_times(requests, masked, self.readable)
-        return Charged(requests, downtime_of(requests, self.readable, masked, self.shared))
+        return Charged(requests, downtime_of(requests, self.readable, masked, self.shared), masked)
 
     def _masked_places(self, masks: Sequence[Mask], wholly: Sequence[Span]) -> Iterator[tuple[Requests, list[Span]]]:
         """Yield each place's requests, with the times in which it is masked and nothing larger is."""

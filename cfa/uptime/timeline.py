@@ -15,12 +15,12 @@ from cfa.uptime.evidence import UptimeEvidence
 from cfa.uptime.excuses import Excuse
 from cfa.uptime.masks import masks_of
 from cfa.uptime.pieces import Piece, pieces_of
+from cfa.uptime.requests.downtime import Downtime
 from cfa.uptime.requests.runs import LASTING_FAILURES
 from cfa.uptime.rows import DowntimeRow, Rows, Seconds, Stages
 from fivenines_core.model.contracts import allowed_seconds
 from fivenines_core.model.late_counts import LATE_SECONDS
 from fivenines_core.model.spans import Span, Stretch, clip, intersect, length, union
-from fivenines_core.wire.slots import whole_slots
 
 MIN_WATCHED = 0.9
 """An objective counts as met only if at least this fraction of the period was watched."""
@@ -90,9 +90,9 @@ class Timeline:
 
         self.watched = evidence.watched_time
         # A log's silence is not watched, unless it is downtime.
-        for _, downtime in everything.by_source:
-            if downtime.estimated_seconds:
-                self.watched = union([*self.watched, *downtime.spans()])
+        for source in everything.by_source:
+            if source.downtime.estimated_seconds:
+                self.watched = union([*self.watched, *source.downtime.spans()])
 
     def _charge(self, excuses: Sequence[Excuse]) -> Charges:
         return charge(self._evidence, self._pieces, excuses)
@@ -219,15 +219,14 @@ class Timeline:
             )
             if round(seconds, 3) <= 0:
                 continue
-            masked = union(whole_slots(mask.start, mask.end) for mask in masks)
-            inside = clip(masked, start, end)
-            times = union([*(each.span for each in recorded), *before.of_requests.within(inside).spans()])
-            times = times or inside or masked
+            masked = union((mask.start, mask.end) for mask in masks)
+            times = _excluded_times(masked, before.of_requests.between(start, end), after.of_requests)
+            times = union([*times, *(each.span for each in recorded)]) or clip(masked, start, end) or masked
             rows.append(
                 ExclusionRow(
                     service=self.service,
-                    began_at=max(excuse.start, times[0][0]),
-                    ended_at=min(excuse.end, times[-1][1]),
+                    began_at=times[0][0],
+                    ended_at=times[-1][1],
                     downtime_seconds=round(seconds, 3),
                     public_reason=excuse.note.public_reason,
                     incident=excuse.incident,
@@ -236,6 +235,12 @@ class Timeline:
                 )
             )
         return sorted(rows, key=lambda row: row.began_at)
+
+
+def _excluded_times(masked: Sequence[Span], before: Downtime, after: Downtime) -> list[Span]:
+    """Return the times whose downtime an exclusion has taken. If it ends a run, they reach beyond its own."""
+    vanished = before.take((before.shares == 1) & (after.seconds_in(before.start, before.end) == 0))
+    return union([*before.within(masked).spans(), *vanished.spans()])
 
 
 def _budget_remaining(down_seconds: float, budget_seconds: float) -> float:

@@ -30,5 +30,7 @@ def facts(outage: Outage) -> Iterator[str]:
         yield f"{duration(outage.planned_downtime_seconds)} in planned work"
     if len(outage.parts) > NAMED_PARTS_MAX:
         yield f"for {outage.parts[0]} and {len(outage.parts) - 1:,} others"
+    elif outage.parts and not outage.incident:
+        yield f"mainly for {join_names(outage.parts)}"
     elif outage.parts:
         yield f"for {join_names(outage.parts)}"

@@ -4,11 +4,11 @@ from collections import Counter
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from functools import cache
-from typing import NamedTuple
+from typing import NamedTuple, TypeVar
 
-from cfa.reports.model.report import Downtime
 from cfa.uptime.ledger.part_counts import PartCounts
 from cfa.uptime.requests.counts import Requests
+from cfa.uptime.rows import DowntimeRow
 
 MAX_NAMED = 3
 MAX_SHARE_OF_OTHERS = 0.2
@@ -16,6 +16,8 @@ MAX_SHARE_OF_OTHERS = 0.2
 
 So a large tenant is not named for an outage of the whole service, although most of the failures are its own.
 """
+
+_Row = TypeVar("_Row", bound=DowntimeRow)
 
 
 class _Part(NamedTuple):
@@ -25,7 +27,7 @@ class _Part(NamedTuple):
     requests: Requests
 
 
-def with_failing_parts(rows: Sequence[Downtime], counts: PartCounts) -> Iterator[Downtime]:
+def with_failing_parts(rows: Sequence[_Row], counts: PartCounts) -> Iterator[_Row]:
     """Yield the rows, adding the ``parts`` of outages of requests. Those with an incident have theirs already."""
     requests_of = cache(lambda service: _requests_by_part(counts, service))
     for row in rows:
@@ -45,7 +47,7 @@ def _requests_by_part(counts: PartCounts, service: str) -> dict[str, _Part]:
     return requests
 
 
-def _failing_parts(row: Downtime, requests: dict[str, _Part]) -> tuple[str, ...]:
+def _failing_parts(row: DowntimeRow, requests: dict[str, _Part]) -> tuple[str, ...]:
     """Return the few parts that had nearly all of an outage's failures, or nothing if it was wider than that."""
     failures = Counter[str]()
     for part, own in requests.items():

@@ -16,7 +16,7 @@ MAX_EXPLAINED, MAX_ROWS, MAX_NAMES, MAX_PHRASES = 3, 4, 8, 3
 Outages are listed for ``MAX_EXPLAINED`` services, which share ``MAX_ROWS`` rows. Any other line lists up to
 ``MAX_NAMES`` names, or ``MAX_PHRASES`` longer items.
 """
-MAX_CHARS = 100
+MAX_CHARS = 120
 """A cause or a note is cut to this length."""
 
 

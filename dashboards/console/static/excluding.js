@@ -11,8 +11,15 @@ function loadPreview(dialog, incident, query) {
 
 export function prepareExclusion(incident) {
   const given = document.getElementById("exclusion-choices"); // an outage's page has them already
-  if (given) form.querySelector(".choices").replaceChildren(given.content.cloneNode(true));
-  else loadFragment(form.querySelector(".choices"), pathOf(incident, "choices"), {}, "The list did not load. Type a name below.");
+  const choices = form.querySelector(".choices");
+  if (!given) {
+    loadFragment(choices, pathOf(incident, "choices"), {}, "The list did not load. Type a name below.");
+    return;
+  }
+  choices.replaceChildren(given.content.cloneNode(true));
+  // A tenant's outage can be excluded for nobody else. The whole service must always be chosen on purpose.
+  const boxes = choices.querySelectorAll("[type=checkbox]");
+  if (boxes.length === 1 && boxes[0].value.includes("/")) boxes[0].defaultChecked = true;
 }
 
 export function exclusionBody() {

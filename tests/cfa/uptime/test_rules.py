@@ -3,7 +3,7 @@
 import pytest
 from msgspec.structs import replace
 
-from cfa.uptime.excuses import Excuse
+from cfa.uptime.excuses import ExclusionNote, Excuse
 from cfa.uptime.record import WatchedTime
 from fivenines_core.wire.exclusion import IncidentExclusion
 from tests.cfa.uptime.logged import ALL_DAY, DAY, downtime, failed, failing_time, good, steady, timelines
@@ -157,6 +157,26 @@ async def test_an_outage_is_one_row_to_the_second_and_names_its_incident_only_fo
     assert listed((await timelines(lines))["acme"]) == [("outage", 203, 647, None)]
     paged = await timelines(lines, times=[failing_time(300, 650, share=0.5)])
     assert (listed(paged["acme"]), listed(paged["elm"])) == ([("outage", 203, 647, "i-1")], [])
+
+
+async def test_an_exclusion_that_ends_a_run_is_listed_with_all_the_time_that_it_takes():
+    excuse = Excuse(START + 11_900, START + 12_100, {}, note=ExclusionNote(by="ops", reason="a test"))
+    elm = (await timelines(DEAD, windows=[excuse]))["elm"]
+    (exclusion,) = elm.exclusions(*ALL_DAY[0])
+    assert exclusion.ended_at - exclusion.began_at == exclusion.downtime_seconds == 2_390
+    assert [each.summary for each in elm.rows(*ALL_DAY[0])] == ["100 % of requests failed"]
+
+
+async def test_a_row_states_no_share_if_the_counts_of_its_healthy_minutes_are_not_at_hand():
+    lines = steady("elm", range(0, 900, 10), [*range(200, 300), *range(600, 700)])
+    for timeline in (await timelines(lines)).values():
+        (only,) = timeline.rows(*ALL_DAY[0])
+        assert (only.summary, only.failed_requests) == ("some requests failed", 20)
+
+
+async def test_a_lone_failure_minutes_before_an_outage_is_no_part_of_its_row():
+    lines = steady("elm", range(0, 1_500, 10), [100, *range(500, 1_100)])
+    assert listed((await timelines(lines))["elm"]) == [("outage", 500, 1_100, None)]
 
 
 async def test_a_short_outage_of_checks_does_not_lower_a_long_one_of_requests():

@@ -157,7 +157,7 @@ async def test_an_outage_in_a_logs_past_is_opened_excluded_and_counted_again(tmp
         await follow(page, "14:00:00 to 15:00:00")
         await press(page, "Exclude…")
         await expect(page.locator("main")).to_contain_text("360")
-        await page.get_by_label("api/acme").check()
+        await expect(page.get_by_label("api/acme")).to_be_checked()
         await page.get_by_label("Reason, which").fill("Their firewall")
         await press(page, "Preview")
         await expect(page.locator("#confirm-exclusion")).to_contain_text("Acme Inc.")
