@@ -8,7 +8,7 @@ from collections.abc import Sequence
 import numpy as np
 
 from cfa.uptime.requests.counts import Requests, are_among, divided
-from cfa.uptime.requests.downtime import NO_DOWNTIME, Downtime, overlap_seconds, slot_times, spans_of
+from cfa.uptime.requests.downtime import NO_DOWNTIME, Array, Downtime, overlap_seconds, slot_times, spans_of
 from cfa.uptime.requests.rules import downtime_of, intervals_of
 from cfa.uptime.requests.runs import runs_in
 from fivenines_core.model.late_counts import GAP_SECONDS
@@ -77,12 +77,20 @@ def lost_downtime(balancer: Requests, servers: Requests, readable: Sequence[Span
 
     more = balancer.by_slot(intervals, readable).failed - servers.by_slot(intervals, readable).failed
     more = more[is_compared] * (lengths > 0)
-    lost = np.bincount(failure_of_slots, more)
-    lost[lost.round() <= 1] = 0.0  # a single request may have been counted just outside
-    confirmed = divided(lost, np.bincount(failure_of_slots, more.clip(0)))[failure_of_slots]
+    by_failure = np.split(more, np.flatnonzero(np.diff(failure_of_slots)) + 1)
+    confirmed = divided(np.concatenate([_never_made_up(each) for each in by_failure]), more)
 
     explained = downtime_of(servers, readable).seconds_in(starts, ends)
     shares = divided((seen.seconds_in(starts, ends) - explained).clip(0), (lengths - explained).round(6))
     seconds = shares * confirmed * lengths
     is_clear = np.bincount(failure_of_slots, seconds)[failure_of_slots] >= MIN_LOST_SECONDS
     return Downtime(starts, ends, seconds, estimated=seconds).take(is_clear & (seconds > 0))
+
+
+def _never_made_up(more: Array) -> Array:
+    """Return how much of the balancer's excess in each slot of a failure the servers count neither earlier nor later."""
+    if round(more.sum()) <= 1:  # a single request may have been counted just outside
+        return np.zeros(len(more))
+    lead = more.cumsum()
+    lasting_lead = np.minimum.accumulate(lead[::-1])[::-1].clip(0)
+    return np.diff(lasting_lead, prepend=0).round(6)

@@ -113,6 +113,15 @@ async def test_a_tenants_failures_that_a_balancer_dates_later_count_once_and_can
     }
 
 
+@pytest.mark.parametrize("lag", [-10, 10])
+async def test_a_balancers_outage_is_not_dated_back_into_a_tenants_fault(lag):
+    lines = steady("requests", range(600), [*range(100 + lag, 200 + lag), *range(300, 360)], source="clients")
+    lines += steady("acme", [*range(300), *range(360, 600)], range(100, 200)) + good("idle", [DAY - 1])
+    idle = (await timelines(lines, settings=WITH_BALANCER))["idle"]
+    assert idle.uptime(START + 300, START + 360, 0.999).downtime_seconds == 60
+    assert idle.uptime(*ALL_DAY[0], 0.999).downtime_seconds == 60
+
+
 async def test_failed_probes_and_failed_requests_measure_the_same_loss():
     lines = steady("acme", range(300), range(0, 300, 10))
     assert (await downtime(lines, outages=[blip(at, at + 1) for at in range(5, 300, 10)]))["shop"] == 30
