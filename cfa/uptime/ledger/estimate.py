@@ -124,6 +124,7 @@ class LedgerShares:
 
     def __init__(self, inventory: Inventory) -> None:
         self._inventory = inventory
+        self._series_of_traffic: dict[TotalKey, _Series | None] = {}
         self.services: dict[str, dict[int, SourceCounts]] = {}
         self.read_back: dict[str, dict[str, list[Span]]] | None = None
         """By service and source, the past times that had been read from a log or Prometheus when these were loaded.
@@ -235,8 +236,10 @@ class LedgerShares:
     # --- Real requests ---
 
     def _traffic_keys(self, counted: Sequence[Totals]) -> dict[TotalKey, _Series]:
-        series = {key: self._series_of(key, with_checks=False) for totals in counted for key in totals.keys}
-        return {key: own for key, own in series.items() if own and own.source in TRAFFIC_SOURCES}
+        keys = [key for totals in counted for key in totals.keys if key.vantage is not Vantage.CANARY]
+        for key in set(keys).difference(self._series_of_traffic):
+            self._series_of_traffic[key] = self._series_of(key, with_checks=False)
+        return {key: series for key in keys if (series := self._series_of_traffic[key])}
 
     def has_failed_requests(self, totals: Totals) -> bool:
         """Return whether any service's servers or clients have counted a failure."""
