@@ -20,7 +20,7 @@ from collector.logs.condition import Condition, Problem
 from collector.logs.judging import NO_TIME_LIMIT, Judge, Requests, TimeLimit
 from collector.logs.parsing import STRAY_LINES, UNREADABLE_SHARE_MAX, LogParser, formats_for
 from collector.logs.part_places import PartPlaces, Place
-from collector.logs.readings import readings, series_of, status_counts, steps_of
+from collector.logs.readings import STEP_SECONDS, readings, series_of, status_counts, steps_of
 from collector.logs.verdicts import FAILURES, Verdict
 from fivenines_core.model.late_counts import FRESH_SECONDS
 from fivenines_core.model.spans import clip
@@ -113,7 +113,9 @@ class LineCounter:
         for conventions, columns in self._parser.parse(block):
             self._absent.add(conventions, columns)
             judged = self._judge.judge(conventions, columns, now + FUTURE_SECONDS, oldest)
-            requests = judged._replace(ended_at=np.minimum(judged.ended_at, now))  # the server's clock may be ahead
+            # A line may have been written while the file was read. If it is later still, the server's clock is ahead.
+            is_ahead = judged.ended_at > now + STEP_SECONDS
+            requests = judged._replace(ended_at=np.where(is_ahead, now, judged.ended_at))
             self._requests.append(requests)
             is_own = ~np.isin(requests.verdict, (Verdict.UNREADABLE, Verdict.OTHER_SERVICE))
             if is_own.any():

@@ -177,6 +177,11 @@ def test_no_reading_spans_two_slots_however_old_its_lines_are(age):
     assert [(each.at - BEGIN + age, each.covered_seconds) for each in readings] == [(9, 4), (10, 1), (31, 1)]
 
 
+def test_a_line_that_is_written_during_a_read_keeps_its_time():
+    (reading,) = Pushed().push(lines("a", BEGIN + 10), BEGIN + 9.9).submission.by_part
+    assert reading.at == BEGIN + 10
+
+
 def test_a_line_from_a_clock_that_is_a_little_ahead_counts_now():
     (reading,) = Pushed().push(lines("a", BEGIN + 200)).submission.by_part
     assert reading.at == BEGIN
