@@ -43,7 +43,7 @@ def runs_that_hit(tenant: Requests, runs: Sequence[Span]) -> list[Span]:
     undated = slot_times(tenant.sums.starts[tenant.sums.failed > 0])
     times = np.union1d(failed_at, undated)
     starts, ends = np.array(runs).T
-    return [runs[index] for index in np.flatnonzero(times.searchsorted(starts) < times.searchsorted(ends))]
+    return [runs[index] for index in np.flatnonzero(times.searchsorted(starts) < times.searchsorted(ends)).tolist()]
 
 
 def has_worked_just_before(tenant: Requests, run: Span) -> bool:
