@@ -89,14 +89,6 @@ def seconds_between(stretches: Sequence[Stretch], start: float, end: float) -> f
     return sum((min(each.end, end) - max(each.start, start)) * each.share for each in inside)
 
 
-def stretches_between(stretches: Sequence[Stretch], start: float, end: float) -> list[Stretch]:
-    """Return the pieces of the stretches between ``start`` and ``end``."""
-    if end <= start:
-        return []
-    inside = stretches[bisect_right(stretches, start, key=_END) : bisect_left(stretches, end, key=_START)]
-    return [Stretch(max(each.start, start), min(each.end, end), each.share) for each in inside]
-
-
 def added_up(stretches: Iterable[Stretch]) -> list[Stretch]:
     """Combine stretches, in any order, by adding their shares where they overlap, up to 1.
 
