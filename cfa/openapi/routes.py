@@ -145,6 +145,7 @@ ROUTES = (
         "List the outages of a service or a part",
         Outages,
         {"service": str, "period": str, "since": float, "until": float},
+        required="service",
         errors=(404, 502),
     ),
     Route("GET /v1/outages/{id}", "Show the downtime in an outage's time", Outages, errors=(502,)),

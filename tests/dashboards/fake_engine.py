@@ -67,6 +67,11 @@ class FakeEngine:
                 return web.json_response(status | {"windows": windows, "parts": parts} | rows[name])
             case ["services", _, "parts" | "part" as kind] if kind in self.answers:
                 return web.json_response(self.answers[kind])
+            case ["outages", *_]:
+                part = self.answers["part"]
+                outages = [each | {"id": f"o-{number}"} for number, each in enumerate(part["outages"])]
+                period = {"since": samples.NOW - 86_400, "until": samples.NOW, "time_zone": "UTC"}
+                return web.json_response(part | period | {"outages": outages, "exclusions": []})
             case ["locations"]:
                 return web.json_response(msgspec.to_builtins(sample_locations.fleet_of(self.answers)))
             case ["by-location"]:

@@ -22,7 +22,7 @@ from collector.ledger.exclusion import Exclusion
 from collector.ledger.ledger import Ledger
 from fivenines_core.wire.observation import Outcome
 from fivenines_core.wire.series import Reading
-from fivenines_core.wire.totals import KINDS
+from fivenines_core.wire.totals import KINDS, TRAFFIC_KINDS
 from tests.collector.bulk.frames import NOW, counts, names, open_storage
 from tests.collector.history.history_samples import DAY, SERIES
 from tests.collector.ledger.sealing_world import World
@@ -39,7 +39,7 @@ async def keep_a_day(folder):
     await world.keep(DAY + 30 * 86400)
     await world.seal(DAY + 30 * 86400)
     for kind in KINDS:
-        assert (await world.reader.totals(kind, DAY, DAY + 86400)).key.size
+        assert (await world.reader.totals(kind, DAY, DAY + 86400)).key.size or kind in TRAFFIC_KINDS  # it has only probes
     assert await world.reader.availability(DAY + 600, DAY + 86400, where={"table": SERIES[0].table})
     assert await world.rows()
     await world.close()

@@ -19,11 +19,13 @@ pytestmark = [pytest.mark.peer("chromium"), pytest.mark.slow]
 WIDTHS = (390, 1280, 1440)
 FIND_FAULTS = (Path(__file__).parents[1] / "layout_faults.js").read_text(encoding="utf-8")
 INCIDENT = f"/incidents/{sample_services.INCIDENT_ID}"
+OUTAGE = "o-20261104-091700-3600s-shop"
 SCREENS = {
     "services.html": ["/", "/?state=ok"],
     "service.html": ["/services/shop", "/services/checkout-api", "/services/store"],
     "parts.html": ["/services/shop/parts"],
     "part.html": ["/services/shop/part?part=acme"],
+    "outages.html": ["/outages?service=shop", f"/outages/{OUTAGE}"],
     "incidents.html": ["/incidents"],
     "incident.html": [INCIDENT],
     "locations.html": ["/locations"],

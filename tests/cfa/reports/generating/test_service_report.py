@@ -141,7 +141,7 @@ async def test_reading_an_hour_at_a_time_gives_the_same_report(world: World, mon
     await world.ingest(check("shop", 1, DOWN, 6) + check("shop", 2, UP) + check("mail", 2, DOWN, 30))
     day = Period.parse("2025-11-26")
     by_day = await report_of(world, day)
-    monkeypatch.setattr("cfa.services.reading.CHUNK_BYTES", -1)
+    monkeypatch.setattr("cfa.services.chunks.CHUNK_BYTES", -1)
     assert await report_of(world, day) == by_day
     region = next(summary for summary in by_day.summaries if summary.scope_kind == "region")
     assert region.weeks[WEEK.name] == 288 / (288 + 6 + 30)
