@@ -71,7 +71,9 @@ class FakeEngine:
                 part = self.answers["part"]
                 outages = [each | {"id": f"o-{number}"} for number, each in enumerate(part["outages"])]
                 period = {"since": samples.NOW - 86_400, "until": samples.NOW, "time_zone": "UTC"}
-                return web.json_response(part | period | {"outages": outages, "exclusions": []})
+                return web.json_response(
+                    {"scattered_seconds": 0} | part | period | {"outages": outages, "exclusions": []}
+                )
             case ["locations"]:
                 return web.json_response(msgspec.to_builtins(sample_locations.fleet_of(self.answers)))
             case ["by-location"]:
