@@ -82,7 +82,7 @@ class RecordedOutage(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=Tr
 
 
 class FailingTime(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True, gc=False):
-    """When, and for whom, the alarm engine saw real requests fail. It holds no downtime, which the ledger's counts give.
+    """The times and the tenants of a failure of real requests. Its downtime comes from the ledger's counts.
 
     It names the incident of a row of downtime, and says what excluding that incident covers. Its times run from the
     start of the first failing count to the end of the last.

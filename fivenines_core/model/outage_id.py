@@ -11,7 +11,7 @@ _ID = re.compile(r"o-(2\d{7}-\d{6})-([1-9]\d{0,7})s-(.+)", re.ASCII)
 
 
 class OutageTime(NamedTuple):
-    """What an outage's id says. ``name`` is that of a service or a part, and may be a former one."""
+    """The name and the times in an outage's id. ``name`` is that of a service or a part, and may be a former one."""
 
     name: str
     start: float

@@ -22,7 +22,7 @@ EDGE_FRACTION = 0.25
 
 
 class Shared(NamedTuple):
-    """What hits every tenant (:mod:`cfa.uptime.requests.everybody`)."""
+    """The downtime that counts for every tenant (:mod:`cfa.uptime.requests.everybody`)."""
 
     total_outages: Sequence[Span] = ()
     lost: Downtime = NO_DOWNTIME
