@@ -9,7 +9,7 @@ notifies at once.
 """
 
 import glob
-from collections.abc import Callable, Collection, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from fnmatch import fnmatchcase
 from math import inf
@@ -127,7 +127,7 @@ class Mute:
 
     def covers(self, full_scope: Mapping[str, str]) -> bool:
         """Return whether a scope, expanded by :func:`expand_scope`, lies inside this mute's scope."""
-        return all(key in full_scope and matches(key, value, full_scope[key]) for key, value in self.scope.items())
+        return lies_inside(full_scope, self.scope.items())
 
     def applies_to(self, severity: Severity, operations: Collection[str], full_scope: Mapping[str, str]) -> bool:
         """Return whether this mute covers an incident's severity, operations and entire scope."""
@@ -201,6 +201,11 @@ def matches(key: str, value: str, name: str) -> bool:
     # The unsplit value is tried as a pattern too, because a service that is not configured under ``services`` may have
     # a comma in its name.
     return any(fnmatchcase(name, pattern) for pattern in (value, *patterns_in(key, value)))
+
+
+def lies_inside(scope: Mapping[str, str], patterns: Iterable[tuple[str, str]]) -> bool:
+    """Return whether a scope has every key of the ``patterns``, with a value that matches."""
+    return all(key in scope and matches(key, pattern, scope[key]) for key, pattern in patterns)
 
 
 def expand_scope(

@@ -13,7 +13,6 @@ from math import ceil
 import msgspec
 
 from cfa.incidents.maintenance import Window
-from cfa.incidents.silence import matches
 from fivenines_core.model.outage_id import parse_outage_id
 from fivenines_core.model.renames import Renames
 from fivenines_core.model.subject import owner_of, service_of, with_owner
@@ -57,10 +56,6 @@ class Excuse(msgspec.Struct, frozen=True):
     def is_for_everything(self) -> bool:
         """True if it covers every failure of its time."""
         return not self.scope and self.incident is None
-
-    def covers(self, scope: Mapping[str, str]) -> bool:
-        """Return whether the ``scope`` of a failure lies inside the scope of this excuse."""
-        return all(key in scope and matches(key, pattern, scope[key]) for key, pattern in self.scope.items())
 
 
 def excluded_windows(windows: Iterable[Window], region: str) -> list[Excuse]:

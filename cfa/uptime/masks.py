@@ -1,10 +1,9 @@
 """Say whose failed requests an excuse covers, and when (pure)."""
 
 import glob
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator
 from typing import NamedTuple
 
-from cfa.incidents.silence import matches
 from cfa.uptime.excuses import Excuse
 from cfa.uptime.record import FailingTime, RecordedOutage
 from fivenines_core.wire.traffic import VANTAGE_OF
@@ -17,10 +16,6 @@ class Mask(NamedTuple):
     end: float
     scope: tuple[tuple[str, str], ...] = ()
     part: str | None = None
-
-    def covers(self, scope: Mapping[str, str]) -> bool:
-        """Return whether the ``scope`` of some requests lies inside that of this mask."""
-        return all(key in scope and matches(key, pattern, scope[key]) for key, pattern in self.scope)
 
     def until(self, at: float) -> "Mask":
         """Return a copy that ends at this time at the latest."""

@@ -99,40 +99,80 @@ class RecordedTraffic:
 
     def _with_slots(self, counted: Requests, records: Sequence[_Record], readable: Sequence[Span]) -> Requests:
         measured = subtract(readable, self._read_back)
-        recorded = added_up(stretch for record in records for stretch in record.stretches)
-        stretches = [Stretch(*span, each.share) for each in recorded for span in intersect([each.span], measured)]
-        noted = [each for record in records for each in record.failed if not each.is_everything]
-        with_all = intersect(union(span for record in records for span in _times_with_all(record)), measured)
-        intervals = intervals_of([*(each.span for each in stretches), *((each.start, each.end) for each in noted)])
-        intervals = np.union1d(intervals, np.intersect1d(intervals_of(with_all), counted.sums.starts))
+        slots, real_failures = _made_up_slots(_outages_of(records, measured), counted, readable)
+        fractions = divided(real_failures, slots.failed.sum(axis=1)).clip(NEXT_TO_NOTHING)
+        return replace(
+            counted.replaced_by(Requests(slots=slots)),
+            worked=counted.worked or spans_of(slots.starts),  # expired counts do not show that nothing succeeded
+            real_fractions=dict(zip(slots.starts.tolist(), fractions.tolist(), strict=True)),
+        )
 
-        # In the interval of the upgrade, real slots follow the recorded time.
-        real = Requests(slots=counted.slots).by_slot(intervals, readable)
-        times = slot_times(intervals)
-        lengths = overlap_seconds(readable, times, times + SLOT_SECONDS)
-        shares = divided(Downtime.of_stretches(stretches).seconds_in(times, times + SLOT_SECONDS), lengths).round(9)
-        is_older = (lengths > 0) & ((np.cumsum(real.good + real.failed, axis=1) == 0) | (shares > 0))
 
-        undated = Requests(sums=counted.sums).by_slot(intervals, readable)
-        good = undated.good.sum(axis=1)
-        failed = undated.failed.sum(axis=1)
-        has_all = overlap_seconds(with_all, intervals, intervals + INTERVAL_SECONDS) > 0
-        own = np.where(has_all, failed, _noted_in(intervals, noted))
-        others = (failed - own).round(2).clip(0)
+class _Outages(NamedTuple):
+    """All records of one subject together. In the intervals of the times ``with_all``, every failure is theirs."""
 
-        # The outage keeps its number of failures too, unless that leaves too few requests for a share to count in full.
-        per_slot = np.where(own * shares.sum(axis=1) > 0, divided(own, shares.sum(axis=1)), good / SLOTS_PER_INTERVAL)
-        per_slot = np.maximum(per_slot, divided(np.array(MIN_REQUESTS), is_older.sum(axis=1)))
-        requests = np.maximum(per_slot[:, None] * lengths / SLOT_SECONDS, 1) * is_older
-        # A record is some seconds behind the counts. Where the release stopped, the other failures thus came after it.
-        has_stopped = ~is_older[:, -1:] | np.isin(intervals + INTERVAL_SECONDS, counted.slots.starts)[:, None]
-        evenly = others / np.maximum(good + others, MIN_REQUESTS)
-        shares += (1 - shares) * np.where(has_stopped, _after_record(others, requests, shares), evenly[:, None])
-        slots = Slots(intervals, real.good + requests * (1 - shares), real.failed + requests * shares, real.is_late)
-        worked = counted.worked or spans_of(intervals)  # expired counts do not show that nothing succeeded
-        fractions = divided(own + others + real.failed.sum(axis=1), slots.failed.sum(axis=1)).clip(NEXT_TO_NOTHING)
-        real_fractions = dict(zip(intervals.tolist(), fractions.tolist(), strict=True))
-        return replace(counted.replaced_by(Requests(slots=slots)), worked=worked, real_fractions=real_fractions)
+    stretches: Sequence[Stretch]
+    noted: Sequence[FailedRequests]
+    with_all: Sequence[Span]
+
+    def intervals(self, counted: Requests) -> Array:
+        """Return the intervals that have some of their downtime or of their failures."""
+        spans = [each.span for each in self.stretches] + [(each.start, each.end) for each in self.noted]
+        return np.union1d(intervals_of(spans), np.intersect1d(intervals_of(self.with_all), counted.sums.starts))
+
+    def own_failures(self, intervals: Array, failed: Array) -> Array:
+        """Return for how many of each interval's ``failed`` requests they stand in."""
+        rows = intervals.searchsorted([each.start for each in self.noted], "right") - 1
+        noted = np.bincount(rows, [each.requests for each in self.noted], len(intervals))
+        has_all = overlap_seconds(self.with_all, intervals, intervals + INTERVAL_SECONDS) > 0
+        return np.where(has_all, failed, noted)
+
+
+def _outages_of(records: Sequence[_Record], measured: Sequence[Span]) -> _Outages:
+    recorded = added_up(stretch for record in records for stretch in record.stretches)
+    return _Outages(
+        stretches=[Stretch(*span, each.share) for each in recorded for span in intersect([each.span], measured)],
+        noted=[each for record in records for each in record.failed if not each.is_everything],
+        with_all=intersect(union(span for record in records for span in _times_with_all(record)), measured),
+    )
+
+
+def _made_up_slots(outages: _Outages, counted: Requests, readable: Sequence[Span]) -> tuple[Slots, Array]:
+    """Return slots that cost the recorded downtime, and how many of each interval's failures really happened."""
+    intervals = outages.intervals(counted)
+    times = slot_times(intervals)
+    lengths = overlap_seconds(readable, times, times + SLOT_SECONDS)
+    seconds = Downtime.of_stretches(outages.stretches).seconds_in(times, times + SLOT_SECONDS)
+    shares = divided(seconds, lengths).round(9)
+
+    # In the interval of the upgrade, real slots follow the recorded time.
+    real = Requests(slots=counted.slots).by_slot(intervals, readable)
+    is_older = (lengths > 0) & ((np.cumsum(real.good + real.failed, axis=1) == 0) | (shares > 0))
+
+    undated = Requests(sums=counted.sums).by_slot(intervals, readable)
+    good = undated.good.sum(axis=1)
+    failed = undated.failed.sum(axis=1)
+    own = outages.own_failures(intervals, failed)
+    others = (failed - own).round(2).clip(0)
+    requests = _steady_requests(good, own, shares, lengths * is_older)
+
+    # A record is some seconds behind the counts. Where the release stopped, the other failures thus came after it.
+    has_stopped = ~is_older[:, -1:] | np.isin(intervals + INTERVAL_SECONDS, counted.slots.starts)[:, None]
+    evenly = others / np.maximum(good + others, MIN_REQUESTS)
+    shares += (1 - shares) * np.where(has_stopped, _after_record(others, requests, shares), evenly[:, None])
+
+    slots = Slots(intervals, real.good + requests * (1 - shares), real.failed + requests * shares, real.is_late)
+    return slots, own + others + real.failed.sum(axis=1)
+
+
+def _steady_requests(good: Array, failed: Array, shares: Array, lengths: Array) -> Array:
+    """Return so many requests for each slot that its ``shares`` give each interval's number of ``failed`` ones."""
+    failing_slots = shares.sum(axis=1)
+    per_slot = np.where(failed * failing_slots > 0, divided(failed, failing_slots), good / SLOTS_PER_INTERVAL)
+    # With too few requests in an interval or in a slot, a share would not count in full.
+    is_used = lengths > 0
+    per_slot = np.maximum(per_slot, divided(np.array(MIN_REQUESTS), is_used.sum(axis=1)))
+    return np.asarray(np.maximum(per_slot[:, None] * lengths / SLOT_SECONDS, 1) * is_used)
 
 
 def _after_record(failed: Array, requests: Array, shares: Array) -> Array:
@@ -148,8 +188,3 @@ def _times_with_all(record: _Record) -> list[Span]:
     if not record.failed:
         return [(start, end + LATE_SECONDS) for start, end, share in record.stretches if share]
     return [(each.start, each.end) for each in record.failed if each.is_everything]
-
-
-def _noted_in(intervals: Array, noted: Sequence[FailedRequests]) -> Array:
-    rows = intervals.searchsorted([each.start for each in noted], "right") - 1
-    return np.bincount(rows, [each.requests for each in noted], len(intervals))

@@ -9,6 +9,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from itertools import pairwise
 from typing import NamedTuple
 
+from cfa.incidents.silence import lies_inside
 from cfa.uptime.evidence import UptimeEvidence
 from cfa.uptime.excuses import Excuse
 from cfa.uptime.record import FailingTime, RecordedOutage
@@ -64,7 +65,8 @@ def _split_at_excuses(evidence: UptimeEvidence) -> list[Piece]:
 
 def _covers(excuse: Excuse, outage: RecordedOutage, failing_times: Sequence[FailingTime]) -> bool:
     """Return whether an outage has an excuse's time, scope and incident."""
-    if not (excuse.start < outage.ended_at and outage.started_at < excuse.end and excuse.covers(outage.scope)):
+    overlaps = excuse.start < outage.ended_at and outage.started_at < excuse.end
+    if not overlaps or not lies_inside(outage.scope, excuse.scope.items()):
         return False
     if excuse.incident is None or outage.incident:
         return excuse.incident in (None, outage.incident)

@@ -15,11 +15,12 @@ from cfa.uptime.pieces import Piece
 from cfa.uptime.requests.downtime import Downtime, spans_of
 from cfa.uptime.requests.worst import worst_source
 from fivenines_core.model.formatting import failed_percent
-from fivenines_core.model.spans import Span, clip, subtract, union
+from fivenines_core.model.spans import Span, clip, length, subtract, union
 from fivenines_core.wire.slots import SLOT_SECONDS
 from fivenines_core.wire.traffic import ALL_SOURCES, EvidenceSource
 
 RowKind = Literal["outage", "blip", "estimated", "counted"]
+UNKNOWN_SHARE = "some requests failed"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -188,16 +189,25 @@ def _summary_of_checks(episode: Episode, beyond_checks: Downtime) -> str:
 
 
 def _summary_of_requests(charges: Charges, span: Span) -> str:
-    if not any(each.downtime.between(*span) for each in charges.by_source):
+    """Return how many requests failed in an outage, by the source that has the most downtime in it."""
+    failing = [each for each in charges.by_source if each.downtime.between(*span)]
+    if not failing:
         return ""
-    start, end = span
-    # The first and the last slot also have the successes from before and after.
-    inner = (ceil(start / SLOT_SECONDS) * SLOT_SECONDS, floor(end / SLOT_SECONDS) * SLOT_SECONDS)
-    worst = max(charges.by_source, key=lambda each: each.downtime.between(start, end).total_seconds)
-    share = worst.failed_share(*(inner if inner[0] < inner[1] else span))
-    estimated_share = worst.downtime.between(start, end).estimated_seconds / (end - start)
-    if share is None and charges.failed_in(start, end) >= MIN_FAILURES:
-        return "some requests failed"
+    worst = max(failing, key=lambda each: each.downtime.between(*span).total_seconds)
+    share = worst.failed_share(*_inner_slots(span))
+    if share is None and charges.failed_in(*span) >= MIN_FAILURES:
+        return UNKNOWN_SHARE
+
+    # A tenant that was idle in a total outage has far more downtime than its own failures explain.
+    estimated_share = worst.downtime.between(*span).estimated_seconds / length([span])
     if (share or 0.0) < SIMILAR_FRACTION * estimated_share:
         return "estimated from requests that failed for everybody"
-    return f"{failed_percent(round(share, 6))} of requests failed" if share else "some requests failed"
+    return f"{failed_percent(round(share, 6))} of requests failed" if share else UNKNOWN_SHARE
+
+
+def _inner_slots(span: Span) -> Span:
+    """Return an outage's whole slots, if it has any. Those at its ends also have the successes from before and after."""
+    start, end = span
+    first = ceil(start / SLOT_SECONDS) * SLOT_SECONDS
+    last = floor(end / SLOT_SECONDS) * SLOT_SECONDS
+    return (first, last) if first < last else span

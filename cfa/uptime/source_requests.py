@@ -5,6 +5,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
+from cfa.incidents.silence import lies_inside
 from cfa.uptime.masks import Mask
 from cfa.uptime.requests.counts import Place, Requests
 from cfa.uptime.requests.downtime import Downtime, spans_of
@@ -85,5 +86,5 @@ class SourceRequests:
     def _times(self, masks: Sequence[Mask], scopes: Sequence[dict[str, str]]) -> list[Span]:
         """Return the slots of the masks that cover this source's requests in any of the scopes."""
         of_source = {"vantage": VANTAGE_OF[self.source].value, "operation": OperationClass.CHECK.value}
-        covering = (mask for mask in masks if any(mask.covers(scope | of_source) for scope in scopes))
+        covering = (mask for mask in masks if any(lies_inside(scope | of_source, mask.scope) for scope in scopes))
         return union(whole_slots(mask.start, mask.end) for mask in covering)

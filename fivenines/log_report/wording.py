@@ -7,6 +7,7 @@ the service, so the texts for users say "tenant".
 from collections.abc import Iterator, Sequence
 from itertools import pairwise
 
+from cfa.reports.figures.accounting import REQUEST_NOTES
 from cfa.reports.model.report import Report
 from fivenines_core.model.formatting import duration, failed_percent, uptime_percent
 from fivenines_core.model.spans import Span, clip, length
@@ -24,19 +25,10 @@ ACCOUNTING = (
         "All figures come from access logs. A request has failed if it got a 5xx status or no response. 4xx "
         "responses count neither way."
     ),
+    *REQUEST_NOTES,
     (
-        "Five minutes cost their failed share as downtime, but at most 15 seconds. If they have fewer than 30 "
-        "requests, they are counted as if they had 30."
-    ),
-    (
-        "If at least 5 % of the requests failed in one of these minutes, steps of ten seconds count instead, where "
-        "that is more. A step costs its failed share of the time until the next request, up to a minute. A step that "
-        "is the only one with failures in its five minutes costs at most 10 seconds."
-    ),
-    (
-        "If requests fail in five different minutes, at most an hour apart and with no success between them, all the "
-        "time from the first to the last is downtime. Silences of over a minute in such a run are an estimate. A run "
-        "of the whole service counts for every tenant, if three tenants fail in it that had a success in the hour before."
+        "A run of failures of the whole service counts for every tenant, if three tenants fail in it that had a success "
+        "in the hour before."
     ),
     (
         "Uptime is 1 − downtime ÷ watched time. Outside a run, five minutes without a request are not watched, since "

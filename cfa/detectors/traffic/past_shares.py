@@ -30,7 +30,7 @@ _ByPart = dict[str, tuple[int, int]]
 """Each part's requests, and those of them that failed."""
 
 
-class OutageTime(NamedTuple):
+class KnownFailure(NamedTuple):
     """A time in which a source saw a part fail, or the ``WHOLE`` service."""
 
     source: EvidenceSource
@@ -55,7 +55,7 @@ class PastCounts:
         for (service, source), by_part in self._by_source(totals).items():
             self._sources[service][source].add(start, by_part)
 
-    def usual_shares(self, service: str, outages: Sequence[OutageTime]) -> dict[TrafficSource, UsualShares]:
+    def usual_shares(self, service: str, outages: Sequence[KnownFailure]) -> dict[TrafficSource, UsualShares]:
         """Return a service's usual shares, without the half hours of its ``outages``."""
         return {
             source: half_hours.usual_shares([outage for outage in outages if outage.source in (source, "checks")])
@@ -96,7 +96,7 @@ class _HalfHours:
         columns = np.array([self._columns[part] for part in by_part], np.int32)
         self._rows[start] = (columns, np.array(list(by_part.values()), np.float32).T)
 
-    def usual_shares(self, outages: Sequence[OutageTime]) -> UsualShares:
+    def usual_shares(self, outages: Sequence[KnownFailure]) -> UsualShares:
         starts = sorted(self._rows)
         sums = self._sums(starts)
         shares = sums.share
@@ -121,7 +121,7 @@ class _HalfHours:
         return Sums(requests, failed)
 
 
-def _in_outages(starts: Array, columns: Mapping[str, int], outages: Sequence[OutageTime]) -> Array:
+def _in_outages(starts: Array, columns: Mapping[str, int], outages: Sequence[KnownFailure]) -> Array:
     """Return for each half hour and part whether an outage of that part, or of the whole service, overlaps it."""
     is_in_outage = np.zeros((len(starts), len(columns)), bool)
     for _, subject, (since, until) in outages:

@@ -8,12 +8,7 @@ from fivenines_core.model.inventory import Inventory
 
 NOTABLE_DELAY = 0.05
 """The fraction of the allowed downtime from which the time between two probes matters."""
-DOWNTIME_NOTES = (
-    (
-        "Downtime comes from the outages of checks, and from failed requests where those are counted. In each five "
-        "minutes, the worst of checks, servers and clients counts. A partial outage counts with the share that failed. "
-        "Planned work, exclusions and slow responses do not count."
-    ),
+REQUEST_NOTES = (
     (
         "Five minutes of requests count with the share that failed, taken of at least 30 requests, but with at most "
         "15 seconds. If at least 5 % failed in one of those minutes, they are counted in slots of ten seconds instead, "
@@ -28,6 +23,14 @@ DOWNTIME_NOTES = (
         "time from the first to the last counts. Silences of over a minute in that time are marked as estimated, as "
         "is downtime for which there are only coarse counts, or only the requests of others."
     ),
+)
+DOWNTIME_NOTES = (
+    (
+        "Downtime comes from the outages of checks, and from failed requests where those are counted. In each five "
+        "minutes, the worst of checks, servers and clients counts. A partial outage counts with the share that failed. "
+        "Planned work, exclusions and slow responses do not count."
+    ),
+    *REQUEST_NOTES,
     "An outage that hits everybody also counts for those who sent no request during it.",
 )
 ONLY_FAILURES_NOTE = "Five or more failed requests without any success in the whole period are always a miss."
