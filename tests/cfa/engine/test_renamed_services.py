@@ -10,6 +10,7 @@ from cfa.services.board import ServiceBoard
 from cfa.services.catalogue import ServiceCatalogue
 from cfa.state.database import Commit, EngineDatabase
 from cfa.state.renamed_rows import rename_stored_services
+from cfa.uptime.record import FailingTime
 from fivenines_core.model.renames import Renames
 from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
 from fivenines_core.wire.series import FeedEntry, Reading, Series
@@ -100,6 +101,16 @@ def test_a_former_name_added_later_merges_the_counts_and_moves_the_window():
     for _ in range(2):
         story.restart({"market": {"was": "shop"}})
         assert (rows(story)["market"]["good"], rows(story)["market"]["state"]) == (12, "maintenance")
+
+
+def test_a_stored_failing_time_gets_the_new_name_and_keeps_its_tenants(tmp_path):
+    parts = {"shop": (START, START + 60)}
+    failing = FailingTime(id="1", service="shop", source="servers", started_at=START, ended_at=START + 60, parts=parts)
+    with EngineDatabase(tmp_path / "cfa.sqlite") as database:
+        database.apply(Commit(failing_times=(failing,)), START)
+        rename_stored_services(tmp_path / "cfa.sqlite", Renames({"shop": "market"}))
+        (renamed,) = database.failing_times(0)
+    assert (renamed.service, renamed.parts) == ("market", parts)
 
 
 def test_stored_incidents_and_actions_get_the_new_name(tmp_path):

@@ -48,8 +48,8 @@ class LoggedMonth(ClosedMonth):
 
 
 @contextlib.asynccontextmanager
-async def logged_month(folder: Path) -> AsyncIterator[LoggedMonth]:
-    """Start the installation, and wait until it has read the outages."""
+async def starting_month(folder: Path) -> AsyncIterator[LoggedMonth]:
+    """Start the installation."""
     mailbox = Mailbox()
     async with mail_server(mailbox, folder) as (host, port), aiohttp.ClientSession() as client:
         site = LoggedMonth(folder, settings_for(folder, f"{host}:{port}"), mailbox, client)
@@ -59,9 +59,16 @@ async def logged_month(folder: Path) -> AsyncIterator[LoggedMonth]:
         site.configure(services={"api": {"clients": log}}, customers={"acme": acme})
         try:
             await site.start()
-            async with asyncio.timeout(120):
-                while (await site.outages("api/acme"))["downtime_seconds"] != FAILING_SECONDS["acme"]:
-                    pass  # each request waits for a child process
             yield site
         finally:
             await site.stop()
+
+
+@contextlib.asynccontextmanager
+async def logged_month(folder: Path) -> AsyncIterator[LoggedMonth]:
+    """Start the installation, and wait until it has read the outages."""
+    async with starting_month(folder) as site:
+        async with asyncio.timeout(120):
+            while (await site.outages("api/acme"))["downtime_seconds"] != FAILING_SECONDS["acme"]:
+                pass  # each request waits for a child process
+        yield site
