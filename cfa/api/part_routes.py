@@ -125,9 +125,8 @@ class PartsApi:
         if ranking is None:
             raise web.HTTPServiceUnavailable(text=f"no figures yet: {live.problem or 'try again in a few seconds'}")
         book = live.book(ranking.counts)
-        known = book.parts()
-        part = typed if typed in known else part_name(typed)  # a route may be typed with its slash
-        if part not in known:
+        part = typed if book.has_requests(typed) else part_name(typed)  # a route may be typed with its slash
+        if not book.has_requests(part):
             if overflowing := self._overflowing(service):
                 warning = overflow_warning(service, label, overflowing)
                 raise web.HTTPNotFound(text=f"{service} does not count the {label} {typed} by name. {warning}")
@@ -156,9 +155,9 @@ def _suggestions(ranking: Ranking, part: str) -> str:
 
 def _with_outages(book: PartBook, part: str, counted_at: float, time_zone: str, *, is_failing: bool) -> PartWithOutages:
     start, end = book.period
-    rows = book.timeline(part).rows(start, end)
-    # A row of the kind "counted" holds scattered failed requests. Those are summed up instead of being listed.
-    outages = [row for row in reversed(rows) if row.kind != "counted" and row.downtime_seconds]
+    timeline = book.timeline(part)
+    rows = timeline.outage_rows(start, end)
+    outages = [row for row in reversed(rows) if row.downtime_seconds]
     if is_failing:
         outages = [*uncounted_outages(book.failing_times_of(part), rows), *outages]
     return PartWithOutages(
@@ -168,5 +167,5 @@ def _with_outages(book: PartBook, part: str, counted_at: float, time_zone: str, 
         time_zone=time_zone,
         outages=msgspec.convert(outages[:MAX_OUTAGES], list[PartOutage], from_attributes=True),
         earlier_seconds=sum(row.downtime_seconds for row in outages[MAX_OUTAGES:]),
-        scattered_seconds=sum(row.downtime_seconds for row in rows if row.kind == "counted"),
+        scattered_seconds=timeline.scattered_seconds(start, end),
     )

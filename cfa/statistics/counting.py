@@ -38,6 +38,8 @@ def good_and_bad(totals: Totals) -> tuple[Ints, Ints]:
     bad = np.zeros(len(totals.key), dtype=np.int64)
     for outcome in BAD:
         counts = totals.counts[OUTCOMES.index(outcome)]
+        if not counts.any():  # most outcomes never occur
+            continue
         # A request without an answer, such as a timeout, is no failure in the rows that servers counted.
         if outcome not in bad_outcomes(Vantage.SERVER) and is_key_of_server.any():
             counts = np.where(is_key_of_server[totals.key], 0, counts)

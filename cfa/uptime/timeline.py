@@ -20,7 +20,7 @@ from cfa.uptime.requests.runs import LASTING_FAILURES
 from cfa.uptime.rows import DowntimeRow, Rows, Seconds, Stages
 from fivenines_core.model.contracts import allowed_seconds
 from fivenines_core.model.late_counts import LATE_SECONDS
-from fivenines_core.model.spans import Span, Stretch, clip, intersect, length, union
+from fivenines_core.model.spans import Span, Stretch, clip, intersect, length, subtract, union
 
 MIN_WATCHED = 0.9
 """An objective counts as met only if at least this fraction of the period was watched."""
@@ -199,6 +199,11 @@ class Timeline:
         """Return the :meth:`rows` without the scattered failures, of which a month may have thousands."""
         rows = [*self._rows.of_outages(self._between(start, end), start, end), *self._rows.of_probes(start, end)]
         return sorted(rows, key=lambda row: row.began_at)
+
+    def scattered_seconds(self, start: float, end: float) -> float:
+        """Return the downtime of a period that is in none of its :meth:`outage_rows`."""
+        times = subtract([(start, end)], self._rows.outage_times)
+        return round(self._stages.unexcused.of_requests.within(times).total_seconds, 6)
 
     def exclusions(self, start: float, end: float) -> list[ExclusionRow]:
         """Return the exclusions that take downtime out of a period. One for a part is listed only for that part."""

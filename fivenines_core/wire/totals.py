@@ -120,7 +120,9 @@ class Totals:
         """Decode totals from JSON. Raises ValueError."""
         try:
             wire = msgspec.json.decode(data, type=_EncodedTotals)
-            columns = {name: np.frombuffer(zlib.decompress(raw), dtype="<i8") for name, raw in wire.columns.items()}
+            # Most columns have only zeros, and so the same bytes.
+            unpacked = {raw: np.frombuffer(zlib.decompress(raw), dtype="<i8") for raw in set(wire.columns.values())}
+            columns = {name: unpacked[raw] for name, raw in wire.columns.items()}
             counts = np.array([columns[name] for name in KINDS[wire.kind]], dtype=np.int64)
             totals = cls(wire.kind, wire.keys, columns["key"], columns["start"], columns["version"], counts)
         except (msgspec.DecodeError, zlib.error, KeyError) as error:
@@ -139,6 +141,8 @@ class Totals:
 
     def take(self, rows: NDArray[np.bool_] | Ints) -> Self:
         """Return the rows selected by a mask or by indexes."""
+        if rows.dtype == np.bool_ and rows.all():
+            return self
         return type(self)(
             self.kind, self.keys, self.key[rows], self.start[rows], self.version[rows], self.counts[:, rows]
         )
@@ -189,6 +193,8 @@ def merge_totals(inputs: Sequence[Totals]) -> Totals:
     if not joined[0].size:
         return Totals.empty(inputs[0].kind if inputs else "tables")
     key, start, version, counts = joined
+    if (np.diff(_packed_cells(key, start)) > 0).all():  # as in the answer of a single collector
+        return Totals(inputs[0].kind, keys, key, start, version, counts)
     order = sort_order(key, start)
     # A group begins at each sorted row whose key or start differs from the row before. The -1 makes row 0 begin one.
     group_starts = np.flatnonzero(np.diff(key[order], prepend=-1) | np.diff(start[order], prepend=-1))
@@ -204,9 +210,14 @@ def sort_order(key: Ints, start: Ints) -> Ints:
     """Return the row indexes sorted by key, then by start, like ``np.lexsort`` but in half the time."""
     if not len(key):
         return np.zeros(0, dtype=np.int64)
+    return np.argsort(_packed_cells(key, start), kind="stable")
+
+
+def _packed_cells(key: Ints, start: Ints) -> Ints:
+    """Pack each row's key and start into one integer, in whose order the key decides first."""
     first = start.min()
-    # Both are packed into one integer. The key's factor exceeds the range of the starts, so the key decides first.
-    return np.argsort(key * (start.max() - first + 1) + (start - first), kind="stable")
+    cells: Ints = key * (start.max() - first + 1) + (start - first)
+    return cells
 
 
 def sum_groups(counts: Ints, order: Ints, group_starts: Ints) -> Ints:

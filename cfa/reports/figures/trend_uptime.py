@@ -40,7 +40,7 @@ def with_uptime(trend: ServiceTrend, book: UptimeBook, weeks: Sequence[Period], 
     days = [timeline.uptime(start, start + DAY_SECONDS, objective) for start in starts]
     watched, down = np.array([(day.watched_seconds, day.downtime_seconds or 0.0) for day in days]).T
     budget = forecast_budget(np.array([watched - down, down]), objective, 1.0, now)
-    blips = [row.downtime_seconds for row in timeline.rows(starts[0], now) if row.kind == "blip"]
+    blips = [row.downtime_seconds for row in timeline.outage_rows(starts[0], now) if row.kind == "blip"]
     burned = sum(blips) / month.downtime_allowed_seconds if month.downtime_allowed_seconds else float(any(blips))
     by_week = []
     for own, week in zip(trend.weeks, weeks, strict=True):

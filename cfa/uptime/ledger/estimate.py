@@ -247,7 +247,8 @@ class LedgerShares:
         if not keys:
             return False
         _, bad = good_and_bad(totals)
-        return any(totals.keys[number] in keys for number in np.unique(totals.key[bad > 0]))
+        is_of_traffic = np.array([key in keys for key in totals.keys])
+        return bool(bad[is_of_traffic[totals.key]].any())
 
     def add_requests(self, counted: Counted) -> None:
         """Add the requests of whole services."""

@@ -77,8 +77,8 @@ def request_rows(counted: Counted, line_of: LineOf, line_of_slots: LineOf) -> Re
     of_slots = _cells(counted.slots, line_of_slots)
     cells, cell_of_rows = np.unique(np.concatenate([of_totals, of_slots]), return_inverse=True)
     cell_of_totals, cell_of_slots = np.split(cell_of_rows, [len(of_totals)])
-    stored = np.array([np.bincount(cell_of_totals, each, len(cells)) for each in good_and_bad(counted.totals)], float)
-    real = np.array([np.bincount(cell_of_totals, each, len(cells)) for each in good_and_bad(counted.real)], float)
+    stored = _sums_by_cell(counted.totals, cell_of_totals, len(cells))
+    real = stored.copy() if counted.real is counted.totals else _sums_by_cell(counted.real, cell_of_totals, len(cells))
 
     is_wanted = of_slots >= 0
     slotted, row_of_slots = np.unique(cell_of_slots[is_wanted], return_inverse=True)
@@ -101,6 +101,11 @@ def request_rows(counted: Counted, line_of: LineOf, line_of_slots: LineOf) -> Re
     is_kept = (cells >= 0) & (failed > 0)
     is_kept[slotted] |= good[slotted] > 0
     return RequestRows(rows_of(Sums(starts, good, failed), is_kept), lines[is_kept], slots, lines[slotted])
+
+
+def _sums_by_cell(totals: Totals, cell_of_rows: Array, cell_count: int) -> Array:
+    """Return a row of good requests, and one of failed requests."""
+    return np.array([np.bincount(cell_of_rows, each, cell_count) for each in good_and_bad(totals)], float)
 
 
 def _cells(totals: Totals, line_of: LineOf) -> Array:
