@@ -132,7 +132,10 @@ def _silence_after(truth: TrafficTruth, failure: Failure, part: str) -> float:
     for pause in truth.world.happenings(("idle",), failure.service.name):
         if pause.at == failure.end and pause.part in (WHOLE, part) and not failure.is_of_checks:
             rest_of_interval = -(truth.world.epoch + pause.at) % INTERVAL
-            return failure.share * min(MINUTE - SLOT, pause.seconds, rest_of_interval)
+            last_slot = _whole_slots(Span(pause.at - 1, pause.at), truth.world.epoch)
+            counts = [truth.counted(failure.service, source, part, last_slot) for source in failure.sources]
+            share = max(failed / requests if requests else failure.share for requests, failed in counts)
+            return share * min(MINUTE - SLOT, pause.seconds, rest_of_interval)
     return 0.0
 
 
@@ -151,6 +154,9 @@ def _failed_share(truth: TrafficTruth, service: Service, part: str, span: Span) 
     windows = [act for act in truth.acts_about(service.name, "maintenance") if act.at < span.at + 1 <= act.end]
     excluded_parts = [act.part for act in windows if act.is_excluded and act.part and part in (WHOLE, act.part)]
     ongoing = [each for each in _failures_of(truth, service, part) if each.at <= span.at < each.end]
+    # While the centre is paused, nothing probes. Unwatched time is no downtime, unless requests were counted in it.
+    if any(each.at <= span.at < each.end for each in truth.world.happenings(("pause",), "centre")):
+        ongoing = [each for each in ongoing if not each.is_of_checks]
     if any(each.is_of_checks for each in ongoing):
         return 1.0
     sources = _counting_sources(service).intersection(service.traffic.sources)
