@@ -157,8 +157,10 @@ def _failed_share(truth: TrafficTruth, service: Service, part: str, span: Span) 
     # While the centre is paused, nothing probes. Unwatched time is no downtime, unless requests were counted in it.
     if any(each.at <= span.at < each.end for each in truth.world.happenings(("pause",), "centre")):
         ongoing = [each for each in ongoing if not each.is_of_checks]
+    of_checks = 0.0
     if any(each.is_of_checks for each in ongoing):
-        return 1.0
+        errors = [each for each in truth.world.happenings(("error",), service.name) if each.at <= span.at < each.end]
+        of_checks = max(1 - each.spared_addresses / service.addresses for each in errors)
     sources = _counting_sources(service).intersection(service.traffic.sources)
     if any(each.is_lone_client and each.at <= span.at < each.end for each in truth.faults(service.name)):
         sources -= {CLIENTS}
@@ -168,7 +170,8 @@ def _failed_share(truth: TrafficTruth, service: Service, part: str, span: Span) 
         failed -= sum(truth.counted(service, source, each, span).failed for each in excluded_parts)
         if requests:
             shares.append(failed / requests)
-    return max(shares or [each.share for each in ongoing], default=0.0)
+    of_requests = shares or [each.share for each in ongoing if not each.is_of_checks]
+    return max([of_checks, *of_requests])
 
 
 def _excluded(truth: TrafficTruth, name: str | None) -> list[Span]:
