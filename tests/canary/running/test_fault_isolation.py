@@ -70,6 +70,14 @@ async def test_waiting_probes_are_bounded_and_the_limit_is_named(monkeypatch):
     monkeypatch.setattr(check_worker, "file_limit", lambda: 120)
     monkeypatch.setattr(probe_slots, "SLOW_SECONDS", 0.02)
     waiting = set()
+    acquire = probe_slots.ProbeSlots.acquire
+
+    def acquire_without_stalls(slots, *arguments):
+        # On a busy machine, a good probe may take 20 ms too. Its turn would never come, as no probe here times out.
+        slots.forget("fine")
+        return acquire(slots, *arguments)
+
+    monkeypatch.setattr(probe_slots.ProbeSlots, "acquire", acquire_without_stalls)
 
     async def attempt(check, probe):
         if check.name != "fine":

@@ -1,6 +1,7 @@
 """Probes are prepared in batches and started one by one: once each, in order, never early."""
 
 import asyncio
+import sys
 from time import monotonic, sleep
 
 import pytest
@@ -9,6 +10,7 @@ from canary.schedule.burst_limit import BurstLimit
 from canary.schedule.open_loop import AHEAD_SECONDS, OpenLoop
 from canary.schedule.plan import Cell
 from canary.schedule.schedule import Missed, Schedule, Tick
+from fivenines.practice.simulated_store.loop import run_virtually
 from fivenines_core.wire.observation import Connection, OperationClass
 
 CELLS = tuple(Cell(index, "e", OperationClass.WRITE, Connection.POOLED) for index in range(40))
@@ -19,8 +21,14 @@ def schedule(cadence: float) -> Schedule:
     return Schedule(CELLS, phases, cadence_seconds=cadence, max_lateness_seconds=5.0, origin=0.0, start=monotonic())
 
 
-async def test_each_probe_starts_once_in_order_and_never_early() -> None:
+def test_each_probe_starts_once_in_order_and_never_early(monkeypatch) -> None:
     """Although it was ready before."""
+    for module in (__name__, "canary.schedule.open_loop"):
+        monkeypatch.setattr(sys.modules[module], "monotonic", lambda: asyncio.get_running_loop().time())
+    run_virtually(assert_probes_start_in_order)
+
+
+async def assert_probes_start_in_order() -> None:
     ready: dict[Tick, float] = {}
     started: dict[Tick, float] = {}
     missed: list[Missed] = []
