@@ -45,7 +45,7 @@ from cfa.feeds.collector_client import CollectorClient
 from cfa.feeds.port import Feed
 from cfa.people.links import LinkSigner
 from cfa.services.live import LiveUptime
-from cfa.services.unreadable import unwatched_services
+from cfa.services.unreadable import unchecked_services, unwatched_services
 from cfa.state.database import EngineDatabase
 from cfa.state.renamed_rows import rename_stored_services
 from cfa.uptime.terms import TermsHistory
@@ -99,7 +99,11 @@ def look_after_engine(
     engine.evaluator.faults.handler = faults.record
     clients = _connect(config, (*config.feed_urls, *config.ledger_urls), stack)
     troubles = TroubleMonitor(
-        TROUBLES, list(clients.values()), committer, unwatched_services=lambda: unwatched_services(engine.evaluator)
+        TROUBLES,
+        list(clients.values()),
+        committer,
+        unwatched_services=lambda: unwatched_services(engine.evaluator),
+        unchecked_services=lambda: unchecked_services(engine.evaluator),
     )
     ledgers = [clients[url] for url in config.ledger_urls]
     tasks: dict[str, Work] = {

@@ -29,8 +29,11 @@ class TroubleMonitor:
         collectors: Sequence[CollectorClient],
         committer: Committer,
         clock: Callable[[], float] = time.time,
+        *,
         unwatched_services: Callable[[], Sequence[str]] = tuple,
+        unchecked_services: Callable[[], Sequence[str]] = tuple,
     ) -> None:
+        self._unchecked_services = unchecked_services
         self._unwatched_services = unwatched_services
         self._board = board
         self._committer = committer
@@ -52,7 +55,14 @@ class TroubleMonitor:
         oldest_began_at = min((trouble.since for trouble in current(reports, now)), default=None)
         unwatched = self._unwatched_services()
         # The committer calls ``events_for`` with the stored incidents, and commits the events that it returns.
-        events_for = partial(evaluate, reports, now=now, watched_since=self._started_at, unwatched=unwatched)
+        events_for = partial(
+            evaluate,
+            reports,
+            now=now,
+            watched_since=self._started_at,
+            unwatched=unwatched,
+            unchecked=self._unchecked_services(),
+        )
         # It passes the open incidents, and those closed after ``since``. Without the closed ones, an incident that an
         # operator has resolved by hand would open again while its trouble lasts.
         await self._committer.decide(events_for, since=oldest_began_at)

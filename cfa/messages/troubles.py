@@ -81,7 +81,7 @@ WORDING = {
     TroubleKind.COUNTERS_UNREADABLE: Wording(
         "reading of request counters or logs",
         "fivenines cannot read a service's request counters or log",
-        "Its requests had by then not been counted for two minutes. An outage could go unnoticed.",
+        "It began two minutes earlier. An outage could go unnoticed.",
         "check that the service runs; `fivenines config check --ask` shows what cannot be read, and why",
         "readable again",
     ),
@@ -143,8 +143,11 @@ def describe_trouble(situation: Situation) -> Description:
         examples.sort(key=lambda example: -example.at)  # the latest report is the reason for this message
     when = f"Found at {situation.time(incident.first_failure_at)}" if kind.is_event else f"Ongoing {situation.since}"
     title = wording.title
-    if unwatched := incident.blast_radius.tables:
-        title = f"counters or logs cannot be read; nothing watches {situation.names(unwatched)}"
+    services = incident.blast_radius.tables
+    if incident.finding == "monitoring_blind":
+        title = f"counters or logs cannot be read; nothing watches {situation.names(services)}"
+    elif services:
+        title = f"fivenines cannot read all requests of {situation.names(services)}"
     facts = [Fact(e.endpoint[:1].upper() + e.endpoint[1:], e.detail) for e in examples[:MAX_LISTED] if e.detail]
     if kind is TroubleKind.FAILURES_COUNT_AS_GOOD and examples[MAX_LISTED:]:  # each needs an edit of its own
         facts.append(Fact("Also", ", ".join(example.endpoint for example in examples[MAX_LISTED:])))

@@ -35,20 +35,24 @@ def uncounted_seconds(evaluator: Evaluator, service: str, now: float) -> float:
     return now - max(unreadable.values())
 
 
-def _is_unwatched(evaluator: Evaluator, service: str) -> bool:
-    """Return whether an outage of a service would go unnoticed, because it has no checks and cannot be counted."""
+def _is_unchecked(evaluator: Evaluator, service: str) -> bool:
     settings = evaluator.config.inventory.services.get(service)
-    now = evaluator.at  # the time of the feed, so that a backlog after a restart does not look like silence
     if settings is None or settings.checks:
-        return False
-    if uncounted_seconds(evaluator, service, now) < UNREADABLE_SECONDS:
         return False
     # A server that was stopped for maintenance must not notify everybody.
     triage = evaluator.triage
-    return not ids_covering(triage.active_mutes(now), {"service": service}, "page", ("read",), triage.expand_scope)
+    mutes = triage.active_mutes(evaluator.at)
+    return not ids_covering(mutes, {"service": service}, "page", ("read",), triage.expand_scope)
+
+
+def unchecked_services(evaluator: Evaluator) -> list[str]:
+    """Return the services that only their traffic watches, apart from muted ones."""
+    with_traffic = evaluator.traffic.state().services if evaluator.traffic else {}
+    return [service for service in with_traffic if _is_unchecked(evaluator, service)]
 
 
 def unwatched_services(evaluator: Evaluator) -> list[str]:
-    """Return the services that nothing has watched for two minutes, apart from muted ones."""
-    with_traffic = evaluator.traffic.state().services if evaluator.traffic else {}
-    return [service for service in with_traffic if _is_unwatched(evaluator, service)]
+    """Return those of the :func:`unchecked_services` whose traffic has not been counted for two minutes."""
+    now = evaluator.at  # the time of the feed, so that a backlog after a restart does not look like silence
+    unchecked = unchecked_services(evaluator)
+    return [service for service in unchecked if uncounted_seconds(evaluator, service, now) >= UNREADABLE_SECONDS]

@@ -98,7 +98,7 @@ class PageTarget:
             has_left = False
             while not has_left:
                 await poller.wait(scraping.interval_seconds)
-                with scraping.recorder.surviving_errors(self.target):
+                with scraping.recorder.surviving_errors(self.target, reader.server):
                     result, at = await poller.read()
                     has_left = reader.server.has_left(at, None if result.problem else reader.last_process)
                     if not (has_left and result.problem):  # a server that has shut down is not an unreadable one

@@ -13,15 +13,15 @@ from collector.config.scrape import ScrapeTarget
 from collector.ingest.metrics import Metrics
 from collector.ingest.scrape_troubles import server_component
 from collector.ingest.submission import Bookmark, ScrapeSubmission
+from collector.ingest.unreadable import UnreadableWriters
 from collector.ledger.writer import BusyError, LedgerWriter, StorageUnavailableError
 from collector.scrape.clock_step import ClockStep
 from collector.scrape.deltas import ScrapeGaps
 from collector.scrape.good_errors import GoodErrors
 from collector.scrape.reader import ScrapeResult
 from collector.scrape.replicas import INDISTINCT
-from collector.scrape.roster import Server
+from collector.scrape.roster import Server, server_name
 from collector.scrape.target_state import NOT_READ_YET, TargetState
-from collector.scrape.unreadable import UnreadableServices
 from fivenines_core.io.troubles import TROUBLES
 from fivenines_core.wire.series import ScrapeState
 from fivenines_core.wire.troubles import TroubleKind
@@ -30,17 +30,28 @@ logger = logging.getLogger("collector")
 
 _WHOLE_TARGET = Server()
 """The server of a target that is not read address by address."""
+_READABLE = ("", "partial_response", INDISTINCT)
+"""A partial response is counted, and indistinct replicas are a trouble of their own."""
+
+
+def _shown_name(target: ScrapeTarget, server: Server) -> str:
+    return target.name if server.address in target.name else f"{target.name} at {server.address}"
 
 
 class ScrapeRecorder:
     """Records the scrapes of all targets.
 
     ``sources`` maps each target of a service to the name under which its troubles (faults of the monitoring itself) are
-    reported.
+    reported. Every server is tried once in ``round_seconds``.
     """
 
     def __init__(
-        self, writer: LedgerWriter, metrics: Metrics, sources: Mapping[str, str], clock: Callable[[], float]
+        self,
+        writer: LedgerWriter,
+        metrics: Metrics,
+        sources: Mapping[str, str],
+        clock: Callable[[], float],
+        round_seconds: float,
     ) -> None:
         self._writer = writer
         self._metrics = metrics
@@ -51,7 +62,8 @@ class ScrapeRecorder:
         """The targets with a change that is not in the feed yet. Gauges and surveys wait for the periodic report."""
         self._warnings: set[tuple[str, str]] = set()
         self._gaps = ScrapeGaps()
-        self._unreadable = UnreadableServices(sources, TROUBLES)
+        self._sources = sources
+        self._unreadable = UnreadableWriters(TROUBLES, round_seconds)
         self._good_errors = GoodErrors(sources, TROUBLES)
 
     def state_of(self, target: ScrapeTarget) -> ScrapeState | None:
@@ -61,13 +73,13 @@ class ScrapeRecorder:
         return state.published() if state and state.problems else None
 
     @contextlib.contextmanager
-    def surviving_errors(self, target: ScrapeTarget) -> Iterator[None]:
+    def surviving_errors(self, target: ScrapeTarget, server: Server = _WHOLE_TARGET) -> Iterator[None]:
         """Keep a bug that one target provokes from stopping the others."""
         try:
             yield
         except Exception:
             logger.exception("scrape of %s failed", target.name)
-            self._unreadable.record(target.name, "internal_error", asyncio.get_running_loop().time())
+            self._record_readability(target, server, "internal_error")
 
     async def record(
         self,
@@ -85,7 +97,7 @@ class ScrapeRecorder:
             self._changed.add(target.name)
         state.record(server, result, at)
         self._report_problems(target, state, result, at)
-        self._unreadable.record(target.name, result.problem, now)
+        self._record_readability(target, server, result.problem)
         # If the clock was set forward, the skipped time is taken off the time that the counts cover.
         self._clock_step.follow(self._clock(), now)
         by_part = tuple(map(self._clock_step.taken_off, result.by_part))
@@ -111,6 +123,7 @@ class ScrapeRecorder:
     def forget(self, target: ScrapeTarget, server: Server) -> None:
         """Forget a server that has left its target."""
         self._states[target.name].forget(server)
+        self._record_readability(target, server, problem="")
         self._changed.add(target.name)
 
     async def report(self, states: list[ScrapeState]) -> None:
@@ -122,11 +135,20 @@ class ScrapeRecorder:
                 await self._writer.submit(ScrapeSubmission(zone=zone, unobserved=unobserved))
                 self._gaps.mark_stored(zone, unobserved)
 
+    def _record_readability(self, target: ScrapeTarget, server: Server, problem: str) -> None:
+        source = self._sources.get(target.name)
+        if source is None:  # it belongs to no service
+            return
+        # The error's own text is left out, because it may hold a secret URL.
+        detail = "" if problem in _READABLE else f"{_shown_name(target, server)}: {problem.replace('_', ' ')}"
+        now = asyncio.get_running_loop().time()
+        self._unreadable.record(source, server_name(target.name, server.number), detail, now)
+
     def _note_change(self, target: ScrapeTarget, server: Server, before: str, result: ScrapeResult) -> None:
         if before == result.problem:
             return
         self._changed.add(target.name)
-        name = target.name if server.address in target.name else f"{target.name} at {server.address}"
+        name = _shown_name(target, server)
         if result.problem:
             logger.info("server %s is silent: %s", name, f"{result.problem} {result.detail}".rstrip())
         elif before != NOT_READ_YET:

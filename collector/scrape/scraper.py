@@ -54,7 +54,8 @@ class Scraper:
             for counters in config.service_counters
             for target in counters.targets
         }
-        self._recorder = ScrapeRecorder(writer, metrics, sources, clock)
+        round_seconds = 2 * config.scrape_interval_seconds + config.scrape_timeout_seconds
+        self._recorder = ScrapeRecorder(writer, metrics, sources, clock, round_seconds)
         self._scraping = Scraping(network, self._recorder, checkpoints, clock, config.scrape_interval_seconds)
         parts_per_service = [ServiceParts(counters, config.published_parts) for counters in config.service_counters]
         metrics.parts_overflowed.set_function(lambda: sum(parts.overflowed for parts in parts_per_service))

@@ -7,7 +7,7 @@ from fivenines_core.wire.traffic import TrafficSource
 
 TROUBLES_PATH = "/v1/troubles"
 UNREADABLE_SECONDS = 120.0
-"""A collector reports ``counters_unreadable`` once it has failed to read a source of traffic for this long."""
+"""A collector reports ``counters_unreadable`` once it has failed to read a server or a log for this long."""
 
 
 class TroubleKind(StrEnum):
@@ -57,5 +57,10 @@ class Trouble:
 
 
 def service_component(service: str, source: TrafficSource = "servers") -> str:
-    """Return the component name under which a trouble with all of a service's servers, or clients, is reported."""
+    """Return the component name under which a trouble with a service's servers, or clients, is reported."""
     return f"service {service}" if source == "servers" else f"clients of {service}"
+
+
+def service_in(component: str) -> str:
+    """Return the service that a :func:`service_component` names."""
+    return component.removeprefix("service ").removeprefix("clients of ")

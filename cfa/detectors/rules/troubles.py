@@ -20,7 +20,7 @@ from cfa.incidents.lifecycle import (
 )
 from cfa.messages.troubles import WORDING
 from fivenines_core.wire.incident import BlastRadius
-from fivenines_core.wire.troubles import UNREADABLE_SECONDS, Trouble, TroubleKind, service_component
+from fivenines_core.wire.troubles import UNREADABLE_SECONDS, Trouble, TroubleKind, service_component, service_in
 
 OVER, REPORTED, NOT_REPORTED = "trouble_over", "trouble_reported", "trouble_no_longer_reported"
 PAGING = frozenset({TroubleKind.CANNOT_STORE, TroubleKind.OUT_OF_FILES, TroubleKind.EVALUATION_FAILED})
@@ -30,6 +30,8 @@ EVENT_SECONDS = 86_400.0
 """The ticket about an event stays open for this long."""
 STILL_WATCHED_SECONDS = 600.0
 """The counters of a service that something else watches may be unreadable for this long, as during a deployment."""
+UNCHECKED_SECONDS = 150.0
+"""The same for a service without checks, where nothing else sees that server. It also shows if the others can be read."""
 UNREPORTED_SECONDS = 900.0
 """After a restart, an incident waits this long for its components to report, and then closes without an all-clear."""
 UNREPORTED_BACKUP_SECONDS = 8 * 86_400.0
@@ -49,12 +51,13 @@ def evaluate(
     now: float,
     watched_since: float,
     unwatched: Sequence[str] = (),
+    unchecked: Sequence[str] = (),
 ) -> list[IncidentEvent]:
     """Open, update and close the incidents about troubles.
 
     ``known`` holds the open incidents, and those closed since the oldest current trouble began. An incident that was
     resolved by hand opens again only for a trouble that begins later. ``watched_since`` is this engine's start.
-    ``unwatched`` names the services that have neither checks nor a readable source of traffic.
+    ``unchecked`` names the services without checks, and ``unwatched`` those that have no readable traffic either.
     """
     incidents = [incident for incident in known if incident.is_internal and "trouble" in incident.scope]
     events: list[IncidentEvent] = []
@@ -62,7 +65,7 @@ def evaluate(
         own = [incident for incident in incidents if incident.scope["trouble"] == kind]
         troubles = [trouble for trouble in current(reports, now) if trouble.kind is kind]
         incident = next((incident for incident in own if incident.state == "open"), None)
-        troubles = [trouble for trouble in troubles if _is_due(trouble, incident, unwatched, now)]
+        troubles = [trouble for trouble in troubles if _is_due(trouble, incident, unwatched, unchecked, now)]
         unexplained = [trouble for trouble in troubles if not _is_explained(trouble, known)]
         if incident is None:
             if not all(_was_resolved(trouble, own) for trouble in unexplained):
@@ -75,7 +78,9 @@ def evaluate(
     return events
 
 
-def _is_due(trouble: Trouble, incident: Incident | None, unwatched: Sequence[str], now: float) -> bool:
+def _is_due(
+    trouble: Trouble, incident: Incident | None, unwatched: Sequence[str], unchecked: Sequence[str], now: float
+) -> bool:
     """Return whether a trouble belongs in an incident by now. ``incident`` is the open one of its kind."""
     if trouble.kind is not TroubleKind.COUNTERS_UNREADABLE or _left_unwatched([trouble], unwatched):
         return True
@@ -83,7 +88,8 @@ def _is_due(trouble: Trouble, incident: Incident | None, unwatched: Sequence[str
         return True
     # The collector reports this trouble only after ``UNREADABLE_SECONDS``, so it began that much earlier.
     unreadable_since = trouble.since - UNREADABLE_SECONDS
-    return now - unreadable_since >= STILL_WATCHED_SECONDS
+    is_unchecked = not _unreadable_services([trouble]).isdisjoint(unchecked)
+    return now - unreadable_since >= (UNCHECKED_SECONDS if is_unchecked else STILL_WATCHED_SECONDS)
 
 
 def _was_resolved(trouble: Trouble, incidents: Iterable[Incident]) -> bool:
@@ -101,8 +107,11 @@ def _components_of(service: str) -> set[str]:
 
 def _left_unwatched(troubles: Iterable[Trouble], unwatched: Sequence[str]) -> set[str]:
     """Return the services that are ``unwatched`` because of these troubles."""
-    unreadable = {trouble.component for trouble in troubles if trouble.kind is TroubleKind.COUNTERS_UNREADABLE}
-    return {service for service in unwatched if unreadable & _components_of(service)}
+    return _unreadable_services(troubles).intersection(unwatched)
+
+
+def _unreadable_services(troubles: Iterable[Trouble]) -> set[str]:
+    return {service_in(trouble.component) for trouble in troubles if trouble.kind is TroubleKind.COUNTERS_UNREADABLE}
 
 
 def _is_explained(trouble: Trouble, incidents: Iterable[Incident]) -> bool:
@@ -124,7 +133,8 @@ def _update(
     are_all_named = all(
         t.component in named and not (t.kind.notifies_each_report and t.since > named[t.component]) for t in troubles
     )
-    if are_all_named and _left_unwatched(troubles, unwatched) <= set(incident.blast_radius.tables):
+    called_unwatched = incident.blast_radius.tables if incident.finding == "monitoring_blind" else ()
+    if are_all_named and _left_unwatched(troubles, unwatched) <= set(called_unwatched):
         return []
     details = _details(troubles, unwatched)
     reporting = {trouble.component for trouble in troubles}
@@ -154,7 +164,8 @@ def _details(troubles: Sequence[Trouble], unwatched: Sequence[str]) -> IncidentD
     details = internal_problem_details({"trouble": first.kind.value}, first.since, summary)
     details["examples"] = tuple(warning_example(t.since, "internal_error", t.component, t.detail) for t in troubles)
     services = _left_unwatched(troubles, unwatched)
-    details["blast_radius"] = BlastRadius(tables=tuple(sorted(services)))
+    # By these names, the ticket also goes where the services' own tickets go.
+    details["blast_radius"] = BlastRadius(tables=tuple(sorted(services or _unreadable_services(troubles))))
     if services:
         details["finding"] = "monitoring_blind"  # an incident with this finding goes to every destination
     return details

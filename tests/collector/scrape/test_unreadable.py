@@ -1,11 +1,15 @@
-"""A service whose counters cannot be read for good is reported as a trouble. A passing or partial gap is not."""
+"""A service whose counters cannot be read for good is reported as a trouble. A passing gap is not."""
+
+from types import SimpleNamespace
 
 import pytest
 from aiohttp import web
 
-from collector.scrape import unreadable
+from collector.ingest import unreadable
+from collector.ingest.unreadable import UnreadableWriters
+from collector.scrape.recorder import ScrapeRecorder
 from collector.scrape.replicas import INDISTINCT
-from collector.scrape.unreadable import UNREADABLE_SECONDS, UnreadableServices
+from collector.scrape.roster import Server
 from fivenines_core.io.troubles import TROUBLES, TroubleBoard
 from fivenines_core.wire.troubles import TroubleKind
 from tests.collector.samples import running
@@ -21,30 +25,35 @@ def lasting(board):
     }
 
 
-def test_a_restart_and_a_missing_pod_are_quiet_but_the_loss_of_all_pods_is_not():
+def test_a_restart_is_quiet_but_one_server_that_stays_unreadable_is_not():
     board = TroubleBoard()
-    services = UnreadableServices({"a": "service shop", "b": "service shop", "c": "clients of shop"}, board)
-    for now in range(0, 7200, 2):
-        services.record("a", "connect_refused" if 3600 <= now < 3660 else "", now)
-        services.record("b", "timeout", now)
-        assert not lasting(board)
-    for now in range(7200, 7202 + int(UNREADABLE_SECONDS), 2):
-        services.record("c", "", now)
-        services.record("a", "http_401", now)
-    assert lasting(board) == {"service shop": "a: http 401"}
-    services.record("b", "", 9000)
+    writers = UnreadableWriters(board)
+    for now in range(0, 600, 2):
+        writers.record("service shop", "a", "a: refused" if 100 <= now < 200 else "", now)
+        writers.record("service shop", "b", "b: timeout" if now >= 190 else "", now)
+        writers.record("clients of shop", "c", "", now)
+        assert lasting(board) == ({"service shop": "b: timeout"} if now >= 310 else {})
+    writers.record("service shop", "b", "", 600)
     assert not lasting(board)
+
+
+def test_after_a_reload_the_first_readable_server_does_not_end_the_trouble_of_another():
+    board = TroubleBoard()
+    board.report(TroubleKind.COUNTERS_UNREADABLE, "service shop", "b: timeout")
+    writers = UnreadableWriters(board, round_seconds=10)
+    for now, writer, detail in [(0, "a", ""), (5, "b", "b: timeout"), (20, "a", "")]:
+        writers.record("service shop", writer, detail, now)
+        assert lasting(board)
 
 
 @pytest.mark.parametrize(
     ("target", "problem"), [("a", INDISTINCT), ("a", "partial_response"), ("a/durations", "timeout")]
 )
-def test_counters_that_were_read_are_not_unreadable(target, problem):
-    board = TroubleBoard()
-    services = UnreadableServices({"a": "service shop"}, board)
-    for now in (0, 3600):
-        services.record(target, problem, now)
-    assert not lasting(board)
+async def test_counters_that_were_read_are_not_unreadable(target, problem, monkeypatch):
+    monkeypatch.setattr(unreadable, "UNREADABLE_SECONDS", 0)
+    recorder = ScrapeRecorder(None, None, {"a": "service shop"}, clock=None, round_seconds=0)
+    recorder._record_readability(SimpleNamespace(name=target), Server(), problem)
+    assert not lasting(TROUBLES)
 
 
 @pytest.mark.slow

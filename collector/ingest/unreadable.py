@@ -1,0 +1,41 @@
+"""Report a trouble of fivenines when any of a service's servers, clients or logs cannot be read for long (shell)."""
+
+from collections import defaultdict
+from typing import NamedTuple
+
+from fivenines_core.io.troubles import TroubleBoard
+from fivenines_core.wire.troubles import UNREADABLE_SECONDS, TroubleKind
+
+
+class _Problem(NamedTuple):
+    since: float
+    detail: str
+
+
+class UnreadableWriters:
+    """The servers and logs that cannot be read, by the name of their source in a trouble, such as ``clients of shop``.
+
+    After a start, it takes ``round_seconds`` to try them all. Until then, those that work do not end a trouble.
+    """
+
+    def __init__(self, board: TroubleBoard, round_seconds: float = 0.0) -> None:
+        self._board = board
+        self._round_seconds = round_seconds
+        self._first_read_at: dict[str, float] = {}
+        self._problems: dict[str, dict[str, _Problem]] = defaultdict(dict)
+
+    def record(self, source: str, writer: str, detail: str, now: float) -> None:
+        """Record an attempt to read, at a monotonic time. ``detail`` is empty if it worked, or the writer has left."""
+        first_read_at = self._first_read_at.setdefault(source, now)
+        problems = self._problems[source]
+        if detail:
+            since = problems[writer].since if writer in problems else now
+            problems[writer] = _Problem(since, detail)
+        else:
+            problems.pop(writer, None)
+
+        lasting = [each.detail for each in problems.values() if now - each.since >= UNREADABLE_SECONDS]
+        if lasting:
+            self._board.report(TroubleKind.COUNTERS_UNREADABLE, source, "; ".join(lasting))
+        elif not problems and now - first_read_at >= self._round_seconds:
+            self._board.clear(TroubleKind.COUNTERS_UNREADABLE, source)
