@@ -3,7 +3,7 @@
 This is the rule of :mod:`cfa.incidents.worsening` for traffic. A page covers:
 
 * what it reported, until that recovers or becomes clearly worse;
-* what was only late to show;
+* what began with it, and was only late to show;
 * the same failed requests, counted again by the other source. Within a source, each belongs to one failure anyway.
 
 Each piece of news gets a number, under which triage treats it like a further check that is down.
@@ -15,12 +15,13 @@ repeats the other source's failing parts. The detector reports all failures ever
 """
 
 from collections.abc import Sequence
+from math import inf
 
 import msgspec
 
-from cfa.detectors.traffic.report import WHOLE, TrafficFailure, TrafficReport
+from cfa.detectors.traffic.report import WHOLE, Level, TrafficFailure, TrafficReport
 from cfa.incidents.evidence import TotalFailure
-from cfa.incidents.worsening import has_lasted_as_return, is_late_to_show
+from cfa.incidents.worsening import CATCHING_UP_SECONDS, has_lasted_as_return, is_late_to_show
 from cfa.statistics.count_policy import TICK_SECONDS
 from cfa.statistics.shares import evidence_of_difference, is_clearly_worse
 from fivenines_core.wire.marks import NEVER, Timestamp
@@ -29,6 +30,10 @@ GROWN_FAILURES = 50
 """A failure counts as having grown only if at least this many of its latest requests have failed."""
 GROWN_EVIDENCE = 12.0
 """The statistical evidence needed that a share has grown. It is high, as the test is repeated each tick for hours."""
+BETTER_SECONDS = 600.0
+"""A page stands for the share that it gave until the failure has been milder for so long. So a swinging one pages once."""
+SAME_START_SECONDS = 30.0
+"""A failure that began more than this before the one that has paged is a fault of its own."""
 MANY_PARTS = 10
 SMALL_FRACTION = 0.1
 """A page for ``MANY_PARTS`` covers a further part that adds at most this fraction to their failed requests.
@@ -40,6 +45,14 @@ CHECKS = "checks"
 """The key of the alert of a service's checks, beside those of its traffic's failures."""
 
 
+class _Better(msgspec.Struct):
+    """Since a time, a failure has been milder than its page said, with at most this ``share`` of so many ``requests``."""
+
+    since: Timestamp
+    share: float
+    requests: float
+
+
 class _Covered(msgspec.Struct):
     """A failure that people know of."""
 
@@ -47,8 +60,45 @@ class _Covered(msgspec.Struct):
     """The number of the news that it came with. That of the first page is zero."""
     share: float = 1.0
     requests: float = 0.0
-    """``share`` is the lowest that it has held since its page, and was measured over this many requests."""
+    """``share`` is what its page said, and was measured over this many requests."""
     is_failing: bool = True
+    told_at: Timestamp | None = None
+    """The time of that page. Releases up to 0.4.0 did not keep it."""
+    is_provisional: bool = False
+    """True until ``share`` has been corrected by the counts of slow hosts."""
+    better: _Better | None = None
+    of_other_hosts: Level | None = None
+    """While a failing host is silent, the lowest level of the others. If they get worse, that is a further fault."""
+
+    def baseline(self) -> tuple[float, float]:
+        """Return the share with which the failure is compared, and the requests behind it."""
+        if self.of_other_hosts:
+            return self.of_other_hosts.at_most, self.of_other_hosts.requests
+        return self.share, self.requests
+
+    def follow(self, failure: TrafficFailure) -> None:
+        """Take in a tick after its page."""
+        level = failure.level
+        if not level.requests:
+            return
+        if not failure.lacks_failing_host:
+            self.of_other_hosts = None
+            self._follow_improvement(level)
+        elif level.at_most < self.baseline()[0]:
+            self.of_other_hosts = level
+
+    def _follow_improvement(self, level: Level) -> None:
+        """Lower ``share`` once the failure has stayed below it for ten minutes."""
+        if level.at_most >= self.share:
+            self.better = None
+        elif self.better is None or is_clearly_worse(self.better.share, level.at_most):
+            self.better = _Better(level.since, level.at_most, level.requests)
+        else:
+            self.better.share = max(self.better.share, level.at_most)
+        if self.better and level.until - self.better.since >= BETTER_SECONDS:
+            self.share = self.better.share
+            self.requests = self.better.requests
+            self.better = None
 
 
 class Coverage(msgspec.Struct):
@@ -59,10 +109,12 @@ class Coverage(msgspec.Struct):
     covered: dict[str, _Covered] = {}
     recovered_at: dict[str, Timestamp] = {}
     passed_over_at: dict[str, Timestamp] = {}
-    """Until when a failure deserved no page: it was muted, or only one client had it."""
+    """Until when a failure was muted."""
     zone: str | None = None
     """The zone to which the covered failures were last seen to be limited."""
     news_at: list[Timestamp] = []
+    news_sources: set[str] = set()
+    """The sources whose counts gave the latest news."""
     further_parts: list[str] = []
     """The latest few of the parts that failed after the first page. Each is worth an update, even if not a page."""
 
@@ -70,6 +122,10 @@ class Coverage(msgspec.Struct):
         """Take in a tick. ``checks`` is the alert of the service's checks, if that would page by itself."""
         told_at = now if self.told_at is None else max(self.told_at, paged_at)
         self._forget_ended(report, checks, now)
+        is_page_to_come = told_at >= now
+        if is_page_to_come:  # as at the end of a mute, it will say all that fails then
+            for covered in self.covered.values():
+                covered.told_at = now
         failures = [each for each in report.failures if not each.end_reason and not self._passes_over(each, now)]
         known = [failure for failure in failures if failure.key in self.covered]
         news = [failure for failure in known if self._has_grown(failure, told_at)]
@@ -78,18 +134,19 @@ class Coverage(msgspec.Struct):
         for failure in failures:
             if failure.key in self.covered or not failure.is_due:
                 continue
-            if self._is_covered(failure, known, told_at, report.dark_at):
-                self._cover(failure, is_further=bool(known) and len(failures) < MANY_PARTS)
+            if is_page_to_come or self._is_covered(failure, known, told_at, report.dark_at):
+                self._cover(failure, told_at, is_further=bool(known) and len(failures) < MANY_PARTS)
             elif self._has_lasted(failure):
                 news.append(failure)
 
         if news:
             self.news_at.append(now)
+            self.news_sources = {failure.source for failure in news}
             told_at = now
         if any(failure.is_general for failure in news):
             self.further_parts = []  # they would seem to be the reason for this page
         for failure in news:
-            self._cover(failure, is_further=True)
+            self._cover(failure, now, is_further=True)
         self.told_at = told_at
         if checks and CHECKS not in self.covered:
             self._follow_checks(checks, known, told_at, now)
@@ -121,40 +178,39 @@ class Coverage(msgspec.Struct):
             if covered := self.covered.get(failure.key):
                 covered.is_failing = False
             return True
-        if failure.severity == "ticket":
-            # Only one client fails. Others may have begun to fail within the period that ``level`` covers without
-            # showing yet, so the failure is passed over only up to the start of that period.
-            self.passed_over_at[failure.key] = failure.level.since
-            return True
-        return bool(failure.echo_of)
+        return failure.is_ticket or bool(failure.echo_of)
 
     # --- Failures that people know of ---
 
     def _has_grown(self, failure: TrafficFailure, told_at: float) -> bool:
-        """Return whether a covered failure is clearly worse than its lowest share, which is brought up to date."""
+        """Return whether a covered failure is clearly worse than its page said."""
         covered = self.covered[failure.key]
         covered.is_failing = failure.is_failing
         level = failure.level
+        if covered.is_provisional and not failure.is_provisional:
+            covered.share = min(covered.share, level.at_most)
+            covered.requests = level.requests
+            covered.is_provisional = False
         # Counts from around the page still show what it was about, so they raise the baseline and are not news.
         if level.since <= self._known_until(failure, told_at):
             covered.share = max(covered.share, level.at_least)
             covered.requests = max(covered.requests, level.requests)
             return False
-        if level.requests and level.at_most < covered.share:
-            covered.share = level.at_most
-            covered.requests = level.requests
+        covered.follow(failure)
         if level.share * level.requests < GROWN_FAILURES or level.at_least < failure.limit:
             return False
-        evidence = evidence_of_difference(level.share, level.requests, covered.share, covered.requests)
-        return bool(is_clearly_worse(level.at_least, covered.share) and evidence >= GROWN_EVIDENCE)
+        share, requests = covered.baseline()
+        evidence = evidence_of_difference(level.share, level.requests, share, requests)
+        return bool(is_clearly_worse(level.at_least, share) and evidence >= GROWN_EVIDENCE)
 
     def _known_until(self, failure: TrafficFailure, told_at: float) -> float:
         """Return the time up to which a failure's counts still show how bad it was at the page."""
         has_just_begun = failure.began_by + failure.sample_seconds > told_at
         # A slow source's next count has only a part of a change that the checks or a quicker source have reported.
-        if has_just_begun or self.news_at or CHECKS in self.covered:
+        is_behind_news = bool(self.news_at) and failure.source not in self.news_sources
+        if has_just_begun or is_behind_news or CHECKS in self.covered:
             return told_at + TICK_SECONDS + failure.sample_seconds
-        return told_at + TICK_SECONDS
+        return told_at - TICK_SECONDS
 
     def _moved_to_another_zone(self, known: Sequence[TrafficFailure], report: TrafficReport) -> list[TrafficFailure]:
         """Return the general failures if they are now in a zone that had worked. Their share alone does not show it."""
@@ -180,13 +236,27 @@ class Coverage(msgspec.Struct):
         if worked_at > told_at:
             return False
         # While nothing works, the servers may get no requests that could fail.
-        if is_late_to_show(failure.traced_to, worked_at, max(told_at, dark_at)):
+        if is_late_to_show(failure.traced_to, worked_at, max(told_at, dark_at)) and self._began_with(failure, known):
             return True
         shares = [each.share_of_all for each in known if each.source == failure.source]
         if len(shares) >= MANY_PARTS and failure.share_of_all <= SMALL_FRACTION * sum(shares):
             return True
         at_other_source = (each for each in known if each.part == failure.part)
         return any(not is_clearly_worse(failure.share, each.share) for each in at_other_source)
+
+    def _began_with(self, failure: TrafficFailure, known: Sequence[TrafficFailure]) -> bool:
+        """Return whether a failure may be the same fault as one that has paged."""
+        # Without a known failure, this one has taken the place of what has paged, as after a new ``part`` setting.
+        if CHECKS in self.covered or not known:
+            return True
+        for paged in known:
+            if failure.is_general and not paged.is_general:  # a page about some tenants says nothing of the rest
+                continue
+            is_older = failure.began_by < paged.traced_to - SAME_START_SECONDS
+            is_newer = failure.traced_to > (self.covered[paged.key].told_at or inf) + CATCHING_UP_SECONDS
+            if not is_older and not is_newer:
+                return True
+        return False
 
     def _has_lasted(self, failure: TrafficFailure) -> bool:
         """Return whether a failure that no page covers has gone on for long enough to be news."""
@@ -195,13 +265,19 @@ class Coverage(msgspec.Struct):
         recovered_at = self.recovered_at.get(failure.key, NEVER)
         return has_lasted_as_return(failure.since, failure.until - failure.since, recovered_at)
 
-    def _cover(self, failure: TrafficFailure, *, is_further: bool) -> None:
+    def _cover(self, failure: TrafficFailure, told_at: float, *, is_further: bool) -> None:
         """Record that people know of a failure. With ``is_further``, a part not yet named joins ``further_parts``."""
         is_named = any(f"{source}/{failure.part}" in self.covered for source in ("servers", "clients"))
         if is_further and failure.part != WHOLE and not is_named:
             others = [part for part in self.further_parts if part != failure.part]
             self.further_parts = [*others, failure.part][-MAX_FURTHER_PARTS:]
-        self.covered[failure.key] = _Covered(len(self.news_at), failure.share, failure.level.requests)
+        self.covered[failure.key] = _Covered(
+            len(self.news_at),
+            failure.share,
+            failure.level.requests,
+            told_at=told_at,
+            is_provisional=failure.is_provisional,
+        )
 
     def _follow_checks(self, checks: TotalFailure, known: Sequence[TrafficFailure], told_at: float, now: float) -> None:
         """Decide whether checks that have begun to fail are news, and record them as covered.

@@ -115,8 +115,10 @@ class JointRule(msgspec.Struct, omit_defaults=True):
         # Keep the old description during a recovery, and while only a slower source's echo still fails.
         if any(not failure.echo_of for failure in current) or alert.traffic is None:
             alert.traffic = report.description
-            self.retrospect.add(report.description)
-        self._follow_last_count(current)
+            self.retrospect.add(report.description, is_provisional=any(each.is_provisional for each in current))
+        # One delivery of a buffered log may bring a failure's last requests together with its recovery.
+        at_their_end = [each for each in reported if each.has_failed_in_tick and each.severity == alert.severity]
+        self._follow_last_count([*current, *at_their_end])
         self.parts = listed_parts([each for each in failing if each.is_due], report.parts_failing_alike, routed_parts)
         if current:
             alert.traffic_failed_at = max(alert.traffic_failed_at, *(failure.failed_after for failure in current))

@@ -20,8 +20,8 @@ class PastOutage(NamedTuple):
     until: float
 
     def explains(self, failure: TrafficFailure) -> bool:
-        """Return whether all of a failure's requests may be from this time."""
-        return self.since <= failure.began_by and failure.failed_after <= self.until
+        """Return whether all of a failure's requests may be from this time, be it only by their writers' own times."""
+        return self.since <= failure.began_by and failure.failed_after - failure.least_late_seconds <= self.until
 
 
 def past_outages(own: ServiceMonitor, needed: Iterable[ServiceMonitor], muted: Iterable[Span]) -> list[PastOutage]:

@@ -27,9 +27,10 @@ class Retrospect(msgspec.Struct, omit_defaults=True):
     unmuted_since: Timestamp | None = None
     """The start of the first failure that was not muted, if the alert began with muted parts."""
 
-    def add(self, traffic: FailingTraffic) -> None:
-        """Take in the description of a tick."""
-        if self.at_its_worst is None or traffic.share > self.at_its_worst.share:
+    def add(self, traffic: FailingTraffic, *, is_provisional: bool) -> None:
+        """Take in the description of a tick. A provisional one lacks the requests of a slow host."""
+        is_worst = self.at_its_worst is None or traffic.share > self.at_its_worst.share
+        if is_worst and not is_provisional:
             self.at_its_worst = traffic
         if traffic.is_limited_to_parts:
             for part in traffic.worst_parts:

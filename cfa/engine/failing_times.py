@@ -15,7 +15,6 @@ from cfa.uptime.record import FailingTime, RecordedOutage
 from cfa.uptime.recorder import OpenTime
 from fivenines_core.model.late_counts import LATE_SECONDS
 from fivenines_core.model.spans import Span
-from fivenines_core.wire.marks import NEVER
 
 
 class _Failing(NamedTuple):
@@ -42,7 +41,7 @@ def follow_failing_times(
 
     times = {time.id: time for time, _ in were_open}
     members: dict[str, list[_Failing]] = {}
-    for failing in _failing_subjects(report, recent):
+    for failing in _failing_subjects(report):
         failure = failing.failure
         own_incident = incident if failure.is_due and incident else _incident_beside(failing, recent, of_checks)
         time = followed.get((failure.source, failing.lone_client, failing.subject))
@@ -57,19 +56,16 @@ def follow_failing_times(
     recorder.record_failing_times(service, updated)
 
 
-def _failing_subjects(report: TrafficReport, recent: Sequence[FailingTime]) -> Iterator[_Failing]:
+def _failing_subjects(report: TrafficReport) -> Iterator[_Failing]:
     starts = {failure.part: failure.traced_to for failure in report.failures}
-    alone_until = max((time.ended_at for time in recent if time.lone_client), default=NEVER)
     for failure in report.failures:
-        start = failure.traced_to - failure.onset_seconds
+        # An exclusion of the incident must reach its failed requests in the ledger, which has their own times.
+        start = failure.traced_to - failure.onset_seconds - failure.most_late_seconds
         _, end = failure.last_count
-        if failure.source == "clients" and report.description.lone_client:
-            if report.lone_host:
-                yield _Failing(failure, WHOLE, (start, end), failure.share_of_all, report.lone_host)
+        if failure.lone_host:
+            yield _Failing(failure, WHOLE, (start, end), failure.share_of_all, failure.lone_host)
+        if failure.lone_host or failure.is_ticket:
             continue
-        if failure.source == "clients":
-            # When the others join a lone client, the failure is still traced to that client's start.
-            start = max(start, min(alone_until, end) - failure.sample_seconds)
         if not failure.echo_of:
             yield _Failing(failure, failure.part, (start, end), failure.share_of_all)
         for part in failure.echo_of:
@@ -101,7 +97,7 @@ def _has_left(time: FailingTime, failure: TrafficFailure, incident: str | None) 
 
 def _new_time(service: str, failing: _Failing, incident: str | None, now: float) -> FailingTime:
     source = failing.failure.source
-    kind = "whole" if failing.subject == WHOLE else "parts"
+    kind = failing.lone_client or ("whole" if failing.subject == WHOLE else "parts")
     start, end = failing.span
     return FailingTime(
         id=f"{now:.3f} {source} {kind} {service} {incident}",

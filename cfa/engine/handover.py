@@ -36,7 +36,10 @@ def ingest_checks(state: EvaluatorState, entry: FeedEntry, at: float) -> list[In
 
 def ingest_traffic(state: EvaluatorState, entry: FeedEntry, at: float) -> None:
     """Pass an entry's counts to the detector for traffic, which judges them at the next tick."""
-    for service, since, until, has_late_failures in state.require_traffic().ingest(entry, at):
+    for service, since, until, has_late_failures, is_redated in state.require_traffic().ingest(entry, at):
+        if is_redated:
+            state.faults.run(f"service {service}", state.recorder.record_redated, service, since, until)
+            continue
         state.faults.run(f"service {service}", state.recorder.record_traffic, service, since, until)
         if has_late_failures:
             state.faults.run(f"service {service}", state.recorder.record_late_count, service, since, until)

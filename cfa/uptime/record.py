@@ -126,6 +126,8 @@ class WatchedTime(msgspec.Struct):
     """The spans of ``traffic`` whose failed requests were counted only afterwards."""
     read_back: dict[str, dict[str, list[Span]]] = {}
     """By service and source, the spans that were read afterwards from a log or Prometheus."""
+    redated: dict[str, list[Span]] = {}
+    """The spans in which the alerts had counts from a writer that is behind. Uptime goes by the writer's own times."""
     logged_until: dict[str, Timestamp] = {}
     """Until when each service had an access log. Up to then, a gap in ``traffic`` is a silence, unless ``unreadable``."""
     unreadable: dict[str, list[Span]] = {}
@@ -146,14 +148,15 @@ class WatchedTime(msgspec.Struct):
         """Return the times from ``since`` on in which a service's requests would have been counted."""
         logged = clip([(NEVER, self.logged_until.get(service, NEVER))], since, inf)
         silences = subtract(logged, self.unreadable.get(service, []))
-        return union([*clip(self.traffic.get(service, []), since, inf), *silences])
+        redated = clip(self.redated.get(service, []), since, inf)
+        return union([*clip(self.traffic.get(service, []), since, inf), *silences, *redated])
 
     def _counted_live(self, service: str) -> list[Span]:
         """Return the times whose requests an alert has seen. It knows nothing of those that were read back."""
         traffic = self.traffic.get(service, [])
         for read_back in self.read_back.get(service, {}).values():
             traffic = subtract(traffic, read_back)
-        return traffic
+        return union([*traffic, *self.redated.get(service, [])])
 
     def _checked(self, service: str, since: float) -> list[Span]:
         """Return the times from ``since`` on in which a service's checks had results.
@@ -173,6 +176,7 @@ class WatchedTime(msgspec.Struct):
         self.traffic = _clipped(self.traffic, start, end)
         self.unreadable = _clipped(self.unreadable, start, end)
         self.logged_until = {name: min(at, end) for name, at in self.logged_until.items() if at > start}
+        self.redated = _clipped(self.redated, start, end)
         self.late = _clipped(self.late, start, end)
         self.read_back = {name: _clipped(sources, start, end) for name, sources in self.read_back.items()}
         self.refused_probes = {name: _clipped(routes, start, end) for name, routes in self.refused_probes.items()}

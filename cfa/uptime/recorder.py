@@ -87,6 +87,10 @@ class UptimeRecorder:
         """Note that a service's requests come from an access log."""
         self.watched.logged_until[service] = at
 
+    def record_redated(self, service: str, since: float, until: float) -> None:
+        """Note a time in which the alerts have judged the counts of a writer that is behind."""
+        insert(self.watched.redated.setdefault(service, []), since, until, max_gap=INTERVAL_SECONDS)
+
     def record_times(self, times: TrafficTimes, at: float) -> None:
         """Take in the times that a log or the history in Prometheus has shown."""
         for since, until in times.watched:

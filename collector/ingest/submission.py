@@ -11,6 +11,7 @@ from collector.ingest.batch import Duplicate, RejectedError
 from fivenines_core.wire.codec import Batch
 from fivenines_core.wire.observation import Vantage
 from fivenines_core.wire.series import (
+    COLLECTOR,
     CutOff,
     FeedEntry,
     PartReadings,
@@ -20,9 +21,6 @@ from fivenines_core.wire.series import (
     TrafficTimes,
     Unobserved,
 )
-
-COLLECTOR = "collector"
-"""The host name recorded for data that the collector gathered itself."""
 
 
 class Bookmark(NamedTuple):

@@ -7,7 +7,7 @@ from collections import Counter
 from collections.abc import Sequence
 from dataclasses import replace
 
-from collector.ingest.submission import COLLECTOR, LastPoint
+from collector.ingest.submission import LastPoint
 from collector.ledger import schema
 from collector.ledger.exclusion import Exclusion
 from collector.ledger.health_spans import HealthSpanRow
@@ -18,7 +18,7 @@ from collector.ledger.slot_tables import store_sheets
 from fivenines_core.wire.counts import OUTCOMES
 from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of
 from fivenines_core.wire.observation import Connection, Level, Vantage
-from fivenines_core.wire.series import Series
+from fivenines_core.wire.series import COLLECTOR, Series
 
 LOST = "collector_lost"
 """The reason for probes whose results may have been acknowledged, and then lost with the collector's memory."""

@@ -1,7 +1,6 @@
 """Judge from a log's latest lines whether it can be trusted, and which times it has watched (pure)."""
 
 from collections.abc import Sequence
-from math import inf
 from typing import NamedTuple
 
 import msgspec
@@ -19,15 +18,7 @@ BUSY_LINES = 300
 BUSY_PAUSE_SECONDS = 60
 """A log is *busy* if it has had so many lines without such a pause, for at least ``SILENT_SECONDS``."""
 LATE_SECONDS = 30
-"""Lines may all be too old to page for this long, as while a shipper catches up."""
-LOST_SECONDS = 4
-LOST_FAILURES = 10
-"""A writer (a file or a shipper) is *lost* if it is silent for ``LOST_SECONDS`` after this many failed requests.
-
-The time is short, because 20 seconds of good requests from the other writers may end an alert.
-"""
-RECOVERED_SECONDS = 10
-"""A writer still fails for this long after a failure, since a small batch may hold only other tenants' requests."""
+"""A writer's lines may all be old for this long, as while a shipper catches up."""
 WRITER_SECONDS = 600
 """A writer is forgotten after this long without a line."""
 KEPT_SPANS = 20
@@ -41,16 +32,8 @@ class Problem(NamedTuple):
     detail: str
 
 
-class _Failing(NamedTuple):
-    """A writer's recent failed ``requests``, and when its last failure and its last batch arrived."""
-
-    requests: int
-    failed_at: float
-    at: float
-
-
 class _Late(NamedTuple):
-    """From ``since`` to ``until``, even the newest lines in a writer's batches were too old to page."""
+    """From ``since`` to ``until``, even the newest lines in a writer's batches were over 90 seconds old."""
 
     since: float
     until: float
@@ -70,7 +53,8 @@ class Condition(msgspec.Struct):
     arrived_at: float = 0.0
     lag_seconds: float = 0.0
     """When the service's lines last arrived, and the age of the newest of them."""
-    failing_writers: dict[str, _Failing] = {}
+    heard_at: dict[str, float] = {}
+    """When each writer's latest lines arrived."""
     late_writers: dict[str, _Late] = {}
     busy_since: float = 0.0
     busy_lines: int = 0
@@ -94,26 +78,15 @@ class Condition(msgspec.Struct):
         self.busy_lines += lines
         self.arrived_at = now
         oldest = now - WRITER_SECONDS
-        self.failing_writers = {writer: each for writer, each in self.failing_writers.items() if each.at > oldest}
+        self.heard_at = {writer: at for writer, at in self.heard_at.items() if at > oldest}
         self.late_writers = {writer: each for writer, each in self.late_writers.items() if each.until > oldest}
 
-    def note_writer(self, writer: str, failures: int, lag_seconds: float, now: float) -> None:
-        """Take in a writer's batch: its failed requests, and the age of its newest line."""
-        earlier = self.failing_writers.pop(writer, _Failing(0, -inf, now))
-        if failures:
-            self.failing_writers[writer] = _Failing(earlier.requests + failures, now, now)
-        elif now - earlier.failed_at < RECOVERED_SECONDS:
-            self.failing_writers[writer] = earlier._replace(at=now)
+    def note_writer(self, writer: str, lag_seconds: float, now: float) -> None:
+        """Take in the age of the newest line in a writer's batch."""
+        self.heard_at[writer] = now
         late = self.late_writers.pop(writer, _Late(now, now, lag_seconds))
         if lag_seconds > FRESH_SECONDS:
             self.late_writers[writer] = _Late(late.since, now, lag_seconds)
-
-    def lost_writers(self) -> list[str]:
-        """Return the writers that fell silent while failing. Good lines from other writers prove no recovery."""
-        silent = {
-            writer: each for writer, each in self.failing_writers.items() if self.arrived_at - each.at >= LOST_SECONDS
-        }
-        return sorted(writer for writer, each in silent.items() if each.requests >= LOST_FAILURES)
 
     def watch(self, seconds: Sequence[float], now: float) -> list[Span]:
         """Take in the seconds that have a line, in order. Return the times that are watched now, and were not before."""
@@ -138,10 +111,8 @@ class Condition(msgspec.Struct):
             return Problem("unreadable_lines", f"{share} of the latest lines have no known format, or a wrong time")
         for writer, late in self.late_writers.items():
             if late.until - late.since >= LATE_SECONDS:
-                delay = (
-                    f"the lines of {writer} are read {duration(late.lag_seconds)} after their time, too late to page"
-                )
-                return Problem("late_lines", f"{delay}; there is a backlog, or a wrong clock or time zone")
+                delay = f"{writer} is {duration(late.lag_seconds)} behind"
+                return Problem("late_lines", f"{delay}: a backlog, or a wrong clock or time zone")
         was_busy = self.busy_lines >= BUSY_LINES and self.arrived_at - self.busy_since >= SILENT_SECONDS
         if was_busy and now - self.arrived_at >= SILENT_SECONDS:
             return Problem("no_lines", "the log was busy, and has had no line of this service for over five minutes")

@@ -4,7 +4,7 @@ A *step* is a short time whose requests are summed together. A *part*, such as a
 one of a limited number of *places*. A *bookmark* is state that the ledger stores together with the counts.
 """
 
-from collections import Counter
+from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
 from math import inf
@@ -21,7 +21,7 @@ from collector.logs.judging import NO_TIME_LIMIT, Judge, Requests, TimeLimit
 from collector.logs.parsing import STRAY_LINES, UNREADABLE_SHARE_MAX, LogParser, formats_for
 from collector.logs.part_places import PartPlaces, Place
 from collector.logs.readings import STEP_SECONDS, readings, series_of, status_counts, steps_of
-from collector.logs.verdicts import FAILURES, Verdict
+from collector.logs.verdicts import Verdict
 from fivenines_core.model.late_counts import FRESH_SECONDS
 from fivenines_core.model.spans import clip
 from fivenines_core.wire.observation import Outcome
@@ -35,7 +35,7 @@ OUTAGE_SHARE = 0.1
 OUTAGE_FAILURES = 3
 """A partly understood log still shows an outage if this many requests, and ``OUTAGE_SHARE``, have failed."""
 OLD_LINES_SECONDS = 30
-"""A line that was too old to page is pointed out for this long."""
+"""An old line is pointed out for this long."""
 SAVED_PLACES_PER_SECOND = 200
 SAVE_PLACES_SECONDS = 600
 """The places of parts are saved this often.
@@ -51,7 +51,7 @@ _SavedPlaces = tuple[str, dict[str, Place]]
 class Counted:
     """The result of some lines, and the state of the log after them. ``has_more`` means that further lines wait.
 
-    A *writer* is one of the log's files, or a shipper. ``lost_writers`` fell silent while their requests were failing.
+    A *writer* is one of the log's files, or a shipper. ``left_writers`` are files that have been removed of late.
     """
 
     submission: ScrapeSubmission
@@ -60,7 +60,7 @@ class Counted:
     statuses: StatusCounts | None
     problem: Problem | None
     warnings: tuple[str, ...]
-    lost_writers: tuple[str, ...] = ()
+    left_writers: tuple[str, ...] = ()
     has_more: bool = False
 
     def with_bookmarks(self, bookmarks: Iterable[Bookmark]) -> "Counted":
@@ -91,16 +91,15 @@ class LineCounter:
         self._judge = Judge(log, None, self._places, time_limit)
         self._parser = LogParser(self._judge.fields, formats_for(log.format))
         self._statuses: StatusCounts | None = None
-        self._requests: list[Requests] = []
-        self._steps: set[float] = set()
+        self._requests: list[tuple[str, Requests]] = []
+        self._steps: set[tuple[str, float]] = set()
         self._absent = AbsentFields(log, self._judge.absent_fields)
         self._old_lines_at = -inf
         self._newest_by_writer: dict[str, float] = {}
-        self._failures_by_writer = Counter[str]()
 
     @property
     def _lines(self) -> int:
-        return self._parser.unreadable_lines + sum(len(each.verdict) for each in self._requests)
+        return self._parser.unreadable_lines + sum(len(each.verdict) for _, each in self._requests)
 
     @property
     def is_full(self) -> bool:
@@ -116,19 +115,18 @@ class LineCounter:
             # A line may have been written while the file was read. If it is later still, the server's clock is ahead.
             is_ahead = judged.ended_at > now + STEP_SECONDS
             requests = judged._replace(ended_at=np.where(is_ahead, now, judged.ended_at))
-            self._requests.append(requests)
+            self._requests.append((writer, requests))
             is_own = ~np.isin(requests.verdict, (Verdict.UNREADABLE, Verdict.OTHER_SERVICE))
             if is_own.any():
                 times = np.unique(requests.ended_at[is_own])
-                self._steps.update(steps_of(times, now).tolist())
+                self._steps.update((writer, step) for step in steps_of(times, now).tolist())
                 self._newest_by_writer[writer] = max(float(times[-1]), self._newest_by_writer.get(writer, -inf))
-                self._failures_by_writer[writer] += int(np.isin(requests.verdict, FAILURES).sum())
 
     def take(self, now: float) -> Counted:
         """Return the counts since the last call, which must then be stored."""
         lines = self._lines
-        requests = self._take_readable()
-        unreadable = lines - len(requests.verdict) if requests else lines
+        by_writer = self._take_readable()
+        unreadable = lines - sum(len(requests.verdict) for requests in by_writer.values())
         submission = ScrapeSubmission(zone="")
         if lines:
             self.condition.note_lines(lines, unreadable)
@@ -136,8 +134,8 @@ class LineCounter:
             is_unreadable = self.condition.is_unreadable and unreadable > UNREADABLE_SHARE_MAX * lines
             # The counts are doubtful if too many lines are unreadable, or if they lack a field that the settings need.
             is_doubtful = is_unreadable or self._absent.problem() is not None
-            if requests:
-                submission = self._submission(requests, now, is_doubtful=is_doubtful)
+            if by_writer:
+                submission = self._submission(by_writer, now, is_doubtful=is_doubtful)
             if is_doubtful:
                 span = self.condition.stop_watching(now)
                 times = TrafficTimes(service=self._log.service, source=self._log.counted_by, unreadable=(span,))
@@ -152,30 +150,31 @@ class LineCounter:
             statuses=self._statuses,
             problem=self.condition.problem(now) or self._absent.problem(),
             warnings=tuple(self._warnings(now)),
-            lost_writers=tuple(self.condition.lost_writers()),
         )
 
     def _note_writers(self, now: float) -> None:
         for writer, newest in self._newest_by_writer.items():
-            self.condition.note_writer(writer, self._failures_by_writer.pop(writer), now - newest, now)
+            self.condition.note_writer(writer, now - newest, now)
         self._newest_by_writer = {}
 
-    def _take_readable(self) -> Requests | None:
-        columns = [np.concatenate(pieces) for pieces in zip(*self._requests, strict=True)]
+    def _take_readable(self) -> dict[str, Requests]:
+        blocks = defaultdict(list)
+        for writer, requests in self._requests:
+            is_readable = requests.verdict != Verdict.UNREADABLE
+            if is_readable.any():
+                blocks[writer].append(requests.where(is_readable))
         self._requests = []
         self._steps = set()
         self._parser.unreadable_lines = 0
-        if not columns:
-            return None
-        requests = Requests._make(columns)
-        is_readable = requests.verdict != Verdict.UNREADABLE
-        return requests.where(is_readable) if is_readable.any() else None
+        return {writer: _joined(own) for writer, own in blocks.items()}
 
-    def _submission(self, requests: Requests, now: float, *, is_doubtful: bool) -> ScrapeSubmission:
+    def _submission(self, by_writer: Mapping[str, Requests], now: float, *, is_doubtful: bool) -> ScrapeSubmission:
+        requests = _joined(by_writer.values())
         self._statuses = StatusCounts.summed([*filter(None, [self._statuses]), status_counts(requests)])
         by_part = [
-            replace(parts, has_overflowed=self._places.has_overflowed)
-            for parts in readings(requests, list(self._judge.parts), series_of(self._log), now)
+            replace(parts, has_overflowed=self._places.has_overflowed, writer=writer)
+            for writer, own in by_writer.items()
+            for parts in readings(own, list(self._judge.parts), series_of(self._log), now)
         ]
         if is_doubtful:
             # The failures may be hidden in what is missing, so the rest proves no health. It may still prove an outage.
@@ -187,7 +186,7 @@ class LineCounter:
         self.condition.note_own_lines(len(own_times), now)
         watched = self.condition.watch(seconds, now)
         times = TrafficTimes(service=self._log.service, source=self._log.counted_by, watched=tuple(watched))
-        # Lines this old cannot page. Their time is marked as read back, so that the engine reads those counts again.
+        # The time of old lines is marked as read back, so that the engine reads those counts again.
         if now - seconds[0] > FRESH_SECONDS:
             self._old_lines_at = now
             times = replace(times, read_back=tuple(clip(watched, -inf, now - FRESH_SECONDS)), changed_since=seconds[0])
@@ -206,14 +205,16 @@ class LineCounter:
         yield from self._absent.warnings()
         if self._log.total and self._parser.seen and not self.condition.arrived_at:
             yield "total has matched no line so far"
-        for writer in self.condition.lost_writers():
-            yield f"{writer} has had no lines since its requests failed"
         if now - self._old_lines_at < OLD_LINES_SECONDS:
-            yield "some of the latest lines were too old to page; if that lasts, check each server's clock and shipper"
+            yield "some of the latest lines are over 90 seconds old; if that lasts, check each server's clock and shipper"
         if self.condition.unreadable > STRAY_LINES and not self.condition.is_unreadable:
             yield "some of the latest lines are not counted, since they have no known format, or a wrong time"
         if self._judge.has_slow_pattern:
             yield "a pattern in the settings was too slow for some lines, and was skipped for them; simplify it"
+
+
+def _joined(several: Iterable[Requests]) -> Requests:
+    return Requests._make(np.concatenate(pieces) for pieces in zip(*several, strict=True))
 
 
 def _shows_an_outage(parts: PartReadings) -> bool:

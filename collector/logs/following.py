@@ -141,6 +141,11 @@ class Follower:
         return bookmarks
 
     @property
+    def origins(self) -> set[str]:
+        """The paths, before any rotation, of the files that are there or may still be written to."""
+        return {seen.origin for seen in self._files}
+
+    @property
     def unread_bytes(self) -> int:
         """The backlog in the files that are not compressed."""
         plain = (name for name in self.unfinished if not self._found[name].is_packed)

@@ -48,7 +48,18 @@ class FileLines:
                 0, f"the log has a backlog of {megabytes:,.0f} MB, and is read {duration(lag_seconds)} late"
             )
         problem = self._problem_of_files() or counted.problem
-        return replace(counted, problem=problem, warnings=tuple(warnings), has_more=bool(follower.unfinished))
+        return replace(
+            counted,
+            problem=problem,
+            warnings=tuple(warnings),
+            left_writers=self._left_writers(),
+            has_more=bool(follower.unfinished),
+        )
+
+    def _left_writers(self) -> tuple[str, ...]:
+        if self._problem_of_files():  # the server of a file that cannot be found or read may still fail
+            return ()
+        return tuple(sorted(self._counter.condition.heard_at.keys() - self._follower.origins))
 
     def _problem_of_files(self) -> Problem | None:
         listing = self._follower.listing

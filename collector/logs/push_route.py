@@ -18,6 +18,7 @@ PATH = "/v1/logs/{service}"
 BODY_BYTES_MAX = 10 * 1024 * 1024
 """The limit before and after unpacking. Vector's default batch just fits."""
 LINES_MAX = 200_000
+NAME_CHARS_MAX = 253
 ARRIVING_BYTES_MAX = 64 * 1024 * 1024
 UNPACKED_AT_ONCE = 8
 _TOO_FAST = (HTTPStatus.TOO_MANY_REQUESTS, "busy", "lines arrive faster than they are counted; send the batch again")
@@ -37,8 +38,9 @@ class PushRoute:
         """Count a batch, and answer once it is stored."""
         try:
             log = self._log_for(request)
+            shipper = _shipper_of(request)
             lines = await self._lines_of(request)
-            counted = await log.push(lines, request.headers.get("Idempotency-Key"), f"the shipper at {request.remote}")
+            counted = await log.push(lines, request.headers.get("Idempotency-Key"), shipper)
         except RequestRejectedError as error:
             return _refusal(request, error.status, error.reason, error.detail)
         except TooManyBatchesError:
@@ -80,6 +82,15 @@ class PushRoute:
             raise TooManyBatchesError
         async with self._unpacking:
             return await asyncio.to_thread(inflate, body, encoding, BODY_BYTES_MAX)
+
+
+def _shipper_of(request: web.Request) -> str:
+    """Return the name of a batch's writer. Shippers behind one address can be told apart only if they give a name."""
+    name = request.query.get("from", "").strip()
+    if len(name) > NAME_CHARS_MAX or not name.isprintable():
+        remedy = f"from must be one line of at most {NAME_CHARS_MAX} characters, such as the server's name"
+        raise RequestRejectedError(HTTPStatus.BAD_REQUEST, "bad_query", remedy)
+    return f"the shipper {name}" if name else f"the shipper at {request.remote}"
 
 
 def _refusal(request: web.Request, status: int, code: str, detail: str) -> web.Response:

@@ -20,7 +20,7 @@ from fivenines_core.wire.status_counts import StatusCounts, commonest_of
 from fivenines_core.wire.traffic import VANTAGE_OF
 
 STEP_SECONDS = 5
-"""The requests of one *step* of time share a reading. For older ones, which page nobody, a step is a ten-second slot."""
+"""The requests of one *step* of time share a reading. For old ones, a step is a ten-second slot."""
 _VERDICTS = {Outcome.SUCCESS: (Verdict.GOOD,), Outcome.SERVER_FAULT: FAILURES, Outcome.CUSTOMER_FAULT: LEFT_OUT}
 STATUSES_MAX = 8
 

@@ -5,15 +5,16 @@ import logging
 from collections.abc import Iterable
 
 from collector.config.logs import LoggedRequests
+from collector.ingest.unreadable import UnreadableWriters
 from collector.logs.condition import UNREADABLE_FILE, Problem
 from collector.logs.counting import Counted
 from collector.logs.files import LogFileError
 from collector.past.reading import LedgerAccess
 from fivenines_core.io.troubles import TROUBLES
 from fivenines_core.model.subject import owner_of, part_of
-from fivenines_core.wire.series import Instances, ScrapeState
+from fivenines_core.wire.series import ScrapeState
 from fivenines_core.wire.status_counts import StatusCounts
-from fivenines_core.wire.troubles import UNREADABLE_SECONDS, TroubleKind, service_component
+from fivenines_core.wire.troubles import TroubleKind, service_component
 
 logger = logging.getLogger("collector")
 
@@ -33,7 +34,7 @@ class LogSource:
         self._component = service_component(log.service, log.counted_by)
         self._loop = asyncio.get_running_loop()
         self._heard_at = self._loop.time()
-        self._failing_since: float | None = None
+        self._unreadable = UnreadableWriters(TROUBLES)
         self._problem: Problem | None = None
         self._latest: Counted | None = None
 
@@ -62,16 +63,9 @@ class LogSource:
         """Log a new kind of problem at once, but report it as a trouble only once reading has failed for a while."""
         before = self._problem
         self._problem = problem
-        if problem is None:
-            self._failing_since = None
-            TROUBLES.clear(TroubleKind.COUNTERS_UNREADABLE, self._component)
-            return
-        if before is None or before.code != problem.code:
+        if problem and (before is None or before.code != problem.code):
             logger.warning("%s: %s", self.log.name, problem.detail)
-        if self._failing_since is None:
-            self._failing_since = self._loop.time()
-        if self._loop.time() - self._failing_since >= UNREADABLE_SECONDS:
-            TROUBLES.report(TroubleKind.COUNTERS_UNREADABLE, self._component, problem.detail)
+        self._unreadable.record(self._component, self.log.name, problem.detail if problem else "", self._loop.time())
 
     def _report_good_errors(self, statuses: StatusCounts) -> None:
         """Report a trouble while 5xx responses count as good, because the setting ``bad`` does not select them."""
@@ -96,7 +90,7 @@ class LogSource:
             up=self._problem is None,
             at=self.ledger.clock(),
             detail=self._problem.code if self._problem else "",
-            instances=Instances(unreadable=self._latest.lost_writers) if self._latest else None,
+            left_writers=self._latest.left_writers if self._latest else (),
             statuses=self._latest.statuses if self._latest else None,
             warnings=tuple(dict.fromkeys(warnings))[:WARNINGS_MAX],
             is_log=True,

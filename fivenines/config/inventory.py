@@ -46,6 +46,7 @@ def build_inventory(
     with only a DynamoDB endpoint, traffic or a job is listed too, without checks.
     """
     part_labels = _part_labels(collector)
+    part_patterns = _part_patterns(collector)
     with_tables = [endpoint.service for endpoint in canary.endpoints if endpoint.service]
     measured = [*(name for name in cfa.services if name not in cfa.jobs), *with_tables, *part_labels]
     checks: dict[str, dict[str, MonitoredCheck]] = {name: {} for name in (*cfa.listed_services, *measured)}
@@ -72,6 +73,7 @@ def build_inventory(
             probes_per_second=_probe_rate(by_id.values(), hosts),
             has_tables=name in with_tables,
             part_labels=part_labels.get(name, {}),
+            part_patterns=part_patterns.get(name, {}),
             probed_parts={check: probed_parts[check] for check in by_id if check in probed_parts},
         )
         services[name] = _with_settings(service, cfa)
@@ -107,6 +109,15 @@ def _part_labels(collector: CollectorConfig) -> dict[str, dict[TrafficSource, st
         label = (source.part or "").removesuffix(".id").removesuffix(".name").rpartition(".")[2]
         labels.setdefault(source.service, {}).setdefault(source.counted_by, label)
     return labels
+
+
+def _part_patterns(collector: CollectorConfig) -> dict[str, dict[TrafficSource, str]]:
+    patterns: dict[str, dict[TrafficSource, str]] = {}
+    for sources in (collector.service_counters, collector.logs, collector.customers.pushed_sources):
+        for source in sources:
+            if source.part_pattern:
+                patterns.setdefault(source.service, {})[source.counted_by] = source.part_pattern
+    return patterns
 
 
 def _label_of_field(log: LoggedRequests) -> str:

@@ -67,6 +67,8 @@ class MonitoredService:
     """True for a ``dynamodb:`` service. The counts of its tables have incidents of their own."""
     part_labels: Mapping[TrafficSource, str] = field(default_factory=dict)
     """The configured sources of traffic, each with the label that divides it, such as ``tenant``, or with ""."""
+    part_patterns: Mapping[TrafficSource, str] = field(default_factory=dict)
+    """The ``part_pattern`` of each source that has one."""
     probed_parts: Mapping[str, str] = field(default_factory=dict)
     """By check, the part in which the servers count its probes. If they have no such part, those are in ``other``."""
     uptime_from: tuple[EvidenceSource, ...] = ALL_SOURCES

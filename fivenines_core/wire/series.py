@@ -15,6 +15,9 @@ from fivenines_core.wire.traffic import TrafficSource
 LATENCY_BOUNDS_MS: tuple[float, ...] = (1, 2, 5, 10, 20, 50, 100, 200, 500, 1000, 2000, 5000)
 """Upper bounds of the latency buckets, suited to DynamoDB's single-digit-ms promise. One more holds the rest."""
 
+COLLECTOR = "collector"
+"""The host name recorded for data that the collector gathered itself."""
+
 COVERED_SECONDS_MAX = 86_400
 """The longest time for which one reading stands."""
 
@@ -87,6 +90,8 @@ class PartReadings:
     latency: dict[str, tuple[int, ...]] = field(default_factory=dict)
     statuses: dict[str, dict[str, int]] = field(default_factory=dict)
     has_overflowed: bool = False
+    writer: str = ""
+    """For a log, the file or the shipper from which these lines have come."""
     covered_seconds: int = 1
 
     def readings(self) -> list[Reading]:
@@ -177,10 +182,7 @@ class ServerState:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Instances:
-    """The number of a service's processes behind a Prometheus, and the ``instance`` of those that are not counted.
-
-    For a log, those are the files or shippers that fell silent while they failed, and the total is unknown.
-    """
+    """The number of a service's processes behind a Prometheus, and the ``instance`` of those that are not counted."""
 
     total: int = 0
     unreadable: tuple[str, ...] = ()
@@ -211,6 +213,8 @@ class ScrapeState:
     is_log: bool = False
     """A log stays readable when its server dies, so only its :class:`TrafficTimes` are watched."""
     is_reading_past: bool = False
+    left_writers: tuple[str, ...] = ()
+    """The files of a log that had lines of late, and have been removed, as with a replaced replica."""
 
     @property
     def is_read_by_host(self) -> dict[str, bool]:

@@ -8,7 +8,8 @@ A *subject* is a part, or the service as a *whole*, as one source counts it. A f
 subject's failure: a part that fails by itself is taken out of the whole, and a part that only fails like the others has
 no failure of its own.
 
-``detector`` hands the counts to a ``service``, which has a ``source`` for each source. That keeps their ``history``, in
-which ``search`` applies the ``paging_rule``, and follows each ``failure`` to its end. What does not page is left to
-``standing``. No incident is opened here: :mod:`cfa.alerts.joint` joins the findings with those of the checks.
+``detector`` has each ``writer``'s counts dated, and hands them to a ``service``, which has a ``source`` for each source.
+That keeps their ``history``, in which ``search`` applies the ``paging_rule``, and follows each ``failure`` to its end.
+What does not page is left to ``standing``. No incident is opened here: :mod:`cfa.alerts.joint` joins the findings with
+those of the checks.
 """

@@ -4,22 +4,25 @@ Each service has its own counts, and the *fault barrier* catches exceptions for 
 judging one service does not cost another its page.
 """
 
+from collections import defaultdict
 from collections.abc import Iterator
 from dataclasses import replace
 from http import HTTPStatus
-from typing import Any, NamedTuple
+from typing import Any, Literal, NamedTuple
 
 import msgspec
 
 from cfa.config import CfaConfig
+from cfa.detectors.traffic.hosts import Hosts
 from cfa.detectors.traffic.paging_rule import Policy
 from cfa.detectors.traffic.part_state import PartFault, fault_of
-from cfa.detectors.traffic.places import Dimension
+from cfa.detectors.traffic.places import SERVICE_ANSWERED, Dimension
 from cfa.detectors.traffic.report import WHOLE, KnownOfService, Samples, StandingReport, TrafficReport
 from cfa.detectors.traffic.sample_counts import SampleCounts
 from cfa.detectors.traffic.service import ServiceTraffic
 from cfa.detectors.traffic.subjects import Subjects
 from cfa.detectors.traffic.usual import UsualShares
+from cfa.detectors.traffic.writer import Writer
 from cfa.statistics.count_policy import TICK_SECONDS
 from fivenines_core.model.fault_barrier import FaultBarrier
 from fivenines_core.model.late_counts import FRESH_SECONDS, GAP_SECONDS
@@ -27,7 +30,7 @@ from fivenines_core.model.spans import Span
 from fivenines_core.model.subject import counted_name, owner_of, part_of, service_of, subject_of
 from fivenines_core.wire.marks import NEVER, ServiceName, Timestamp
 from fivenines_core.wire.observation import Level, Outcome, Vantage
-from fivenines_core.wire.series import FeedEntry, PartReadings, Reading, ScrapeState
+from fivenines_core.wire.series import COLLECTOR, FeedEntry, PartReadings, Reading, ScrapeState
 from fivenines_core.wire.traffic import TrafficSource
 
 OVERFLOW_SECONDS = 120.0
@@ -35,6 +38,8 @@ OVERFLOW_SECONDS = 120.0
 
 Every count says so until the collector starts afresh, as it does when the limit is changed.
 """
+MAX_LATE_SECONDS = 360.0
+"""A failure is taken to be at most so much older than it was dated. More is a wrong time zone, and must excuse nothing."""
 _SOURCE_OF_ROLE: dict[str, TrafficSource] = {"server": "servers", "client": "clients"}
 
 
@@ -51,6 +56,17 @@ class ReadTime(NamedTuple):
     until: float
     has_late_failures: bool = False
     """True if samples were missed, so that the failed requests of this time were counted only at its end."""
+    is_redated: bool = False
+    """True if only the alerts have counts for this time, because their writer gives them another."""
+
+
+class _Sender(NamedTuple):
+    """The host that has counted some requests, and the ``way`` by which they have come."""
+
+    service: str
+    source: TrafficSource
+    host: str
+    way: Literal["scrape", "log", "push"]
 
 
 class TrafficDetector:
@@ -88,16 +104,22 @@ class TrafficDetector:
                 self._record_probes(reading)
             elif service := service_of(reading.series.table, reading.series.operation):
                 by_part.append(_as_single_part(service, reading))
+        batches: dict[_Sender, list[PartReadings]] = defaultdict(list)
         for parts in by_part:
             service = parts.series.table
-            if not self._inventory.has_traffic_alert(service):
-                continue
-            if self._repeats_attempts(service, parts, at):
-                continue
-            covered = _covered_by(parts, at)
-            read_times.append(ReadTime(service, *covered, self._has_late_failures(service, parts)))
-            self._faults.run(f"service {service}", self._count, service, parts, covered, at)
+            if self._inventory.has_traffic_alert(service) and not self._repeats_attempts(service, parts, at):
+                read_times.append(ReadTime(service, *_covered_by(parts, at), self._has_late_failures(service, parts)))
+                batches[self._sender_of(parts, entry)].append(parts)
+        for sender, batch in batches.items():
+            read_times += self._faults.run(f"service {sender.service}", self._count_batch, sender, batch, at)
         return read_times
+
+    def _sender_of(self, parts: PartReadings, entry: FeedEntry) -> _Sender:
+        service = parts.series.table
+        if parts.writer:
+            return _Sender(service, _source_of(parts), parts.writer, "log")
+        host = self._host_name(parts.series.host, service)
+        return _Sender(service, _source_of(parts), host, "scrape" if entry.host == COLLECTOR else "push")
 
     def _has_late_failures(self, service: str, parts: PartReadings) -> bool:
         if parts.covered_seconds <= GAP_SECONDS or not any(outcome.is_bad for outcome in parts.counts):
@@ -151,8 +173,7 @@ class TrafficDetector:
         traffic = self._state.services[service]
         for name, source in traffic.sources.items():
             has_part = part == WHOLE or part in source.subjects.history.columns
-            has_lone_client = name == "clients" and traffic.lone_client.is_alone
-            if has_part and not has_lone_client and name in self._inventory.services[service].uptime_from:
+            if has_part and name in self._inventory.services[service].uptime_from:
                 yield name, source.subjects
 
     def parts_counted_until(self) -> dict[str, float]:
@@ -168,16 +189,23 @@ class TrafficDetector:
         # A large service's latencies are a query of their own, which says nothing about its counts.
         if target.target.endswith("/durations"):
             return None
-        hosts = self._traffic(service).source(source).hosts
+        traffic = self._traffic(service)
+        self._record_state(traffic.source(source).hosts, target, at)
+        if source == "clients" and traffic.lone_client.traffic:
+            self._record_state(traffic.lone_client.traffic.hosts, target, at)
+        # A log stays readable when its server dies, so reading it does not show that the service was watched.
+        return ReadTime(service, float(int(at)), float(int(at) + 1)) if target.up and not target.is_log else None
+
+    def _record_state(self, hosts: Hosts, target: ScrapeState, at: float) -> None:
+        service = owner_of(target.target)
         servers = {self._host_name(name, service): is_read for name, is_read in target.is_read_by_host.items()}
         for host, is_read in servers.items():
             hosts.record_scrape(host, at, is_read=is_read)
-        if not target.up:
-            return None
-        hosts.record_unscraped(target.instances.unreadable if target.instances else (), at)
-        hosts.record_departures(self._host_name(target.target, service), servers, at)
-        # A log stays readable when its server dies, so reading it does not show that the service was watched.
-        return None if target.is_log else ReadTime(service, float(int(at)), float(int(at) + 1))
+        for writer in target.left_writers:  # like a server that has left, it is known to get no more requests
+            hosts.record_report(writer, at)
+        if target.up:
+            hosts.record_unscraped(target.instances.unreadable if target.instances else (), at)
+            hosts.record_departures(self._host_name(target.target, service), servers, at)
 
     def _record_probes(self, reading: Reading) -> None:
         """Note the canaries' probes as a server would count them, so that they can be subtracted from its counts."""
@@ -194,31 +222,60 @@ class TrafficDetector:
         good = reading.counts.get(Outcome.SUCCESS, 0) + len(statuses) - bad
         traffic.record_probes(service.probed_parts[subject.check], reading.at, good, bad)
 
-    def _count(self, service: str, parts: PartReadings, covered: Span, at: float) -> None:
-        series = parts.series
-        name = _source_of(parts)
-        traffic = self._traffic(service)
+    def _count_batch(self, sender: _Sender, batch: list[PartReadings], at: float) -> list[ReadTime]:
+        """Take in one host's counts, and return the times that a writer's counts were taken to stand for."""
+        source = self._traffic(sender.service).source(sender.source)
+        own_times = [_covered_by(parts, at) for parts in batch]
+        if sender.way == "scrape":
+            times = [(since, until) if at - until <= FRESH_SECONDS else None for since, until in own_times]
+        else:
+            times = source.hosts.writers.setdefault(sender.host, Writer()).date(own_times, float(int(at) + 1))
+        if sender.way == "log" and any(times):  # the log's state calls it unreadable if only one of its files is
+            source.hosts.record_reading(at)
+
+        late_seconds = []
+        for parts, own_time, time in zip(batch, own_times, times, strict=True):
+            counts = self._real_counts(sender, parts, time or own_time)
+            if not counts.requests:
+                continue
+            if parts.has_overflowed:
+                source.overflowed_at = at
+            if time is None:
+                source.counts.add(counts.total())
+                continue
+            self._count(sender, parts, counts)
+            if counts.failures:
+                late_seconds.append(time[1] - own_time[1])
+        if late_seconds:
+            source.hosts.late_seconds[sender.host] = min(max(late_seconds), MAX_LATE_SECONDS)
+        is_punctual = sender.way == "scrape" or (times == own_times and at - min(own_times)[0] <= FRESH_SECONDS)
+        return [] if is_punctual else [ReadTime(sender.service, *time, is_redated=True) for time in times if time]
+
+    def _real_counts(self, sender: _Sender, parts: PartReadings, covered: Span) -> SampleCounts:
+        """Return a sample without our own probes."""
         counts = SampleCounts.of(parts, covered)
-        if name == "servers":
-            for part in traffic.probes.keys() & counts.requests.keys():
-                counts.take_off(part, traffic.probes[part])
-        total = counts.total()
-        if not total.requests:
-            return
-        source = traffic.source(name)
-        source.counts.add(covered, total.good, total.bad)
-        if parts.has_overflowed:
-            source.overflowed_at = at
-        _, until = covered
-        if at - until <= FRESH_SECONDS:
-            places: dict[Dimension, str] = {
-                "zone": series.zone,
-                "version": series.software_version or "",
-                "host": self._host_name(series.host, service),
-            }
+        if sender.source == "servers":
+            probes = self._traffic(sender.service).probes
+            for part in probes.keys() & counts.requests.keys():
+                counts.take_off(part, probes[part])
+        return counts
+
+    def _count(self, sender: _Sender, parts: PartReadings, counts: SampleCounts) -> None:
+        traffic = self._traffic(sender.service)
+        source = traffic.source(sender.source)
+        places: dict[Dimension, str] = {
+            "zone": parts.series.zone,
+            "version": parts.series.software_version or "",
+            "host": sender.host,
+        }
+        if sender.source == "clients":
+            is_answered = 2 * _answered_failures(sender, parts) > counts.failures.total()
+            places["answer"] = SERVICE_ANSWERED if is_answered else ""
+            if counts.failures:
+                source.hosts.ledger_names[sender.host] = parts.series.host
+            counts = traffic.lone_client.take_own(places, counts)
+        if counts.requests:
             source.add(places, counts)
-            if name == "clients" and total.bad:
-                source.hosts.ledger_names[places["host"]] = series.host
 
     def _host_name(self, target: str, service: str) -> str:
         """Return a scraped host's name without that of its service, so that it stays the same after a rename."""
@@ -254,7 +311,7 @@ class TrafficDetector:
         traffic.end_failures_found_by(known.resolved_at)
         traffic.tick(service, self._policy(name), known, at)
         report = traffic.report(service, at) if traffic.has_failures else None
-        for source in traffic.sources.values():
+        for _, source in traffic.judged():
             # An exception in tidying up must not cost the page.
             self._faults.run(f"service {name}", source.counts.condense, at)
             self._faults.run(f"service {name}", source.tidy_up, at)
@@ -290,6 +347,13 @@ class TrafficDetector:
 
 def _source_of(parts: PartReadings) -> TrafficSource:
     return "servers" if parts.series.vantage is Vantage.SERVER else "clients"
+
+
+def _answered_failures(sender: _Sender, parts: PartReadings) -> int:
+    """Return the failed requests that are known to have reached the service: those with a 5xx status, or in its log."""
+    if sender.way == "scrape":
+        return sum(sum(by_part.values()) for status, by_part in parts.statuses.items() if status.startswith("HTTP 5"))
+    return sum(parts.counts.get(Outcome.SERVER_FAULT, {}).values())
 
 
 def _covered_by(parts: PartReadings, at: float) -> Span:

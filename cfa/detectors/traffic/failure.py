@@ -72,6 +72,8 @@ class Failure(msgspec.Struct, kw_only=True):
     """When somebody first acknowledged it at about its present share, and that share."""
     is_out_of_sight: bool = False
     """True if a new ``part`` setting no longer counts its part, which is too small to show in the whole."""
+    has_remainder: bool = False
+    """True if the requests since its latest failing count would page, were they to go on like that."""
     statuses: dict[str, int] = {}
     """Its failed requests by status, such as ``HTTP 503``."""
     parts: set[str] = set()
@@ -167,7 +169,22 @@ class Failure(msgspec.Struct, kw_only=True):
         self.counted += self.quiet
         self.quiet = Tally()
 
+    def go_on_above(self, healthy_share: float, now: float) -> None:
+        """Continue after a partial repair, with a lower :attr:`healthy_share`."""
+        self.limit = min(self.limit, 2 * healthy_share)
+        self.failed_at = now
+        self._continue()
+
     # --- Its end ---
+
+    def as_of(self, at: float) -> "Failure":
+        """Return the failure without the quiet requests after a time."""
+        quiet = self.quiet
+        if at >= quiet.until:
+            return self
+        fraction = max(0.0, at - quiet.since) / (quiet.until - quiet.since)
+        earlier = msgspec.structs.replace(quiet, good=round(fraction * quiet.good), until=at)
+        return msgspec.structs.replace(self, quiet=earlier)
 
     @property
     def _quiet_seconds(self) -> float:
@@ -183,6 +200,8 @@ class Failure(msgspec.Struct, kw_only=True):
     @property
     def has_recovered(self) -> bool:
         """True if the requests since its latest failing count show that it is over."""
+        if self.has_remainder:
+            return False
         # Prometheus reports each replica once in its interval, and the healthy ones in between.
         if self._quiet_seconds < max(QUIET_SECONDS, 2 * self.sample_seconds):
             return False

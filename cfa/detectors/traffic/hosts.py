@@ -1,6 +1,6 @@
 """Keep track of which of a source's hosts are still heard from (pure).
 
-A *host* is a scraped target, or a client whose counts are pushed or come through Prometheus.
+A *host* is a scraped target, an instance behind a Prometheus, or a writer (:mod:`cfa.detectors.traffic.writer`).
 """
 
 from collections.abc import Collection
@@ -8,6 +8,7 @@ from math import inf
 
 import msgspec
 
+from cfa.detectors.traffic.writer import Writer
 from cfa.statistics.count_policy import TICK_SECONDS, VANISHED_SECONDS
 from fivenines_core.model.spans import Span
 from fivenines_core.wire.marks import NEVER, Timestamp
@@ -15,6 +16,8 @@ from fivenines_core.wire.traffic import NUMBER_SIGN
 
 UNREAD_SECONDS = 3 * TICK_SECONDS
 """The collector repeats every ten seconds which targets it can read. After this long without one, it can read none."""
+CLOCK_KEPT_SECONDS = 3_600.0
+"""A quiet writer's offset shows only if it is remembered from one line to the next."""
 
 
 class Hosts(msgspec.Struct, kw_only=True):
@@ -32,6 +35,9 @@ class Hosts(msgspec.Struct, kw_only=True):
     """When each host was last read, or had a request."""
     counted_until: dict[str, Timestamp] = {}
     """The end of each host's latest count."""
+    writers: dict[str, Writer] = {}
+    late_seconds: dict[str, float] = {}
+    """For each writer, how much later than by its own times its latest failed requests were dated."""
     attempts_at: dict[str, Timestamp] = {}
     """When each client last counted single attempts. Its counts of whole calls would repeat those."""
     ledger_names: dict[str, str] = {}
@@ -44,10 +50,14 @@ class Hosts(msgspec.Struct, kw_only=True):
             self.unread_since.setdefault(target, at)
             return
         self.unread_since.pop(target, None)
+        self.record_reading(at)
+        self.record_report(target, at)
+
+    def record_reading(self, at: float) -> None:
+        """Note that something of the source has been read."""
         if at - self.read_at > UNREAD_SECONDS:
             self.read_since = at
         self.read_at = at
-        self.record_report(target, at)
 
     def record_departures(self, target: str, servers: Collection[str], at: float) -> None:
         """Note that a target has only these servers now. One that has left is known to get no more requests."""
@@ -78,9 +88,21 @@ class Hosts(msgspec.Struct, kw_only=True):
         self.counted_until[host] = max(until, self.counted_until.get(host, NEVER))
 
     def complete_until(self, sample_seconds: float) -> float:
-        """Return the time up to which all hosts have counted. Prometheus samples replicas in turn."""
+        """Return the time up to which all hosts have counted, apart from those whose next count is overdue.
+
+        Prometheus samples replicas in turn, and a buffered log may be written only once a minute.
+        """
         latest = max(self.counted_until.values(), default=NEVER)
-        return min((until for until in self.counted_until.values() if until > latest - sample_seconds), default=NEVER)
+        complete_until = latest
+        for host, until in self.counted_until.items():
+            pause = self.writers[host].rhythm_seconds + TICK_SECONDS if host in self.writers else sample_seconds
+            if until > latest - pause:
+                complete_until = min(complete_until, until)
+        return complete_until
+
+    def delivered_until(self, hosts: Collection[str]) -> float:
+        """Return the time up to which all writers among these hosts have delivered, unless they are out of service."""
+        return min((self.reported_at.get(host, inf) for host in hosts if host in self.writers), default=inf)
 
     def ends_of_counts(self, since: float) -> list[float]:
         """Return the end of the latest count, and before it that of a host which has just reported, but lags behind.
@@ -95,6 +117,8 @@ class Hosts(msgspec.Struct, kw_only=True):
         self.reported_at = {host: at for host, at in self.reported_at.items() if at > now - VANISHED_SECONDS}
         self.attempts_at = {host: at for host, at in self.attempts_at.items() if at > now - VANISHED_SECONDS}
         self.ledger_names = {host: name for host, name in self.ledger_names.items() if host in self.reported_at}
+        self.late_seconds = {host: late for host, late in self.late_seconds.items() if host in self.reported_at}
+        self.writers = {host: each for host, each in self.writers.items() if now - each.arrived_at < CLOCK_KEPT_SECONDS}
         oldest = max(self.counted_until.values(), default=NEVER) - VANISHED_SECONDS
         self.counted_until = {host: until for host, until in self.counted_until.items() if until > oldest}
 

@@ -2,7 +2,6 @@
 
 from typing import Literal
 
-from cfa.detectors.traffic.failure import Failure
 from cfa.detectors.traffic.hosts import UNREAD_SECONDS
 from cfa.detectors.traffic.report import WHOLE
 from cfa.detectors.traffic.service import ServiceTraffic
@@ -22,8 +21,11 @@ def fault_of(traffic: ServiceTraffic, part: str, now: float) -> PartFault | None
     counting = [source for source in traffic.sources.values() if part in source.subjects.history.columns]
     faults = {_own_fault(source, part, now) for source in counting}
     if "failing" in faults:
-        # If only a single client fails, the part still works for everybody else.
-        return "degraded" if traffic.lone_client.name else "failing"
+        return "failing"
+    # If only a single client fails, the part still works for everybody else.
+    lone = traffic.lone_client.traffic
+    if lone and _own_fault(lone, part, now) == "failing":
+        return "degraded"
     if "degraded" in faults or _may_share_general_failure(traffic, part):
         return "degraded"
     return "unknown" if faults == {"unknown"} else None
@@ -36,7 +38,7 @@ def _own_fault(source: SourceTraffic, part: str, now: float) -> PartFault | None
     failure = subjects.failures.get(part) or subjects.suspects.get(part)
     if whole and part in whole.parts:
         failure = whole
-    if failure and _goes_on(source, failure):
+    if failure and source.goes_on(failure):
         return "failing" if failure.is_due else "degraded"
     standing = subjects.standing.get(part)
     if standing and standing.is_failing and now - standing.failed_at <= DEAD_SECONDS:
@@ -61,21 +63,15 @@ def _fault_by_latest_requests(source: SourceTraffic, part: str, now: float) -> P
     return "unknown" if run.count >= DEAD_FAILURES else None
 
 
-def _goes_on(source: SourceTraffic, failure: Failure) -> bool:
-    return failure.is_failing or source.misses_failing_host(failure)
-
-
 def _may_share_general_failure(traffic: ServiceTraffic, part: str) -> bool:
     """Return whether the service fails as a whole, and the source that sees it has no sign that this part works.
 
     The part may be idle, or the source may be a balancer that knows no tenants.
     """
-    if traffic.lone_client.name:
-        return False
     for name, source in traffic.sources.items():
         whole = source.subjects.failures.get(WHOLE)
         # An echo looks general to this source, but the other source has traced it to a few parts.
         is_general = whole is not None and whole.is_due and not traffic.echoes.get(name)
-        if whole and is_general and _goes_on(source, whole) and part not in whole.spared:
+        if whole and is_general and source.goes_on(whole) and part not in whole.spared:
             return True
     return False

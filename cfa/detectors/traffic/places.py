@@ -9,11 +9,12 @@ import msgspec
 from cfa.config.policy import LONE_CLIENT_SHARE
 from cfa.detectors.traffic.recent_counts import RecentCounts
 from cfa.detectors.traffic.tally import Tally, total
-from cfa.statistics.count_policy import TICK_SECONDS
 from cfa.statistics.objective import Verdict, verdict
 from fivenines_core.wire.marks import NEVER, Timestamp
 
-Dimension = Literal["zone", "version", "host"]
+Dimension = Literal["zone", "version", "host", "answer"]
+SERVICE_ANSWERED = "answered"
+"""The place, in the dimension ``answer``, of failed requests that have reached the service. No client is to blame."""
 
 NEGLIGIBLE = 0.1
 """A number of failures is negligible beside another if it is at most this fraction of it."""
@@ -119,6 +120,9 @@ class Places(msgspec.Struct):
 
     def lone_client(self, counts: RecentCounts, healthy_share: float) -> str | None:
         """Return a small client that fails while several others are healthy, or None."""
+        _, by_answer = self._counts("answer")
+        if 2 * by_answer[SERVICE_ANSWERED] > by_answer.total():
+            return None
         host = self.concentration("host", healthy_share)
         requests, failures = self._counts("host")
         # After missed samples, the client's count covers more time than the others' counts of the same ticks.
@@ -129,22 +133,6 @@ class Places(msgspec.Struct):
         del requests[host], failures[host]
         do_others_fail = verdict(requests.total() - failures.total(), failures.total(), healthy_share) is Verdict.BREACH
         return host if len(requests) >= MIN_OTHER_CLIENTS and not do_others_fail else None
-
-    def seconds_failing_beyond(self, host: str, healthy_share: float) -> float:
-        """Return for how long other hosts than this one have been failing."""
-        ticks = [tick for tick in self.ticks if _share_beyond(host, tick) > healthy_share]
-        if not ticks:
-            return 0.0
-        # A single count may cover a minute, and show that most of it was lost.
-        latest = ticks[-1]
-        lost_seconds = _share_beyond(host, latest) * (latest.failing.until - latest.failing.since)
-        return max(lost_seconds, latest.at - ticks[0].at + TICK_SECONDS)
-
-
-def _share_beyond(host: str, tick: _Breakdown) -> float:
-    requests = sum(count for other, count in tick.requests["host"].items() if other != host)
-    failures = sum(count for other, count in tick.failures["host"].items() if other != host)
-    return failures / max(1, requests)
 
 
 def _increase(counts: dict[str, int], place: str, count: int) -> None:

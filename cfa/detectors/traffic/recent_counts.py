@@ -7,7 +7,7 @@ from typing import NamedTuple
 
 import msgspec
 
-from fivenines_core.model.spans import Span
+from cfa.detectors.traffic.tally import Tally
 from fivenines_core.wire.marks import Timestamp
 
 JOINED_SECONDS = 10.0
@@ -35,11 +35,10 @@ class RecentCounts(msgspec.Struct):
 
     counts: list[_Count] = []
 
-    def add(self, covered: Span, good: int, bad: int) -> None:
+    def add(self, tally: Tally) -> None:
         """Add a count. The parts of one scrape cover the same time, and are joined."""
-        since, until = covered
-        count = _Count(since, until, good + bad, bad)
-        if self.counts and (self.counts[-1].since, self.counts[-1].until) == covered:
+        count = _Count(tally.since, tally.until, tally.requests, tally.bad)
+        if self.counts and (self.counts[-1].since, self.counts[-1].until) == (count.since, count.until):
             count = self.counts.pop().joined_with(count)
         self.counts.append(count)
 

@@ -55,12 +55,21 @@ class TrafficFailure(msgspec.Struct, frozen=True, kw_only=True):
     limit: float
     """The lowest share at which its subject fails."""
     level: Level
+    is_provisional: bool = False
+    """True if a slow host has yet to count any of its time, so that its shares may be too high."""
+    lacks_failing_host: bool = False
+    """True if a host that had the failure has no counts in the time of ``level``."""
     shown_time: Span
     share: float
     share_of_all: float
     """Its failed requests in the ``shown_time``, as a share of its subject's requests and of the service's."""
     echo_of: tuple[str, ...] = ()
     """The other source's failing parts, if this failure of the whole is only their failed requests, counted again."""
+    lone_host: str | None = None
+    """The ledger's name for the small client that alone has this failure, if one does."""
+    least_late_seconds: float = 0.0
+    most_late_seconds: float = 0.0
+    """Its writers' own times, which the figures use, are between so many seconds earlier than the times here."""
     is_muted: bool = False
     """True if a mute for its part covers it. Mutes for more than a part apply to the alert."""
     has_failed_in_tick: bool
@@ -74,7 +83,13 @@ class TrafficFailure(msgspec.Struct, frozen=True, kw_only=True):
     @property
     def key(self) -> str:
         """The name of its subject among those of the service."""
-        return f"{self.source}/{self.part}"
+        counted_by = "lone client" if self.is_ticket else self.source
+        return f"{counted_by}/{self.part}"
+
+    @property
+    def is_ticket(self) -> bool:
+        """True if it is the due failure of a lone client, which is counted apart from the others."""
+        return self.severity == "ticket"
 
     @property
     def is_general(self) -> bool:
@@ -120,8 +135,6 @@ class TrafficReport(msgspec.Struct, frozen=True, kw_only=True):
     dark_at: float
     """The latest time at which all checks were down and no request succeeded."""
     description: FailingTraffic
-    lone_host: str | None
-    """The ledger's name for the lone client, if nothing else has failed in this tick."""
 
 
 class Samples(NamedTuple):

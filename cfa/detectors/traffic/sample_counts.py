@@ -37,6 +37,14 @@ class SampleCounts(NamedTuple):
         bad = self.failures.total() - sum(self.failures[part] for part in self.failures.keys() & without)
         return Tally.of_count(self.requests.total() - bad, bad, self.covered)
 
+    def successes(self) -> "SampleCounts":
+        """Return the sample without its failed requests."""
+        return SampleCounts(self.requests - self.failures, Counter(), self.covered)
+
+    def as_successes(self) -> "SampleCounts":
+        """Return the sample as if all of its requests had succeeded."""
+        return SampleCounts(self.requests, Counter(), self.covered)
+
     def take_off(self, part: str, probes: OwnProbes) -> None:
         """Take our own probes off a part."""
         bad = self.failures.pop(part, 0)

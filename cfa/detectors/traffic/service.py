@@ -10,7 +10,6 @@ from cfa.detectors.traffic.count_table import CountTable
 from cfa.detectors.traffic.dating import onset_seconds
 from cfa.detectors.traffic.describe import describe
 from cfa.detectors.traffic.echo import Echo, follow_echo
-from cfa.detectors.traffic.failure import Failure
 from cfa.detectors.traffic.level import level_of, shown_time
 from cfa.detectors.traffic.lone_client import LoneClient
 from cfa.detectors.traffic.own_probes import OwnProbes
@@ -37,7 +36,7 @@ MIN_ALLOWED = 1e-9
 class ServiceTraffic(msgspec.Struct):
     """The sources of one service, and what is known across them.
 
-    ``probes`` has the canaries' requests by route, which are subtracted from the servers' counts. ``lone_client`` names
+    ``probes`` has the canaries' requests by route, which are subtracted from the servers' counts. ``lone_client`` is
     a client that fails while the others work, which is only worth a ticket.
     """
 
@@ -55,7 +54,13 @@ class ServiceTraffic(msgspec.Struct):
     @property
     def has_failures(self) -> bool:
         """True if a source has an open failure or a suspect."""
-        return any(source.has_failures for source in self.sources.values())
+        return any(source.has_failures for _, source in self.judged())
+
+    def judged(self) -> Iterator[tuple[TrafficSource, SourceTraffic]]:
+        """Yield all that is judged by itself: the sources, and a lone client."""
+        yield from self.sources.items()
+        if self.lone_client.traffic:
+            yield "clients", self.lone_client.traffic
 
     def source(self, name: TrafficSource) -> SourceTraffic:
         """Return a source, which is created if it is new."""
@@ -81,11 +86,11 @@ class ServiceTraffic(msgspec.Struct):
 
     def tick(self, service: MonitoredService, policy: Policy, known: KnownOfService, now: float) -> None:
         """Judge the counts that have arrived."""
-        for name, source in self.sources.items():
+        for name, source in self.judged():
             if name in service.part_labels:
-                source.follow_label(service.part_labels[name], policy, now)
+                source.follow_label(service.part_labels[name], service.part_patterns.get(name, ""), policy, now)
             _tick_source(source, policy, known, now)
-        self.lone_client.follow(self.sources)
+        self.lone_client.follow(self.sources, now)
         self.echoes = {name: echo for name, echo in self.echoes.items() if WHOLE in self.sources[name].failures}
         are_checks_down = any(until >= now - TICK_SECONDS for _, until in known.totally_down)
         if are_checks_down and all(now - each.succeeded_at > each.sample_seconds for each in self.sources.values()):
@@ -101,37 +106,51 @@ class ServiceTraffic(msgspec.Struct):
     def report(self, service: MonitoredService, now: float) -> TrafficReport:
         """Describe the open failures, of which there must be at least one. Ended ones have an ``end_reason``."""
         tables = {name: source.subjects.history.table() for name, source in self.sources.items() if source.has_failures}
-        failures = [each for name, table in tables.items() for each in self._failures_of(name, table, service, now)]
-        description = describe(failures, self.sources, tables, self.lone_client.name)
+        failures: list[TrafficFailure] = []
+        for name, table in tables.items():
+            failures += self._failures_of(name, self.sources[name], table, service, now)
+        tickets: list[TrafficFailure] = []
+        if lone := self.lone_client.traffic:
+            own = self._failures_of("clients", lone, lone.subjects.history.table(), service, now)
+            tickets = [failure for failure in own if failure.is_due]
+
+        if lone and not any(failure.is_due and not failure.is_muted for failure in failures):
+            own_tables: dict[TrafficSource, CountTable] = {"clients": lone.subjects.history.table()}
+            description = describe(tickets, {**self.sources, "clients": lone}, own_tables, self.lone_client.name)
+        else:
+            description = describe(failures, self.sources, tables, lone_client=None)
         wholes = [source.subjects.failures.get(WHOLE) for source in self.sources.values()]
         return TrafficReport(
-            failures=tuple(failures),
+            failures=(*failures, *tickets),
             parts_failing_alike={part for whole in wholes if whole for part in whole.parts},
             idle_sources=tuple(name for name, source in self.sources.items() if source.is_idle(now)),
             dark_at=self.dark_at,
             description=description,
-            lone_host=self._lone_host(),
         )
 
-    def _lone_host(self) -> str | None:
+    def _lone_host(self, name: TrafficSource, source: SourceTraffic, subject: str) -> str | None:
         lone = self.lone_client
-        return self.sources["clients"].hosts.ledger_names.get(lone.name) if lone.name and lone.is_alone else None
+        is_own = source is lone.traffic or (name == "clients" and lone.is_suspected_for(subject))
+        if not lone.name or not is_own or lone.has_grown:
+            return None
+        return source.hosts.ledger_names.get(lone.name)
 
     def _failures_of(
-        self, name: TrafficSource, table: CountTable, service: MonitoredService, now: float
+        self, name: TrafficSource, source: SourceTraffic, table: CountTable, service: MonitoredService, now: float
     ) -> Iterator[TrafficFailure]:
-        source = self.sources[name]
+        severity: Severity = "ticket" if source is self.lone_client.traffic else "page"
+        late_seconds = source.late_seconds
         subjects = source.subjects
         everything = table.together()
         in_whole = subjects.in_whole(table)
         unmuted = table.together(~subjects.history.mask(subjects.muted))
         complete_until = source.hosts.complete_until(source.sample_seconds)
-        reasons = self._end_reasons(name, everything, service, now)
+        reasons = self._end_reasons(name, source, everything, service, now)
         muted = {part for each in self.sources.values() for part in each.subjects.muted}
         for subject, failure in source.failures.items():
             counts = subjects.counts_of(subject, table, in_whole)
             level = level_of(failure, counts, complete_until)
-            echo_of = self._follow_echo(name, level) if subject == WHOLE else ()
+            echo_of = self._follow_echo(name, level) if subject == WHOLE and severity == "page" else ()
             shown = shown_time(failure, counts, complete_until)
             sums = counts.between(*shown)
             # The whole lacks the failed requests of muted parts, so their other requests must not dilute it.
@@ -139,7 +158,7 @@ class ServiceTraffic(msgspec.Struct):
             yield TrafficFailure(
                 source=name,
                 part=subject,
-                severity=self._severity_of(failure),
+                severity=severity if failure.is_due else "watch",
                 first_count=failure.counted.first_failing,
                 last_count=failure.counted.last_failing,
                 traced_to=failure.traced_to,
@@ -148,21 +167,21 @@ class ServiceTraffic(msgspec.Struct):
                 sample_seconds=failure.sample_seconds,
                 limit=failure.limit,
                 level=level,
+                is_provisional=complete_until < level.until,
+                lacks_failing_host=source.failing_hosts_counted_until <= level.since,
                 shown_time=shown,
                 share=float(sums.share) or failure.counted.share,
                 share_of_all=float(share_of(sums.failed, compared.between(*shown).requests)),
                 echo_of=echo_of,
+                lone_host=self._lone_host(name, source, subject),
+                least_late_seconds=min(late_seconds),
+                most_late_seconds=max(late_seconds),
                 is_muted=muted.issuperset(echo_of or [subject]),
                 has_failed_in_tick=failure.failed_at == now,
-                is_failing=failure.is_failing or source.misses_failing_host(failure),
+                is_failing=source.goes_on(failure),
                 is_stale=source.is_stale(now),
                 end_reason=reasons.get(subject, ""),
             )
-
-    def _severity_of(self, failure: Failure) -> Severity:
-        if not failure.is_due:
-            return "watch"
-        return "ticket" if self.lone_client.name else "page"
 
     def _follow_echo(self, name: TrafficSource, level: Level) -> tuple[str, ...]:
         """Update ``echoes``, and return the other source's parts that explain this source's failure of the whole."""
@@ -175,13 +194,14 @@ class ServiceTraffic(msgspec.Struct):
     # --- Ends ---
 
     def _end_reasons(
-        self, name: TrafficSource, everything: CountTable, service: MonitoredService, now: float
+        self, name: TrafficSource, source: SourceTraffic, everything: CountTable, service: MonitoredService, now: float
     ) -> dict[str, str]:
-        source = self.sources[name]
         was_removed = source.part_label is not None and name not in service.part_labels
         if was_removed:
             return dict.fromkeys(source.failures, NO_LONGER_WATCHED)
         reasons = source.end_reasons(now)
+        if source is self.lone_client.traffic:  # it is a ticket already
+            return reasons
         for subject, failure in source.subjects.failures.items():
             if moves_to_ticket(subject, failure, source.subjects, everything, now):
                 reasons[subject] = STANDING_ERRORS
@@ -189,16 +209,15 @@ class ServiceTraffic(msgspec.Struct):
 
     def end_failures(self, report: TrafficReport) -> None:
         """Forget the failures whose end the alert has been told."""
-        for name, source in self.sources.items():
-            reasons = {
-                each.part: each.end_reason for each in report.failures if each.source == name and each.end_reason
-            }
-            if reasons:
+        for name, source in self.judged():
+            is_lone = source is self.lone_client.traffic
+            own = (each for each in report.failures if each.source == name and each.is_ticket == is_lone)
+            if reasons := {each.part: each.end_reason for each in own if each.end_reason}:
                 source.end_failures(reasons)
 
     def end_failures_found_by(self, at: float) -> None:
         """Forget the failures that an operator's resolve has dealt with. If they go on, they are found anew."""
-        for source in self.sources.values():
+        for _, source in self.judged():
             resolved = [subject for subject, failure in source.failures.items() if failure.found_at <= at]
             if resolved:
                 source.end_failures(dict.fromkeys(resolved, RESOLVED))

@@ -13,6 +13,7 @@ from cfa.detectors.traffic.count_table import Array, CountTable
 from cfa.detectors.traffic.failure import MISSING_TO_SEEM_WELL, Failure
 from cfa.detectors.traffic.hosts import UNREAD_SECONDS, Hosts
 from cfa.detectors.traffic.paging_rule import LEAST_FAILURES, Policy
+from cfa.detectors.traffic.partial_repair import follow_remainders
 from cfa.detectors.traffic.places import Dimension, Places
 from cfa.detectors.traffic.recent_counts import RecentCounts
 from cfa.detectors.traffic.report import WHOLE
@@ -55,8 +56,9 @@ class SourceTraffic(msgspec.Struct, kw_only=True):
     succeeded_at: Timestamp = NEVER
     """The latest ticks with any request, and with a good one."""
     part_label: str | None = None
+    part_pattern: str | None = None
     split_at: Timestamp = NEVER
-    """The ``part`` setting, which is None if counts are pushed without any setting, and the time of its last change."""
+    """The settings ``part`` and ``part_pattern``, and when they last changed. Counts may be pushed without any."""
     overflowed_at: Timestamp = NEVER
     """The time of the latest count from a collector that has reached ``parts_max``."""
 
@@ -109,14 +111,15 @@ class SourceTraffic(msgspec.Struct, kw_only=True):
         """Return whether it has no failure, and is read without showing requests, as behind a dead balancer."""
         return not self.has_failures and self._idle_seconds(self.requested_at, now) > TICK_SECONDS + self.sample_seconds
 
-    def follow_label(self, label: str, policy: Policy, now: float) -> None:
-        """Note the ``part`` setting, the label that divides the service into parts.
+    def follow_label(self, label: str, pattern: str, policy: Policy, now: float) -> None:
+        """Note the settings ``part`` and ``part_pattern``, which divide the service into parts.
 
         A change discards the former parts. The worst of their failures then continues as a failure of the whole.
         """
-        if self.part_label not in (None, label):
+        if self.part_label not in (None, label) or self.part_pattern not in (None, pattern):
             self.split_at = now
         self.part_label = label
+        self.part_pattern = pattern
         if now - self.split_at > RELABEL_SECONDS:
             return
         subjects = self.subjects
@@ -137,6 +140,7 @@ class SourceTraffic(msgspec.Struct, kw_only=True):
 
     def add(self, places: Mapping[Dimension, str], counts: SampleCounts) -> None:
         """Add the counts of one sample."""
+        self.counts.add(counts.total())
         self.subjects.history.add(counts)
         self.places.add(places, counts.total(without=self.aside))
         self.hosts.record_count(places["host"], counts.covered)
@@ -200,6 +204,7 @@ class SourceTraffic(msgspec.Struct, kw_only=True):
             failure.sample_seconds = tick.sample_seconds
             if failure.add(subjects.counts_of(subject, tick.arrived, in_whole).tallies(NEVER)):
                 failure.failed_at = tick.at
+        follow_remainders(subjects, tick)
         if whole := subjects.failures.get(WHOLE):
             whole.spared = set(subjects.history.parts_in(_seem_well(tick.table, whole)))
             whole.parts -= whole.spared
@@ -222,7 +227,25 @@ class SourceTraffic(msgspec.Struct, kw_only=True):
 
     # --- Ends ---
 
-    def misses_failing_host(self, failure: Failure) -> bool:
+    def goes_on(self, failure: Failure) -> bool:
+        """Return False once the hosts that had a failure seem to work again."""
+        return self._as_delivered(failure).is_failing or self._misses_failing_host(failure)
+
+    def _as_delivered(self, failure: Failure) -> Failure:
+        """Return a failure as far as its own writers have delivered. The others' later successes say nothing of it."""
+        return failure.as_of(self.hosts.delivered_until(self.places.failing_hosts))
+
+    @property
+    def failing_hosts_counted_until(self) -> float:
+        """The time up to which every failing host has counted requests."""
+        return min((self.hosts.counted_until.get(host, NEVER) for host in self.places.failing_hosts), default=inf)
+
+    @property
+    def late_seconds(self) -> list[float]:
+        """For each failing host, how much later than by its own times its failed requests were dated."""
+        return [self.hosts.late_seconds.get(host, 0.0) for host in self.places.failing_hosts] or [0.0]
+
+    def _misses_failing_host(self, failure: Failure) -> bool:
         """Return whether a failing host has not been heard from since. The others' good counts do not speak for it."""
         lost_at = self._lost_instance_at(failure)
         if lost_at != NEVER and self.hosts.read_at - lost_at < VANISHED_SECONDS:
@@ -240,11 +263,11 @@ class SourceTraffic(msgspec.Struct, kw_only=True):
         are_heard_from = all(host in self.hosts.reported_at for host in self.places.failing_hosts)
         reasons = {}
         for subject, failure in self.subjects.failures.items():
-            if self.misses_failing_host(failure):
+            if self._misses_failing_host(failure):
                 continue
             if failure.is_out_of_sight:
                 reasons[subject] = NO_LONGER_WATCHED
-            elif failure.has_recovered:
+            elif self._as_delivered(failure).has_recovered:
                 is_confirmed = are_heard_from and self._lost_instance_at(failure) == NEVER
                 reasons[subject] = RECOVERED if is_confirmed else NO_RECENT_RESULTS
             elif subject != WHOLE and self._has_no_requests(failure, now):

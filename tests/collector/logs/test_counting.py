@@ -85,24 +85,8 @@ def test_the_probes_of_another_service_watch_nothing():
 def test_one_late_server_among_punctual_ones_is_pointed_out():
     log = Pushed()
     (warning,) = log.push(lines("a") + lines("b", BEGIN - 3600)).warnings
-    assert "too old to page" in warning
+    assert "over 90 seconds old" in warning
     assert log.serve("a", 60).warnings == ()
-
-
-def test_a_shipper_that_falls_silent_while_it_fails_is_missed_until_it_is_back():
-    log = Pushed()
-    log.push(lines("a " * 10, status=503), shipper="second")
-    log.push(lines("a", status=500), shipper="one with a stray error")
-    log.restart()
-    assert log.serve("a", 5).lost_writers == ("second",)
-    assert log.push(lines("a", BEGIN + 10), BEGIN + 10, "second").lost_writers == ()
-
-
-def test_a_small_good_batch_just_before_a_shipper_stalls_is_no_recovery():
-    log = Pushed()
-    log.push(lines("a " * 10, status=503), shipper="second")
-    log.push(lines("b", BEGIN + 1), BEGIN + 1, "second")
-    assert log.serve("a", 6).lost_writers == ("second",)
 
 
 def test_one_shipper_that_stays_late_is_a_problem():
@@ -110,7 +94,7 @@ def test_one_shipper_that_stays_late_is_a_problem():
     for second in range(0, 35, 5):
         log.push(lines("a", BEGIN + second - 150), BEGIN + second, "second")
         problem = log.serve("a", second).problem
-    assert "the lines of second are read 2 min 30 s after" in problem.detail
+    assert "second is 2 min 30 s behind" in problem.detail
 
 
 def test_successes_prove_nothing_once_the_durations_for_fails_after_are_gone():

@@ -261,3 +261,16 @@ def test_a_backlog_is_reported_and_can_be_resumed_in_its_archive(path, follow):
     log.stop()
     assert log.poll().warnings == ()
     assert log.good == {"a": 220_000}
+
+
+@pytest.mark.parametrize(("patterns", "has_left"), [(["web*.log"], True), (["web1.log", "web2.log"], False)])
+def test_a_removed_file_has_left_unless_the_settings_name_it(tmp_path, follow, patterns, has_left):
+    removed, rotated = files = [tmp_path / "web1.log", tmp_path / "web2.log"]
+    log = follow(*(tmp_path / pattern for pattern in patterns))
+    for file in files:
+        append(file, lines(file.stem))
+    assert {parts.writer for parts in log.poll().submission.by_part} == set(map(str, files))
+    removed.unlink()
+    rename(rotated)
+    log.poll(after=LINGER_SECONDS + 1)
+    assert log.poll().left_writers == ((str(removed),) if has_left else ())

@@ -40,9 +40,9 @@ FAULTS = {
         "for host in self.hosts.reported_at)",
     ),
     "traffic_growth_measured_from_highest_share": Fault(
-        "cfa.alerts.coverage:Coverage._has_grown",
-        "covered.share = level.at_most",
-        "covered.share = max(covered.share, level.at_most)",
+        "cfa.alerts.coverage:_Covered._follow_improvement",
+        "self.share = self.better.share",
+        "self.share = max(self.share, self.better.share)",
     ),
     "traffic_relapse_is_news_at_once": Fault(
         "cfa.alerts.coverage:Coverage._has_lasted",

@@ -31,13 +31,13 @@ def twenty_points_are_covered_and_forty_are_news(script: Script) -> None:
     script.clears(300)
 
 
-def growth_counts_from_the_lowest_share(script: Script) -> None:
+def growth_counts_from_a_share_that_has_held_for_ten_minutes(script: Script) -> None:
     script.fail(40, 90, 0.6)
     _is_paged_and_acknowledged(script)
-    script.fail(130, 150, 0.05)
-    script.fail(280, 80, 0.6)
-    script.pages(280)
-    script.clears(360)
+    script.fail(130, 650, 0.05)
+    script.fail(780, 80, 0.6)
+    script.pages(780)
+    script.clears(860)
 
 
 def a_short_peak_is_no_growth(script: Script) -> None:
@@ -51,7 +51,9 @@ def a_short_dip_does_not_lower_what_is_covered(script: Script) -> None:
     script.fail(40, 100, 0.6)
     _is_paged_and_acknowledged(script)
     script.fail(150, 100, 0.6)
-    script.clears(250)
+    script.fail(250, 150, 0.05)
+    script.fail(400, 80, 0.6)
+    script.clears(480)
 
 
 def news_waits_two_minutes_behind_an_unanswered_page(script: Script) -> None:

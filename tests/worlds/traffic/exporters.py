@@ -87,7 +87,7 @@ class Exporters:
         for part, count in self._loads[service.name].counted(source, host, since, at).items():
             name = service.traffic.part_name(service.name, part)
             counters[_labels(service, name, "200")] += count.requests - count.failed
-            for status, failed in service.traffic.by_status(source, count.failed).items():
+            for status, failed in service.traffic.by_status(source, host, count.failed).items():
                 counters[_labels(service, name, status)] += failed
         if (source, host) == (SERVERS, PROBED_SERVER):
             for hit in self._record.hits:

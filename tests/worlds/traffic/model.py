@@ -50,8 +50,10 @@ class Traffic:
         """Return whether a source counts each part by itself."""
         return bool(self.label) and not (source == CLIENTS and self.has_balancer)
 
-    def by_status(self, source: str, failed: int) -> dict[str, int]:
-        """Return how a source counts so many failed requests."""
+    def by_status(self, source: str, host: str, failed: int) -> dict[str, int]:
+        """Return how a host counts so many failed requests. The small client gives up before any response."""
+        if host == SMALL_CLIENT:
+            return {"0": failed}
         if not self.has_mixed_statuses:
             return {"500": failed}
         if source == CLIENTS and self.has_balancer:
@@ -84,7 +86,7 @@ class Traffic:
         return settings
 
     def _source_settings(self, service: str, source: str) -> dict:
-        settings = {"total": COUNTER, "bad": 'code=~"5.."'}
+        settings = {"total": COUNTER, "bad": 'code=~"5..|0"'}
         if self.knows_parts(source):
             settings["part"] = self.label
         domain = f"{source}.{service}.example:9090"

@@ -6,7 +6,7 @@ from types import SimpleNamespace
 import pytest
 
 from cfa.alerts.monitor import ServiceMonitor
-from cfa.config.destinations import Destination
+from cfa.config.destinations import Destination, Route
 from cfa.delivery.planning import Planner
 from cfa.delivery.routes import Routes
 from cfa.detectors.rules.troubles import EVENT_SECONDS, evaluate
@@ -16,6 +16,7 @@ from cfa.incidents.actions import RESOLVED
 from cfa.incidents.lifecycle import close_incident
 from cfa.messages.compose import compose
 from cfa.messages.message import MessageContext
+from collector.logs.condition import Condition
 from fivenines_core.io.troubles import TroubleBoard
 from fivenines_core.model.disk_forecast import DiskForecast, DiskUsage
 from fivenines_core.wire.troubles import Trouble, TroubleKind, service_component
@@ -33,6 +34,7 @@ class Site:
         self.now, self.incidents, self.messages, self.keys = 1e9, {}, [], set()
         self.planner = Planner(("log",), "local")
         self.unwatched = []
+        self.unchecked = []
         self.restart()
 
     def restart(self):
@@ -44,7 +46,12 @@ class Site:
         self.now += seconds
         known = list(self.incidents.values())
         for event in evaluate(
-            self.board.reports(), known, now=self.now, watched_since=self.started_at, unwatched=self.unwatched
+            self.board.reports(),
+            known,
+            now=self.now,
+            watched_since=self.started_at,
+            unwatched=self.unwatched,
+            unchecked=self.unchecked,
         ):
             self.incidents[event.incident.id] = event.incident
             for notification in self.planner.plan(event):
@@ -134,6 +141,29 @@ def test_a_watched_service_waits_ten_minutes_whatever_becomes_of_another():
     assert len(site.incidents) == 1
     assert site.wait(1) == ["TICKET", "RESOLVED"]
     assert [incident.state for incident in site.incidents.values()] == ["closed", "open"]
+
+
+@pytest.mark.parametrize(("service", "headings"), [("api", ["TICKET"]), ("shop", [])])
+def test_one_unreadable_server_of_a_service_without_checks_is_soon_a_ticket_for_its_own_team(service, headings):
+    site = site_with_unreadable(service)
+    chat = Destination(name="chat", kind="webhook", url="http://chat.example", severities=("page", "ticket"))
+    site.planner = Planner(Routes({"chat": chat}, [Route(tables=["api"], to=["chat"])]), "local")
+    site.unchecked = [service]
+    assert site.wait(30) == headings
+    assert not any("nothing watches" in message.title for message in site.messages)
+
+
+def test_the_ticket_for_a_wrong_clock_names_the_service_and_the_file():
+    condition = Condition()
+    for now in (0, 60):
+        condition.note_writer("/var/log/web2.log", lag_seconds=125, now=now)
+    site = Site()
+    site.board.report(
+        TroubleKind.COUNTERS_UNREADABLE, service_component("api", "clients"), condition.problem(60).detail
+    )
+    site.wait(REST_OF_TEN_MINUTES + 5)
+    assert site.messages[0].title.endswith(" of api")
+    assert "/var/log/web2.log is 2 min 5 s behind" in site.messages[0].body
 
 
 def test_each_further_unreadable_service_is_announced_once():

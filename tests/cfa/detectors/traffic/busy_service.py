@@ -66,7 +66,13 @@ class BusyService(TrafficStory):
         roles = [ROLES[source][0] for source in self.unreadable]
         targets = tuple(ScrapeState(target="api/web", zone="", role=role, up=False, at=at) for role in roles)
         entry = FeedEntry(
-            cursor=0, received_at=at, host="", zone="", vantage=Vantage.SERVER, by_part=tuple(samples), targets=targets
+            cursor=0,
+            received_at=at,
+            host="collector",
+            zone="",
+            vantage=Vantage.SERVER,
+            by_part=tuple(samples),
+            targets=targets,
         )
         handover.ingest_traffic(evaluator, entry, at)
         self._plan(evaluator.triage.process_events(handover.tick_traffic(evaluator, at)) + evaluator.tick(at))

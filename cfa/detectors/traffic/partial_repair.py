@@ -1,0 +1,64 @@
+"""Keep a failure open if what is left of it would page by itself (pure).
+
+A failure's ``limit`` is that of the window which found it. A longer window has a lower one, so a share may count as a
+recovery and yet page some minutes later.
+"""
+
+from math import inf
+
+import numpy as np
+
+from cfa.detectors.traffic.count_table import CountTable
+from cfa.detectors.traffic.failure import MAX_STRAY_FAILURES, RECOVERY_EVIDENCE, Failure
+from cfa.detectors.traffic.paging_rule import PagingRule
+from cfa.detectors.traffic.report import WHOLE
+from cfa.detectors.traffic.search import Tick
+from cfa.detectors.traffic.subjects import Subjects
+from cfa.statistics.paging_limits import HOUR, WINDOWS
+from cfa.statistics.shares import evidence_against
+
+HEALTHY_FRACTION = 0.75
+"""A remainder just above its limit has better moments by chance, so it must also fall to this fraction."""
+_HOUR_SECONDS = WINDOWS[HOUR].seconds
+
+
+def follow_remainders(subjects: Subjects, tick: Tick) -> None:
+    """Judge the failed requests that each subject still has after it seems to have recovered."""
+    for subject, failure in subjects.failures.items():
+        failure.has_remainder = False
+        # What is left of a part's failure belongs to that of the whole, if there is one.
+        rejoins_whole = subject != WHOLE and WHOLE in subjects.failures
+        if failure.is_due and failure.quiet.bad > MAX_STRAY_FAILURES and not rejoins_whole:
+            _follow_remainder(subject, failure, subjects, tick)
+
+
+def _follow_remainder(subject: str, failure: Failure, subjects: Subjects, tick: Tick) -> None:
+    _, failed_until = failure.counted.last_failing
+    since = failed_until + tick.sample_seconds  # the next count may still have the failure's last moments
+    counts = subjects.counts_of(subject, tick.table, subjects.in_whole(tick.table))
+    remainder = counts.between(since, inf)
+    if remainder.failed <= MAX_STRAY_FAILURES:
+        return
+
+    everything = _kept_up(tick.table.together(), since)
+    rule = PagingRule(tick.policy, everything, subjects.usual_share(WHOLE), end=_HOUR_SECONDS)
+    if subject == WHOLE:
+        verdicts = rule.judge_whole(_kept_up(counts, since))
+    else:
+        verdicts = rule.judge_parts(_kept_up(counts, since).as_column(), np.array([subjects.usual_share(subject)]))
+    if not verdicts.is_met.any():
+        return
+
+    # Until chance is ruled out, the remainder only holds back the all-clear.
+    failure.has_remainder = True
+    limit = float(verdicts.limit[verdicts.is_met].max())
+    if evidence_against(limit / 2, remainder.share, remainder.requests) >= RECOVERY_EVIDENCE:
+        healthy_share = min(limit, HEALTHY_FRACTION * float(remainder.share))
+        failure.go_on_above(healthy_share, tick.at)
+
+
+def _kept_up(counts: CountTable, since: float) -> CountTable:
+    """Return an hour in which requests come and fail as they have since a time."""
+    sums = counts.between(since, inf)
+    factor = _HOUR_SECONDS / (counts.until[-1] - since)
+    return CountTable(*np.array([[0], [_HOUR_SECONDS], [factor * sums.requests], [factor * sums.failed]]))

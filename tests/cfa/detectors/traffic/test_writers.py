@@ -1,0 +1,155 @@
+"""A late, slow or silent writer hides no outage, and gives neither a needless page nor a false all-clear."""
+
+import random
+
+import pytest
+
+from fivenines_core.wire.observation import Outcome
+from tests.cfa.detectors.traffic.writers import Server, WritersStory
+
+PAGE_SECONDS = 50
+"""A punctual writer's outage pages within its wait and two ticks."""
+CLEAR_SECONDS = 70
+
+
+def first_fails(number):
+    return 1.0 if number == 0 else 0.0
+
+
+def assert_one_page_and_a_true_all_clear(servers, shares, *, healthy_seconds=130, seconds=270, seed=0):
+    delays = [server.delay for server, share in zip(servers, shares, strict=True) if share]
+    story = WritersStory(*servers, seed=seed).play(healthy_seconds).play(seconds // 2, shares.__getitem__)
+    story.restart()
+    story.play(seconds - seconds // 2, shares.__getitem__)
+    repaired_at = story.second
+    story.play(max(delays) + CLEAR_SECONDS + 30)
+    assert story.headings() == ["PAGE", "RESOLVED"], (story.told(), servers, shares, repaired_at)
+    (_, paged_at), (_, cleared_at) = story.told()
+    assert paged_at <= healthy_seconds + PAGE_SECONDS + max(delays)
+    assert cleared_at > repaired_at
+
+
+@pytest.mark.parametrize(
+    "habits",
+    [
+        {"behind": 45},
+        {"behind": 3_600},
+        {"lag": 100},
+        {"every": 60, "batches": 4},
+        {"timeout": 60},
+        {"timeout": 300},
+        {"stall": range(200, 320)},
+    ],
+    ids=str,
+)
+def test_one_servers_outage_is_one_page_and_a_true_all_clear(habits):
+    assert_one_page_and_a_true_all_clear([Server(**habits), Server(every=10)], [0.75, 0.0])
+
+
+def test_a_log_that_has_nothing_but_timeouts_pages():
+    server = Server(timeout=300)
+    story = WritersStory(server).play(30)
+    server.per_second = 0
+    story.play(300)
+    server.per_second = 4
+    assert story.play(70, first_fails).headings() == ["PAGE"]
+
+
+def test_a_failing_shipper_that_stays_silent_ends_as_closed():
+    story = WritersStory(Server(stall=range(100, 999)), Server(every=10)).play(30).play(400, first_fails)
+    assert story.headings() == ["PAGE", "CLOSED"]
+
+
+def test_a_few_good_lines_just_before_a_stall_are_no_recovery():
+    story = WritersStory(Server(stall=range(106, 999)), Server()).play(30).play(70, first_fails)
+    assert story.play(100).headings() == ["PAGE"]
+
+
+def test_neither_a_healthy_server_that_falls_silent_nor_a_quiet_one_holds_back_the_all_clear():
+    story = WritersStory(Server(), Server(stall=range(60, 999)), Server(per_second=0.01))
+    assert story.play(30).play(70, first_fails).play(50).headings() == ["PAGE", "RESOLVED"]
+
+
+def test_a_failing_replica_that_is_replaced_holds_back_nothing():
+    story = WritersStory(Server(stall=range(100, 999)), Server()).play(30).play(70, first_fails)
+    story.left_writers = ("web0",)
+    assert story.play(50).headings() == ["PAGE", "RESOLVED"]
+
+
+@pytest.mark.parametrize("most_seconds", [15, 3_600], ids=["slowly", "at once"])
+def test_a_backlog_does_not_page_for_what_is_over(most_seconds):
+    story = WritersStory(Server(stall=range(20, 600), most_seconds=most_seconds))
+    assert story.play(60).play(240, first_fails).play(480).headings() == []
+
+
+def test_a_failure_is_muted_by_its_own_time_although_it_arrives_later():
+    story = WritersStory(Server(lag=120)).play(150)
+    story.maintain("api", 100)
+    assert "PAGE" not in story.play(10).play(80, first_fails).play(180).headings()
+
+
+def test_an_incident_has_the_times_under_which_the_ledger_keeps_its_requests():
+    story = WritersStory(Server(behind=120)).play(30)
+    began_at = story.evaluator.at
+    story.play(60, first_fails)
+    (failing,) = story.evaluator.recorder.failing_times["api"].values()
+    assert failing.started_at == pytest.approx(began_at - 120, abs=10)
+
+
+def test_an_all_clear_does_not_call_the_time_of_a_slow_clock_unwatched():
+    story = WritersStory(Server(behind=120)).play(30).play(180, first_fails).play(50)
+    assert "back after 2 min 5" in story.text(story.to()[-1])
+    assert "no results" not in story.text(story.to()[-1])
+
+
+def test_a_share_that_lacked_a_buffered_log_does_not_cover_the_failure_of_that_server_too():
+    story = WritersStory(Server(per_second=2), Server(every=60, per_second=8)).play(125).play(120, first_fails)
+    assert story.play(130, lambda _: 1.0).headings() == ["PAGE", "PAGE"]
+
+
+def test_the_all_clear_has_the_share_of_all_servers():
+    story = WritersStory(Server(per_second=2), Server(every=60, per_second=8)).play(125).play(120, first_fails).play(70)
+    assert "Problem: 20 % of requests fail" in story.text(story.to()[-1])
+
+
+def test_an_outage_that_ends_between_two_deliveries_has_its_whole_length():
+    story = WritersStory(Server(every=60)).play(70).play(200, first_fails).play(50)
+    (affected,) = story.to()[-1].incident.affected
+    assert affected.until - affected.since == pytest.approx(200, abs=10)
+
+
+def random_server(choose):
+    return Server(
+        every=choose.choice([2, 5, 10, 30, 60, 120]),
+        behind=choose.choice([0, 0, 20, 45, 120]),
+        lag=choose.choice([0, 0, 0, 30, 100]),
+        timeout=choose.choice([0, 0, 60, 300]),
+        batches=choose.choice([1, 1, 3]),
+        per_second=choose.choice([2, 5, 20]),
+    )
+
+
+PAGES_TWICE = pytest.mark.xfail(strict=True, reason="lines that were still on their way raise the share after the page")
+SEEDS = [pytest.param(seed, marks=PAGES_TWICE) if seed in (16, 19, 29, 33, 37, 53) else seed for seed in range(60)]
+
+
+@pytest.mark.proof(part="worlds")
+@pytest.mark.parametrize("seed", SEEDS)
+def test_an_outage_is_one_page_and_a_true_all_clear_whatever_its_writers_are(seed):
+    choose = random.Random(seed)
+    servers = [random_server(choose) for _ in range(choose.randint(1, 3))]
+    share = choose.choice([0.5, 1.0])
+    shares = [share] + [choose.choice([0.0, share]) for _ in servers[1:]]
+    healthy_seconds = choose.randrange(250, 370)
+    assert_one_page_and_a_true_all_clear(servers, shares, healthy_seconds=healthy_seconds, seconds=420, seed=seed)
+
+
+@pytest.mark.parametrize(("outcome", "heading"), [(Outcome.SERVER_FAULT, "PAGE"), (Outcome.TIMEOUT, "TICKET")])
+def test_a_small_pushing_client_with_a_slow_clock_pages_if_the_service_has_answered(outcome, heading):
+    story = WritersStory()
+    for _ in range(10):
+        story.push("web", Outcome.SUCCESS, 600)
+        story.push("app", Outcome.SUCCESS, 350)
+        story.push("batch", outcome, 50, behind=120)
+        story.play(10)
+    assert story.headings() == [heading]
