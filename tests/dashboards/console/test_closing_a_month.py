@@ -14,7 +14,10 @@ LOGO = '<svg xmlns="http://www.w3.org/2000/svg" width="40" height="40"><circle c
 
 
 async def press(place, name):
-    await place.get_by_role("button", name=name, exact=True).click()
+    button = place.get_by_role("button", name=name, exact=True)
+    await button.wait_for()
+    await button.page.wait_for_load_state()  # a button shows before the script that handles it has loaded
+    await button.click()
 
 
 async def follow(place, name):
