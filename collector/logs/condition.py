@@ -1,6 +1,7 @@
 """Judge from a log's latest lines whether it can be trusted, and which times it has watched (pure)."""
 
 from collections.abc import Sequence
+from math import inf
 from typing import NamedTuple
 
 import msgspec
@@ -19,6 +20,14 @@ BUSY_PAUSE_SECONDS = 60
 """A log is *busy* if it has had so many lines without such a pause, for at least ``SILENT_SECONDS``."""
 LATE_SECONDS = 30
 """A writer's lines may all be old for this long, as while a shipper catches up."""
+LOST_SECONDS = 4
+LOST_FAILURES = 10
+"""A writer (a file or a shipper) is *lost* if it is silent for ``LOST_SECONDS`` after this many failed requests.
+
+That only shows people why an alert stays open. The alarm engine follows each writer by itself.
+"""
+RECOVERED_SECONDS = 10
+"""A writer still fails for this long after a failure, since a small batch may hold only other tenants' requests."""
 WRITER_SECONDS = 600
 """A writer is forgotten after this long without a line."""
 KEPT_SPANS = 20
@@ -30,6 +39,14 @@ class Problem(NamedTuple):
 
     code: str
     detail: str
+
+
+class _Failing(NamedTuple):
+    """A writer's recent failed ``requests``, and when its last failure and its last batch arrived."""
+
+    requests: int
+    failed_at: float
+    at: float
 
 
 class _Late(NamedTuple):
@@ -55,6 +72,7 @@ class Condition(msgspec.Struct):
     """When the service's lines last arrived, and the age of the newest of them."""
     heard_at: dict[str, float] = {}
     """When each writer's latest lines arrived."""
+    failing_writers: dict[str, _Failing] = {}
     late_writers: dict[str, _Late] = {}
     busy_since: float = 0.0
     busy_lines: int = 0
@@ -79,14 +97,27 @@ class Condition(msgspec.Struct):
         self.arrived_at = now
         oldest = now - WRITER_SECONDS
         self.heard_at = {writer: at for writer, at in self.heard_at.items() if at > oldest}
+        self.failing_writers = {writer: each for writer, each in self.failing_writers.items() if each.at > oldest}
         self.late_writers = {writer: each for writer, each in self.late_writers.items() if each.until > oldest}
 
-    def note_writer(self, writer: str, lag_seconds: float, now: float) -> None:
-        """Take in the age of the newest line in a writer's batch."""
+    def note_writer(self, writer: str, failures: int, lag_seconds: float, now: float) -> None:
+        """Take in a writer's batch: its failed requests, and the age of its newest line."""
+        earlier = self.failing_writers.pop(writer, _Failing(0, -inf, now))
+        if failures:
+            self.failing_writers[writer] = _Failing(earlier.requests + failures, now, now)
+        elif now - earlier.failed_at < RECOVERED_SECONDS:
+            self.failing_writers[writer] = earlier._replace(at=now)
         self.heard_at[writer] = now
         late = self.late_writers.pop(writer, _Late(now, now, lag_seconds))
         if lag_seconds > FRESH_SECONDS:
             self.late_writers[writer] = _Late(late.since, now, lag_seconds)
+
+    def lost_writers(self) -> list[str]:
+        """Return the writers that fell silent while failing. Good lines from other writers prove no recovery."""
+        silent = {
+            writer: each for writer, each in self.failing_writers.items() if self.arrived_at - each.at >= LOST_SECONDS
+        }
+        return sorted(writer for writer, each in silent.items() if each.requests >= LOST_FAILURES)
 
     def watch(self, seconds: Sequence[float], now: float) -> list[Span]:
         """Take in the seconds that have a line, in order. Return the times that are watched now, and were not before."""

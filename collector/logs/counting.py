@@ -4,7 +4,7 @@ A *step* is a short time whose requests are summed together. A *part*, such as a
 one of a limited number of *places*. A *bookmark* is state that the ledger stores together with the counts.
 """
 
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
 from math import inf
@@ -21,7 +21,7 @@ from collector.logs.judging import NO_TIME_LIMIT, Judge, Requests, TimeLimit
 from collector.logs.parsing import STRAY_LINES, UNREADABLE_SHARE_MAX, LogParser, formats_for
 from collector.logs.part_places import PartPlaces, Place
 from collector.logs.readings import STEP_SECONDS, readings, series_of, status_counts, steps_of
-from collector.logs.verdicts import Verdict
+from collector.logs.verdicts import FAILURES, Verdict
 from fivenines_core.model.late_counts import FRESH_SECONDS
 from fivenines_core.model.spans import clip
 from fivenines_core.wire.observation import Outcome
@@ -51,7 +51,8 @@ _SavedPlaces = tuple[str, dict[str, Place]]
 class Counted:
     """The result of some lines, and the state of the log after them. ``has_more`` means that further lines wait.
 
-    A *writer* is one of the log's files, or a shipper. ``left_writers`` are files that have been removed of late.
+    A *writer* is one of the log's files, or a shipper. ``lost_writers`` fell silent while their requests were failing.
+    ``left_writers`` are files that have been removed of late.
     """
 
     submission: ScrapeSubmission
@@ -60,6 +61,7 @@ class Counted:
     statuses: StatusCounts | None
     problem: Problem | None
     warnings: tuple[str, ...]
+    lost_writers: tuple[str, ...] = ()
     left_writers: tuple[str, ...] = ()
     has_more: bool = False
 
@@ -96,6 +98,7 @@ class LineCounter:
         self._absent = AbsentFields(log, self._judge.absent_fields)
         self._old_lines_at = -inf
         self._newest_by_writer: dict[str, float] = {}
+        self._failures_by_writer = Counter[str]()
 
     @property
     def _lines(self) -> int:
@@ -121,6 +124,7 @@ class LineCounter:
                 times = np.unique(requests.ended_at[is_own])
                 self._steps.update((writer, step) for step in steps_of(times, now).tolist())
                 self._newest_by_writer[writer] = max(float(times[-1]), self._newest_by_writer.get(writer, -inf))
+                self._failures_by_writer[writer] += int(np.isin(requests.verdict, FAILURES).sum())
 
     def take(self, now: float) -> Counted:
         """Return the counts since the last call, which must then be stored."""
@@ -150,11 +154,12 @@ class LineCounter:
             statuses=self._statuses,
             problem=self.condition.problem(now) or self._absent.problem(),
             warnings=tuple(self._warnings(now)),
+            lost_writers=tuple(self.condition.lost_writers()),
         )
 
     def _note_writers(self, now: float) -> None:
         for writer, newest in self._newest_by_writer.items():
-            self.condition.note_writer(writer, now - newest, now)
+            self.condition.note_writer(writer, self._failures_by_writer.pop(writer), now - newest, now)
         self._newest_by_writer = {}
 
     def _take_readable(self) -> dict[str, Requests]:
@@ -205,6 +210,8 @@ class LineCounter:
         yield from self._absent.warnings()
         if self._log.total and self._parser.seen and not self.condition.arrived_at:
             yield "total has matched no line so far"
+        for writer in self.condition.lost_writers():
+            yield f"{writer} has had no lines since its requests failed"
         if now - self._old_lines_at < OLD_LINES_SECONDS:
             yield "some of the latest lines are over 90 seconds old; if that lasts, check each server's clock and shipper"
         if self.condition.unreadable > STRAY_LINES and not self.condition.is_unreadable:

@@ -12,7 +12,7 @@ from collector.logs.files import LogFileError
 from collector.past.reading import LedgerAccess
 from fivenines_core.io.troubles import TROUBLES
 from fivenines_core.model.subject import owner_of, part_of
-from fivenines_core.wire.series import ScrapeState
+from fivenines_core.wire.series import Instances, ScrapeState
 from fivenines_core.wire.status_counts import StatusCounts
 from fivenines_core.wire.troubles import TroubleKind, service_component
 
@@ -90,6 +90,7 @@ class LogSource:
             up=self._problem is None,
             at=self.ledger.clock(),
             detail=self._problem.code if self._problem else "",
+            instances=Instances(unreadable=self._latest.lost_writers) if self._latest else None,
             left_writers=self._latest.left_writers if self._latest else (),
             statuses=self._latest.statuses if self._latest else None,
             warnings=tuple(dict.fromkeys(warnings))[:WARNINGS_MAX],

@@ -182,7 +182,10 @@ class ServerState:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Instances:
-    """The number of a service's processes behind a Prometheus, and the ``instance`` of those that are not counted."""
+    """The number of a service's processes behind a Prometheus, and the ``instance`` of those that are not counted.
+
+    For a log, those are the files or shippers that fell silent while they failed, and the total is unknown.
+    """
 
     total: int = 0
     unreadable: tuple[str, ...] = ()

@@ -204,7 +204,8 @@ class TrafficDetector:
         for writer in target.left_writers:  # like a server that has left, it is known to get no more requests
             hosts.record_report(writer, at)
         if target.up:
-            hosts.record_unscraped(target.instances.unreadable if target.instances else (), at)
+            instances = None if target.is_log else target.instances  # a log's counts name their writers
+            hosts.record_unscraped(instances.unreadable if instances else (), at)
             hosts.record_departures(self._host_name(target.target, service), servers, at)
 
     def _record_probes(self, reading: Reading) -> None:

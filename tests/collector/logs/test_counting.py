@@ -89,6 +89,22 @@ def test_one_late_server_among_punctual_ones_is_pointed_out():
     assert log.serve("a", 60).warnings == ()
 
 
+def test_a_shipper_that_falls_silent_while_it_fails_is_missed_until_it_is_back():
+    log = Pushed()
+    log.push(lines("a " * 10, status=503), shipper="second")
+    log.push(lines("a", status=500), shipper="one with a stray error")
+    log.restart()
+    assert log.serve("a", 5).lost_writers == ("second",)
+    assert log.push(lines("a", BEGIN + 10), BEGIN + 10, "second").lost_writers == ()
+
+
+def test_a_small_good_batch_just_before_a_shipper_stalls_is_no_recovery():
+    log = Pushed()
+    log.push(lines("a " * 10, status=503), shipper="second")
+    log.push(lines("b", BEGIN + 1), BEGIN + 1, "second")
+    assert log.serve("a", 6).lost_writers == ("second",)
+
+
 def test_one_shipper_that_stays_late_is_a_problem():
     log = Pushed()
     for second in range(0, 35, 5):

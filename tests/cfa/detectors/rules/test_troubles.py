@@ -156,7 +156,7 @@ def test_one_unreadable_server_of_a_service_without_checks_is_soon_a_ticket_for_
 def test_the_ticket_for_a_wrong_clock_names_the_service_and_the_file():
     condition = Condition()
     for now in (0, 60):
-        condition.note_writer("/var/log/web2.log", lag_seconds=125, now=now)
+        condition.note_writer("/var/log/web2.log", failures=0, lag_seconds=125, now=now)
     site = Site()
     site.board.report(
         TroubleKind.COUNTERS_UNREADABLE, service_component("api", "clients"), condition.problem(60).detail
