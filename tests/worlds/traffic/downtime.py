@@ -119,12 +119,27 @@ def _true_downtime(truth: TrafficTruth, service: Service, part: str) -> float:
     # The manual's rules take planned work off the checks to the second, and off requests in whole slots.
     planned_slots = [_whole_slots(each, truth.world.epoch) for each in planned]
     of_checks = [Span(each.at, each.end) for each in _failures_of(truth, service, part) if each.is_of_checks]
+    unused = list(_unused_edges(truth, service, part))
     seconds = 0.0
     for second, share in enumerate(failed_shares(truth, service, part)):
-        excused = planned if _is_within(second, of_checks) else planned_slots
+        excused = planned if _is_within(second, of_checks) else planned_slots + unused
         if not _is_within(second, excused):
             seconds += share
     return seconds + sum(_silence_after(truth, each, part) for each in _failures_of(truth, service, part))
+
+
+def _unused_edges(truth: TrafficTruth, service: Service, part: str) -> Iterator[Span]:
+    """Yield the times of a rare caller's failure before its first request and after its last. Nobody experienced them."""
+    is_mostly_rare = service.traffic.parts.get(RARE_PART, 0.0) > 1
+    if service.traffic.rare_every <= MINUTE or not (part == RARE_PART or is_mostly_rare):
+        return
+    for failure in _failures_of(truth, service, part):
+        if failure.is_of_checks:
+            continue
+        counts = truth.record.counts[service.name, min(failure.sources), part][: int(failure.end)]
+        if used := [second for second, count in enumerate(counts) if count.requests and second >= failure.at]:
+            yield Span(failure.at, used[0])
+            yield Span(used[-1] + 1, failure.end)
 
 
 def _silence_after(truth: TrafficTruth, failure: Failure, part: str) -> float:
