@@ -40,6 +40,11 @@ class Problem(NamedTuple):
     code: str
     detail: str
 
+    @property
+    def may_hide_failures(self) -> bool:
+        """True if lines arrive, but the failures may be in what is not understood of them."""
+        return self.code in ("unreadable_lines", "no_such_field")
+
 
 class _Failing(NamedTuple):
     """A writer's recent failed ``requests``, and when its last failure and its last batch arrived."""

@@ -91,6 +91,7 @@ class LogSource:
             at=self.ledger.clock(),
             detail=self._problem.code if self._problem else "",
             instances=Instances(unreadable=self._latest.lost_writers) if self._latest else None,
+            may_lack_failures=self._problem is not None and self._problem.may_hide_failures,
             left_writers=self._latest.left_writers if self._latest else (),
             statuses=self._latest.statuses if self._latest else None,
             warnings=tuple(dict.fromkeys(warnings))[:WARNINGS_MAX],

@@ -216,6 +216,8 @@ class ScrapeState:
     is_log: bool = False
     """A log stays readable when its server dies, so only its :class:`TrafficTimes` are watched."""
     is_reading_past: bool = False
+    may_lack_failures: bool = False
+    """True if so much of a log is not understood that its good lines prove no recovery."""
     left_writers: tuple[str, ...] = ()
     """The files of a log that had lines of late, and have been removed, as with a replaced replica."""
 

@@ -201,6 +201,7 @@ class TrafficDetector:
         servers = {self._host_name(name, service): is_read for name, is_read in target.is_read_by_host.items()}
         for host, is_read in servers.items():
             hosts.record_scrape(host, at, is_read=is_read)
+        hosts.doubtful_since = (hosts.doubtful_since or at) if target.may_lack_failures else None
         for writer in target.left_writers:  # like a server that has left, it is known to get no more requests
             hosts.record_report(writer, at)
         if target.up:

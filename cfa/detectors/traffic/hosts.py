@@ -36,6 +36,8 @@ class Hosts(msgspec.Struct, kw_only=True):
     counted_until: dict[str, Timestamp] = {}
     """The end of each host's latest count."""
     writers: dict[str, Writer] = {}
+    doubtful_since: Timestamp | None = None
+    """Since when the failures of their log may be among lines that are not understood."""
     late_seconds: dict[str, float] = {}
     """For each writer, how much later than by its own times its latest failed requests were dated."""
     attempts_at: dict[str, Timestamp] = {}
@@ -102,7 +104,8 @@ class Hosts(msgspec.Struct, kw_only=True):
 
     def delivered_until(self, hosts: Collection[str]) -> float:
         """Return the time up to which all writers among these hosts have delivered, unless they are out of service."""
-        return min((self.reported_at.get(host, inf) for host in hosts if host in self.writers), default=inf)
+        delivered = [self.reported_at.get(host, inf) for host in hosts if host in self.writers]
+        return min([*delivered, self.doubtful_since or inf])
 
     def ends_of_counts(self, since: float) -> list[float]:
         """Return the end of the latest count, and before it that of a host which has just reported, but lags behind.

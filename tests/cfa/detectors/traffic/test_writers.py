@@ -6,6 +6,8 @@ import pytest
 
 from fivenines_core.wire.observation import Outcome
 from tests.cfa.detectors.traffic.writers import Server, WritersStory
+from tests.cfa.world import START
+from tests.collector.logs.stored_log import lines
 
 PAGE_SECONDS = 50
 """A punctual writer's outage pages within its wait and two ticks."""
@@ -116,6 +118,21 @@ def test_an_outage_that_ends_between_two_deliveries_has_its_whole_length():
     story = WritersStory(Server(every=60)).play(70).play(200, first_fails).play(50)
     (affected,) = story.to()[-1].incident.affected
     assert affected.until - affected.since == pytest.approx(200, abs=10)
+
+
+def test_failures_that_become_unreadable_are_no_recovery_beside_a_tenant_that_always_fails():
+    server = Server(per_second=20)
+    story = WritersStory(server)
+    story.maintain("api/broken", 3_600, key="table")
+    story.play(30).play(70, lambda _: 0.5)
+    for _ in range(20):
+        server.waiting.append(
+            (story.second, "a new format\n" * 100 + lines("broken", START + story.second, status=500))
+        )
+        server.waiting.append((story.second, lines("broken", START + story.second - 1, status=500)))
+        story.play(5)
+    assert story.headings() == ["PAGE"]
+    assert story.play(60).headings() == ["PAGE", "RESOLVED"]
 
 
 def random_server(choose):

@@ -58,7 +58,7 @@ class WritersStory(Story):
         self.left_writers: tuple[str, ...] = ()
         self._log = Pushed(service="api", counted_by="servers")
         self._random = random.Random(seed)
-        self._is_up = True
+        self._problem = None
 
     def play(self, seconds: int, share_at: Callable[[int], float] = lambda _: 0.0) -> "WritersStory":
         """Let time pass. ``share_at`` gives the failed share of the server with each number."""
@@ -68,11 +68,12 @@ class WritersStory(Story):
                 self._serve(server, max(BACKGROUND_SHARE, share_at(number)))
                 for batch in filter(None, server.delivery(self.second)):
                     counted = self._log.push(batch, now, f"web{number}")
-                    self._is_up = counted.problem is None
+                    self._problem = counted.problem
                     self._submit(counted.submission, now)
             if self.second % 10 == 0:
                 fields = {"zone": "", "role": "server", "is_log": True, "left_writers": self.left_writers}
-                state = ScrapeState(target=self._log.config.name, up=self._is_up, at=now, **fields)
+                fields["may_lack_failures"] = self._problem is not None and self._problem.may_hide_failures
+                state = ScrapeState(target=self._log.config.name, up=self._problem is None, at=now, **fields)
                 self._submit(ScrapeSubmission(zone="", targets=(state,)), now)
             self.second += 1
         return self
