@@ -116,6 +116,10 @@ def look_after_engine(
         from cfa.engine.usual_shares import UsualShareReader  # noqa: PLC0415
 
         tasks["usual-shares"] = UsualShareReader(engine, ledgers, services).run
+    if any(service.polled_sources for service in config.inventory.services.values()):
+        from cfa.engine.past_volumes import PastVolumeReader  # noqa: PLC0415
+
+        tasks["past-volumes"] = PastVolumeReader(engine, ledgers).run
     return tasks
 
 

@@ -2,10 +2,10 @@
 
 An *outage* alert is about a service that is down, or that often fails (a *partial failure*). A *chronic* alert is about
 a low failure rate that lasts. A *location* alert is about a minority of locations that cannot reach the service. A
-*standing* alert is about failed requests that do not page. A service has at most one alert of each kind, but one location
-alert for each location.
+*standing* alert is about failed requests that do not page, and a *silent* alert about missing ones. A service has at most
+one alert of each kind, but one location alert for each location.
 
-The rules in the modules of those four names create the alerts and fill their fields.
+The rules in the modules of those names create the alerts and fill their fields.
 :mod:`cfa.alerts.groups` turns alerts into incidents.
 
 A *target* is one check at one address. *Traffic* is a service's real requests, and a *part* is a tenant or a route.
@@ -31,7 +31,7 @@ from fivenines_core.wire.marks import NEVER, Scope, ServiceName, Timestamp
 from fivenines_core.wire.series import CutOff
 from fivenines_core.wire.traffic import FailingTraffic
 
-AlertKind = Literal["outage", "chronic", "location", "standing"]
+AlertKind = Literal["outage", "chronic", "location", "standing", "silent"]
 
 
 MAX_EXAMPLES = 5

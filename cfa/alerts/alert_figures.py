@@ -33,7 +33,7 @@ class AlertFigures(NamedTuple):
 def figures_of(alert: Alert, monitor: ServiceMonitor | None, recorder: UptimeRecorder, now: float) -> AlertFigures:
     """Return an alert's figures. A service that has been removed has no ``monitor``."""
     healthy = StillHealthy()
-    if alert.kind == "standing":
+    if alert.kind in ("standing", "silent"):
         return AlertFigures(
             until=alert.ended_at,
             healthy=healthy,

@@ -23,6 +23,7 @@ from cfa.detectors.traffic.report import WHOLE, Level, TrafficFailure, TrafficRe
 from cfa.incidents.evidence import TotalFailure
 from cfa.incidents.worsening import CATCHING_UP_SECONDS, has_lasted_as_return, is_late_to_show
 from cfa.statistics.count_policy import TICK_SECONDS
+from cfa.statistics.paging_limits import DOWN_SHARE
 from cfa.statistics.shares import evidence_of_difference, is_clearly_worse
 from fivenines_core.wire.marks import NEVER, Timestamp
 
@@ -232,6 +233,11 @@ class Coverage(msgspec.Struct):
         ``known`` are the failures that it covers already. ``dark_at`` is the latest time at which all checks were down
         and no request succeeded.
         """
+        if failure.is_stop:
+            return self._explains_stop(failure, known, told_at, dark_at)
+        # Whoever knows that no request gets through has nothing to learn from those that fail.
+        if failure.is_general and any(each.is_stop for each in known):
+            return True
         worked_at = max(failure.worked_at, self.passed_over_at.get(failure.key, NEVER))
         if worked_at > told_at:
             return False
@@ -243,6 +249,15 @@ class Coverage(msgspec.Struct):
             return True
         at_other_source = (each for each in known if each.part == failure.part)
         return any(not is_clearly_worse(failure.share, each.share) for each in at_other_source)
+
+    def _explains_stop(
+        self, stop: TrafficFailure, known: Sequence[TrafficFailure], told_at: float, dark_at: float
+    ) -> bool:
+        """Return whether requests have stopped because of the outage that has paged."""
+        have_checks_paged = CHECKS in self.covered or not known
+        has_stopped_with_checks = have_checks_paged and is_late_to_show(stop.since, stop.worked_at, told_at)
+        have_callers_given_up = any(each.is_general and each.share >= DOWN_SHARE for each in known)
+        return dark_at > stop.since or has_stopped_with_checks or have_callers_given_up
 
     def _began_with(self, failure: TrafficFailure, known: Sequence[TrafficFailure]) -> bool:
         """Return whether a failure may be the same fault as one that has paged."""

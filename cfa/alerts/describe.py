@@ -32,6 +32,7 @@ from fivenines_core.wire.incident import (
     ServerAssessment,
 )
 from fivenines_core.wire.marks import NEVER
+from fivenines_core.wire.traffic import TRAFFIC_STOPPED
 
 NO_SERVERS = ServerAssessment()
 """Checks see a service only from outside, so their incidents have no evidence from its servers."""
@@ -205,20 +206,22 @@ class IncidentWriter:
         figures = self._figures_of(alert)
         healthy = figures.healthy
         reason = example.reason if example else ""
+        if alert.only_traffic:
+            reason = TRAFFIC_STOPPED if alert.only_traffic.has_stopped else REQUESTS_FAIL
         return replace(
             affected_service(alert),
             until=figures.until,
             summary=how_it_fails([alert]),
             budget_burned=self._budget_burned(alert),
             # A service that only one location cannot reach is not down. Standing errors are no outage either.
-            downtime_seconds=None if alert.kind in ("location", "standing") else figures.downtime_seconds,
+            downtime_seconds=None if alert.kind in ("location", "standing", "silent") else figures.downtime_seconds,
             unwatched_seconds=figures.unwatched_seconds,
             blip_seconds=alert.blip_seconds,
             worsening=figures.worsening,
             traffic=figures.traffic,
             failures=alert.failures,
             attempts=alert.attempts,
-            reason=REQUESTS_FAIL if alert.only_traffic else reason,
+            reason=reason,
             status=example.status if example else None,
             address=counts.endpoints[0] if len(counts.endpoints) == 1 else None,
             locations=tuple(sorted(counts.locations)),
@@ -288,7 +291,7 @@ class IncidentWriter:
 
 def _add_traffic(details: IncidentDetails, alerts: Sequence[Alert]) -> None:
     """Say whether servers, clients or both see the failure, if real requests are part of it."""
-    traffic = [alert.traffic for alert in alerts if alert.traffic]
+    traffic = [alert.traffic for alert in alerts if alert.traffic and not alert.traffic.has_stopped]
     sources = {source.name for each in traffic for source in each.sources}
     do_checks_fail = not all(alert.only_traffic for alert in alerts)
     if "servers" in sources:

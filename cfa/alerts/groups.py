@@ -48,7 +48,7 @@ from fivenines_core.wire.incident import LEARNED_LATE, AffectedService, EventNam
 from fivenines_core.wire.marks import NEVER
 from fivenines_core.wire.series import CutOff
 
-_UNGROUPED_KINDS = ("chronic", "standing")
+_UNGROUPED_KINDS = ("chronic", "standing", "silent")
 
 
 class IncidentGroups:
@@ -135,7 +135,7 @@ class IncidentGroups:
             related = [other for other in others if own_cause.is_related(other)]
             returning = [other for other in related if self._returns_to(other, at) == earlier_id]
             return self._return(earlier_id, [alert, *returning], members, at)
-        # A chronic or a standing alert gets an incident to itself.
+        # A chronic, standing or silent alert gets an incident to itself.
         if alert.kind in _UNGROUPED_KINDS:
             return self._open([alert], members, at)
         # All services that one location cannot reach share an incident, because that location is their common cause.

@@ -32,7 +32,7 @@ from fivenines_core.model.page_after import RECOVERY_SECONDS
 from fivenines_core.model.spans import Span
 from fivenines_core.wire.interval import interval_of
 from fivenines_core.wire.marks import NEVER, Timestamp
-from fivenines_core.wire.traffic import FailingTraffic, TrafficSource
+from fivenines_core.wire.traffic import TRAFFIC_STOPPED, FailingTraffic, TrafficSource
 
 SEVERE_SHARE = 0.5
 """From this share of failed requests on, a page gives a sustained failure as its reason, and not the error budget."""
@@ -127,8 +127,7 @@ class JointRule(msgspec.Struct, omit_defaults=True):
     def _raise_severity(self, alert: Alert) -> None:
         due = [failure for failure in self.failures if failure.is_due and failure.is_failing]
         if paging := [failure for failure in due if failure.severity == "page"]:
-            is_severe = any(failure.share >= SEVERE_SHARE for failure in paging)
-            _page(alert, "evidence_and_sustained_failure" if is_severe else "evidence_and_budget_at_risk")
+            _page(alert, _reason_to_page(paging))
         elif due and not alert.has_fired:
             # A failure that is due deserves only a ticket if a single client has it.
             alert.fire("one_customer_alone")
@@ -340,6 +339,13 @@ class JointRule(msgspec.Struct, omit_defaults=True):
         self.ends = []
         self.checks_up_since = NEVER
         self.last_count = None
+
+
+def _reason_to_page(failures: Sequence[TrafficFailure]) -> str:
+    if any(failure.is_stop for failure in failures):
+        return TRAFFIC_STOPPED
+    is_severe = any(failure.share >= SEVERE_SHARE for failure in failures)
+    return "evidence_and_sustained_failure" if is_severe else "evidence_and_budget_at_risk"
 
 
 def _page(alert: Alert, reason: str) -> None:

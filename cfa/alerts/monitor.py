@@ -28,12 +28,13 @@ from cfa.alerts.joint import JointRule
 from cfa.alerts.late import LateResults
 from cfa.alerts.location import LocationRule
 from cfa.alerts.outage import OutageRule
+from cfa.alerts.silent import SilentTrafficRule
 from cfa.alerts.standing import StandingRule
 from cfa.alerts.status import ServiceStatus, status_of
 from cfa.detectors.checks.failures import Failure
 from cfa.detectors.checks.target import NO_ADDRESS, Target, TargetKey
 from cfa.detectors.checks.votes import ServiceVotes, VotesState
-from cfa.detectors.traffic.report import StandingReport, TrafficFailure, TrafficReport
+from cfa.detectors.traffic.report import StandingReport, StopReport, TrafficFailure, TrafficReport
 from cfa.incidents.recovery_reasons import RECOVERED
 from cfa.incidents.removal import NO_LONGER_WATCHED
 from fivenines_core.model.subject import Subject
@@ -52,6 +53,7 @@ class MonitorState(msgspec.Struct, array_like=True):
     chronic: ChronicRule = msgspec.field(default_factory=ChronicRule)
     joint: JointRule = msgspec.field(default_factory=JointRule)
     standing: StandingRule = msgspec.field(default_factory=StandingRule)
+    silent: SilentTrafficRule = msgspec.field(default_factory=SilentTrafficRule)
 
 
 class ServiceMonitor:
@@ -66,6 +68,7 @@ class ServiceMonitor:
         "_outage",
         "joint",
         "results",
+        "silent",
         "standing",
         "votes",
     )
@@ -78,19 +81,22 @@ class ServiceMonitor:
         self._chronic = state.chronic
         self.joint = state.joint
         self.standing = state.standing
+        self.silent = state.silent
         self._ended: list[Alert] = []
         self._ended_members: list[Alert] = []
         self._late_downtime: list[Alert] = []
 
     def stored(self) -> MonitorState:
         """Return the state to store in a snapshot."""
-        return MonitorState(self.votes.stored(), self._outage, self._location, self._chronic, self.joint, self.standing)
+        return MonitorState(
+            self.votes.stored(), self._outage, self._location, self._chronic, self.joint, self.standing, self.silent
+        )
 
     @property
     def alerts(self) -> list[Alert]:
         """The open alerts that go into incidents, pending or firing."""
         by_themselves = [alert for alert in self.check_alerts if not self._is_member(alert)]
-        return [alert for alert in (self.joint.alert, *by_themselves, self.standing.alert) if alert]
+        return [alert for alert in (self.joint.alert, *by_themselves, self.standing.alert, self.silent.alert) if alert]
 
     @property
     def members(self) -> list[Alert]:
@@ -110,7 +116,7 @@ class ServiceMonitor:
         """True if nothing can change until the next failure."""
         if self.votes.suspects or self._location.alerts or self._chronic.alert or self._chronic.isolated:
             return False
-        return self._outage.is_quiet and self.joint.alert is None and self.standing.alert is None
+        return self._outage.is_quiet and not (self.joint.alert or self.standing.alert or self.silent.alert)
 
     @property
     def has_news(self) -> bool:
@@ -272,6 +278,10 @@ class ServiceMonitor:
         """Open, update or end the ticket for standing errors."""
         self._ended += self.standing.follow(self.votes.service.name, report, routed_parts, now)
 
+    def follow_silent_traffic(self, stop: StopReport | None, now: float) -> None:
+        """Open or end the ticket for requests that have stopped."""
+        self._ended += self.silent.follow(self.votes.service.name, stop, now)
+
     def follow_joint(self, now: float) -> None:
         """Bring the joint alert up to date with its members, and end it if nothing fails any more."""
         alert = self.joint.alert
@@ -359,10 +369,11 @@ class ServiceMonitor:
     def close(self, alert: Alert, reason: str, now: float) -> None:
         """End an alert without a good result. If the service goes on failing, a new alert starts from now."""
         alert.close(reason, now)
-        if alert is self.standing.alert:
-            self.standing.forget(now)
-            self._ended.append(alert)
-            return
+        for ticket in (self.standing, self.silent):
+            if alert is ticket.alert:
+                ticket.forget(now)
+                self._ended.append(alert)
+                return
         if alert is self.joint.alert:
             for member in self.members:
                 self.close(member, reason, now)

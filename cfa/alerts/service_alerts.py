@@ -10,6 +10,7 @@ services go on.
 has one *joint* alert, and the alerts of its checks are that alert's *members* (:mod:`cfa.alerts.joint`).
 """
 
+from collections import defaultdict
 from collections.abc import Collection, Sequence
 from typing import Any
 
@@ -26,9 +27,10 @@ from cfa.alerts.late_traffic import past_outages
 from cfa.alerts.monitor import MonitorState, ServiceMonitor
 from cfa.alerts.status import ServiceStatus
 from cfa.config import CfaConfig
+from cfa.config.policy import TRAFFIC_WAIT_SECONDS
 from cfa.detectors.checks.attendance import Attendance
 from cfa.detectors.checks.detector import CheckDetector, CheckFinding
-from cfa.detectors.traffic.report import StandingReport, TrafficReport
+from cfa.detectors.traffic.report import StandingReport, StopReport, TrafficReport
 from cfa.incidents.evidence import TotalFailure
 from cfa.incidents.incident import Incident, IncidentEvent
 from cfa.incidents.removal import NO_LONGER_WATCHED
@@ -76,6 +78,11 @@ class ServiceAlerts:
         self._inventory = config.inventory
         self._region = config.region
         self._routed_parts = routed_parts(config)
+        self.callers: dict[str, list[str]] = defaultdict(list)
+        """For each service, those that need it, directly or through others."""
+        for name in config.inventory.services:
+            for needed in config.inventory.dependencies_of(name):
+                self.callers[needed].append(name)
         self._create_votes = checks.create_votes
         self._environment = checks.environment
         self._recorder = recorder
@@ -201,10 +208,35 @@ class ServiceAlerts:
         self._active[service] = monitor
         monitor.follow_standing_errors(report, self._routed_parts[service], at)
 
+    def follow_silent_traffic(self, service: str, stop: StopReport | None, at: float) -> None:
+        """Apply a tick to the ticket for requests that have stopped."""
+        monitor = self.monitor(service)
+        if stop:
+            self._active[service] = monitor
+        monitor.follow_silent_traffic(stop, at)
+
+    def wide_outages(self, service: str, at: float) -> list[Alert]:
+        """Return a service's outages in which a check is down everywhere or half of the requests fail, but no blips."""
+        monitor = self._active.get(service)
+        if monitor is None:
+            return []
+        wide = []
+        for alert in monitor.alerts:
+            if alert.kind == "outage" and alert.is_failing:
+                since = extent.widely_failing_since(monitor, alert, self._now())
+                if since is not None and at - since >= TRAFFIC_WAIT_SECONDS:
+                    wide.append(alert)
+        return wide
+
+    def is_muted(self, service: str, at: float) -> bool:
+        """Return whether a silence or a maintenance window covers the whole of a service."""
+        mutes = self._triage.active_mutes(at)
+        return bool(ids_covering(mutes, {"service": service}, "page", ("read",), self._triage.expand_scope))
+
     def forget_traffic(self, service: str, at: float) -> None:
         """End the alerts about the traffic of a service that has been removed from the configuration."""
         monitor = self.monitor(service)
-        for alert in (monitor.joint.alert, monitor.standing.alert):
+        for alert in (monitor.joint.alert, monitor.standing.alert, monitor.silent.alert):
             if alert:
                 monitor.close(alert, NO_LONGER_WATCHED, at)
 
@@ -416,12 +448,12 @@ class ServiceAlerts:
             return []
         monitor = self.monitor(service)
         down = extent.total_failures(monitor, alert, self._now())
-        failures = [failure for failure in down if not self._is_muted(service, failure.check)]
+        failures = [failure for failure in down if not self._is_check_muted(service, failure.check)]
         if alert is monitor.joint.alert:
             failures += monitor.joint.coverage.as_failures()
         return failures
 
-    def _is_muted(self, service: str, check: str) -> bool:
+    def _is_check_muted(self, service: str, check: str) -> bool:
         scope = {"service": service, "endpoint": check}
         mutes = [mute for mute in self._triage.active_mutes(self._now()) if "endpoint" in mute.scope]
         return bool(ids_covering(mutes, scope, "page", ("read",), self._triage.expand_scope))

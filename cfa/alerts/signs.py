@@ -2,7 +2,7 @@
 
 A sign is a string. ``checks``, ``servers`` or ``clients`` means that this source sees the failure, and ``not servers``
 that the servers do not. ``part acme`` means that the tenant or route acme fails. If the whole service fails, the name
-after ``part`` is empty.
+after ``part`` is empty. ``stopped`` means that no requests arrive.
 """
 
 from collections.abc import Collection, Iterable
@@ -10,6 +10,7 @@ from collections.abc import Collection, Iterable
 from cfa.detectors.traffic.report import WHOLE, TrafficReport
 
 CHECKS = "checks"
+_STOPPED = "stopped"
 _PART = "part "
 _HEALTHY = "not "
 
@@ -17,6 +18,8 @@ _HEALTHY = "not "
 def signs_of(report: TrafficReport, parts: Iterable[str]) -> list[str]:
     """Return the signs of failing traffic. A source that has no counts of its time yet gives none."""
     traffic = report.description
+    if traffic.has_stopped:
+        return [_STOPPED]
     signs = [source.name for source in traffic.sources]
     signs += [_HEALTHY + source for source in (*traffic.healthy_sources, *report.idle_sources)]
     signs += [_PART + part for part in (parts if traffic.is_limited_to_parts else [WHOLE])]

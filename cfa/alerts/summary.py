@@ -75,7 +75,7 @@ def how_it_fails(alerts: Sequence[Alert]) -> str:
 
 def _how_requests_fail(alerts: Sequence[Alert]) -> str:
     traffic = [alert.traffic for alert in alerts if alert.traffic]
-    if len(traffic) == 1:
+    if len(traffic) == 1 or (traffic and all(each.has_stopped for each in traffic)):
         return how_requests_fail(traffic[0])
     return "requests fail" if traffic else ""
 
@@ -139,7 +139,9 @@ def summary(lead: str, subjects: Sequence[Alert], recovered: Sequence[Alert], ev
         clauses = [f"{lead}, {outcome} after {duration(ended_at - started_at)}"]
 
     locations = join_names(sorted({name for alert in everything for name in alert.counts.locations}))
-    if any(alert.only_traffic for alert in everything):
+    if all(alert.only_traffic and alert.only_traffic.has_stopped for alert in everything):
+        clauses.append("no request is known to have failed")
+    elif any(alert.only_traffic for alert in everything):
         clauses.append(f"{evidence.failures:,} of {evidence.attempts:,} requests")
     else:
         clauses.append(f"{evidence.failures:,} of {evidence.attempts:,} attempts by canaries in {locations}")

@@ -9,7 +9,7 @@ from pydantic import AfterValidator, Field
 from cfa.config.destinations import Frozen
 from fivenines_core.model.input_kinds import ListOf, Names
 from fivenines_core.model.settings import Holds, Public
-from fivenines_core.wire.traffic import ALL_SOURCES, EvidenceSource
+from fivenines_core.wire.traffic import ALL_SOURCES, EvidenceSource, WhenTrafficStops
 
 _CONTROLS = re.compile("[\x00-\x1f\x7f-\x9f\u2028-\u202e\u2066-\u2069]")
 """Line breaks, terminal escapes and overrides of the writing direction. Joiners, which some scripts need, are allowed."""
@@ -86,6 +86,7 @@ class ServiceAlertSettings(AlertSettings):
     team: Public = Field("", description="The team under which the service is listed. It does not affect routing.")
     needs: Names = Field((), description="The services that this service depends on.")
     uptime_from: UptimeSources = Field(ALL_SOURCES, description="The sources whose failures count as downtime.")
+    when_traffic_stops: WhenTrafficStops = Field("page", description="What to send when its expected requests stop.")
 
 
 class Alerts(Frozen):

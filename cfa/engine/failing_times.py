@@ -59,6 +59,8 @@ def follow_failing_times(
 def _failing_subjects(report: TrafficReport) -> Iterator[_Failing]:
     starts = {failure.part: failure.traced_to for failure in report.failures}
     for failure in report.failures:
+        if failure.is_stop:  # no request has failed
+            continue
         # An exclusion of the incident must reach its failed requests in the ledger, which has their own times.
         start = failure.traced_to - failure.onset_seconds - failure.most_late_seconds
         _, end = failure.last_count

@@ -88,6 +88,8 @@ def _tick_service(
         totally_down=state.faults.run(f"service {service}", alerts.totally_down, service),
         is_acknowledged=alerts.is_traffic_acknowledged(service),
         muted_among=partial(alerts.muted_parts, service, at),
+        is_down=bool(state.faults.run(f"service {service}", alerts.wide_outages, service, at)),
+        is_caller_away=bool(state.faults.run(f"service {service}", _absent_callers, state, traffic, service, at)),
     )
     state.faults.run(f"service {service}", _add_to_cost, state, traffic, service)
     report = traffic.judge(service, known, at)
@@ -98,12 +100,23 @@ def _tick_service(
         alerts.follow_traffic(service, without_paged_failures(service, report, state.paged_before_upgrade), at)
         state.faults.run(f"service {service}", _start_meters, state, traffic, service)
         traffic.mark_reported(service, report)
+    alerts.follow_silent_traffic(service, traffic.stop_for_ticket(service), at)
     # Standing errors spend the error budget without paging, and get a ticket. If a ticket that an older release opened
     # for this service is still open, it has reported them already, so the new one is postponed.
     if state.counters and state.counters.inherited.has_ticket_for(service):
         alerts.monitor(service).standing.postpone(at)
     elif standing := traffic.standing_errors(service, at):
         alerts.follow_standing_errors(service, standing, at)
+
+
+def _absent_callers(state: EvaluatorState, traffic: "TrafficDetector", service: str, at: float) -> list[str]:
+    """Return the services that need this one, and have a reason to make no requests."""
+    alerts = state.alerts
+    return [
+        caller
+        for caller in alerts.callers[service]
+        if alerts.wide_outages(caller, at) or alerts.is_muted(caller, at) or traffic.is_stopping(caller, at)
+    ]
 
 
 def _add_to_cost(state: EvaluatorState, traffic: "TrafficDetector", service: str) -> None:

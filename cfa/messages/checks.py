@@ -23,6 +23,7 @@ from cfa.messages.traffic import (
     first_step,
     how_much_fails,
     how_requests_fail,
+    how_requests_have_stopped,
     outstanding_parts,
     traffic_facts,
     who_sees_it,
@@ -133,6 +134,8 @@ def _lead(situation: Situation, failing: Sequence[AffectedService]) -> str:
         again = " again" if failing[0].returns else ""
         # The alert may have begun with a tenant that is muted or has recovered, so the start of what fails now is used.
         since = situation.since_time(max(began, traffic.since))
+        if traffic.has_stopped:
+            return how_requests_have_stopped(traffic, since)
         return f"Failing{again} {since}: {how_much_fails(traffic)}. Seen by {who_sees_it(traffic)}."
     partial = [each for each in failing if _is_partial(incident, each)]
     if len(partial) == len(failing):

@@ -79,8 +79,14 @@ class Condition(msgspec.Struct):
     """When each writer's latest lines arrived."""
     failing_writers: dict[str, _Failing] = {}
     late_writers: dict[str, _Late] = {}
+    requested_at: float = 0.0
+    """When the latest line arrived that was none of our own probes."""
     busy_since: float = 0.0
     busy_lines: int = 0
+
+    def __post_init__(self) -> None:
+        if self.busy_lines and not self.requested_at:  # it was saved by 0.4.0
+            self.requested_at = self.arrived_at
 
     @property
     def is_unreadable(self) -> bool:
@@ -93,12 +99,16 @@ class Condition(msgspec.Struct):
         self.lines = weight * self.lines + lines
         self.unreadable = weight * self.unreadable + unreadable
 
-    def note_own_lines(self, lines: int, now: float) -> None:
-        """Record how many new lines belong to this service. In a shared log, the other lines say nothing about it."""
-        if now - self.arrived_at > BUSY_PAUSE_SECONDS:
+    def note_requests(self, count: int, now: float) -> None:
+        """Record that some new lines are real requests to this service, and not our own probes."""
+        if now - self.requested_at > BUSY_PAUSE_SECONDS:
             self.busy_since = now
             self.busy_lines = 0
-        self.busy_lines += lines
+        self.busy_lines += count
+        self.requested_at = now
+
+    def note_own_lines(self, now: float) -> None:
+        """Record that new lines belong to this service. In a shared log, the other lines say nothing about it."""
         self.arrived_at = now
         oldest = now - WRITER_SECONDS
         self.heard_at = {writer: at for writer, at in self.heard_at.items() if at > oldest}
@@ -140,7 +150,7 @@ class Condition(msgspec.Struct):
         self.watched = []
         return min(since, now - 1), now
 
-    def problem(self, now: float) -> Problem | None:
+    def problem(self) -> Problem | None:
         """Return what is wrong, if anything."""
         if self.is_unreadable:
             share = failed_percent(self.unreadable / self.lines)
@@ -149,7 +159,11 @@ class Condition(msgspec.Struct):
             if late.until - late.since >= LATE_SECONDS:
                 delay = f"{writer} is {duration(late.lag_seconds)} behind"
                 return Problem("late_lines", f"{delay}: a backlog, or a wrong clock or time zone")
-        was_busy = self.busy_lines >= BUSY_LINES and self.arrived_at - self.busy_since >= SILENT_SECONDS
-        if was_busy and now - self.arrived_at >= SILENT_SECONDS:
+        return None
+
+    def silence(self, now: float) -> Problem | None:
+        """Return a problem if the log was busy and has fallen silent."""
+        was_busy = self.busy_lines >= BUSY_LINES and self.requested_at - self.busy_since >= SILENT_SECONDS
+        if was_busy and now - self.requested_at >= SILENT_SECONDS:
             return Problem("no_lines", "the log was busy, and has had no line of this service for over five minutes")
         return None

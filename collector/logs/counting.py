@@ -152,10 +152,15 @@ class LineCounter:
             lines=lines,
             unreadable=unreadable,
             statuses=self._statuses,
-            problem=self.condition.problem(now) or self._absent.problem(),
+            problem=self._problem(now),
             warnings=tuple(self._warnings(now)),
             lost_writers=tuple(self.condition.lost_writers()),
         )
+
+    def _problem(self, now: float) -> Problem | None:
+        # A silent shipper may have stalled. A silent file can be read, and the alarm engine judges its silence.
+        silence = None if self._log.files else self.condition.silence(now)
+        return self.condition.problem() or silence or self._absent.problem()
 
     def _note_writers(self, now: float) -> None:
         for writer, newest in self._newest_by_writer.items():
@@ -188,7 +193,9 @@ class LineCounter:
         seconds = np.unique(np.floor(own_times)).tolist()
         if not seconds:
             return ScrapeSubmission(zone="")
-        self.condition.note_own_lines(len(own_times), now)
+        self.condition.note_own_lines(now)
+        if real_count := len(own_times) - int((requests.verdict == Verdict.OWN_PROBE).sum()):
+            self.condition.note_requests(real_count, now)
         watched = self.condition.watch(seconds, now)
         times = TrafficTimes(service=self._log.service, source=self._log.counted_by, watched=tuple(watched))
         # The time of old lines is marked as read back, so that the engine reads those counts again.

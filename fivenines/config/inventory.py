@@ -64,6 +64,8 @@ def build_inventory(
     joined = tuple(name for name in joined if name not in canary.zones)
     hosts = dict.fromkeys(canary.zones, canary.hosts_per_zone) | dict.fromkeys(joined, 1)
     probed_parts = _probed_parts(canary, collector)
+    polled = _sources_by_service([*collector.service_counters, *(log for log in collector.logs if log.files)])
+    logged = _sources_by_service(collector.logs)
     services = {}
     for name, by_id in checks.items():
         service = MonitoredService(
@@ -74,6 +76,8 @@ def build_inventory(
             has_tables=name in with_tables,
             part_labels=part_labels.get(name, {}),
             part_patterns=part_patterns.get(name, {}),
+            polled_sources=polled.get(name, frozenset()),
+            logged_sources=logged.get(name, frozenset()),
             probed_parts={check: probed_parts[check] for check in by_id if check in probed_parts},
         )
         services[name] = _with_settings(service, cfa)
@@ -109,6 +113,13 @@ def _part_labels(collector: CollectorConfig) -> dict[str, dict[TrafficSource, st
         label = (source.part or "").removesuffix(".id").removesuffix(".name").rpartition(".")[2]
         labels.setdefault(source.service, {}).setdefault(source.counted_by, label)
     return labels
+
+
+def _sources_by_service(sources: Iterable[ServiceCounters | LoggedRequests]) -> dict[str, frozenset[TrafficSource]]:
+    by_service: dict[str, frozenset[TrafficSource]] = {}
+    for source in sources:
+        by_service[source.service] = by_service.get(source.service, frozenset()) | {source.counted_by}
+    return by_service
 
 
 def _part_patterns(collector: CollectorConfig) -> dict[str, dict[TrafficSource, str]]:
@@ -228,6 +239,7 @@ def _with_settings(service: MonitoredService, cfa: CfaConfig) -> MonitoredServic
         remind_seconds=DEFAULT_REMIND_SECONDS if own.remind_seconds is None else own.remind_seconds,
         needs=own.needs,
         uptime_from=own.uptime_from,
+        when_traffic_stops=own.when_traffic_stops,
         slow_ms=cfa.objectives.slow[name].limit_ms if name in cfa.objectives.slow else None,
         title=own.title or "",
         runbook=own.runbook or "",

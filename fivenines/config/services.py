@@ -34,6 +34,7 @@ from fivenines.config.notify import Notices
 from fivenines.config.slow import Slow
 from fivenines_core.model.input_kinds import ListOf, Words
 from fivenines_core.model.settings import Holds, NeededBy, Public, TokenFile
+from fivenines_core.wire.traffic import WhenTrafficStops
 
 _SERVICE = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,63}")
 _CHECK_SETTINGS = ("every", "within", "ca_file", *SHARED_OPTIONS, "quorum")
@@ -149,6 +150,9 @@ class Service(Defaults):
     uptime_from: UptimeSources | None = Field(
         None, description="The sources whose failures count as downtime: checks, servers or clients. Defaults to all."
     )
+    when_traffic_stops: WhenTrafficStops | None = Field(
+        None, description="What to send when its expected requests stop: page (the default), ticket or ignore."
+    )
     heartbeat: JobHeartbeat | None = Field(
         None, description="The schedule of a job that reports each run. See docs/guide/heartbeats.md."
     )
@@ -208,6 +212,10 @@ class Service(Defaults):
             raise ValueError(f"{unused[0]} applies to checks, and this service has none; add a url, or remove it")
         if self.page_after is not None and not self.all_checks and not has_traffic:
             raise ValueError("page_after applies to checks and traffic, and this service has neither; remove it")
+        if self.when_traffic_stops and not has_traffic:
+            raise ValueError(
+                "when_traffic_stops applies to counters and clients, and this service has neither; remove it"
+            )
         if self.locations and not self.all_checks and not self.dynamodb:
             raise ValueError("from applies to checks and dynamodb, and this service has neither; remove it")
         return self
@@ -215,7 +223,12 @@ class Service(Defaults):
     @property
     def alert_settings(self) -> dict[str, Any]:
         """The alert settings that are set, including those that ``defaults`` cannot have."""
-        own = {"title": self.title, "needs": self.needs, "uptime_from": self.uptime_from}
+        own = {
+            "title": self.title,
+            "needs": self.needs,
+            "uptime_from": self.uptime_from,
+            "when_traffic_stops": self.when_traffic_stops,
+        }
         return super().alert_settings | {key: value for key, value in own.items() if value}
 
     @property

@@ -9,7 +9,7 @@ from dataclasses import dataclass, field
 
 from fivenines_core.model.job_schedule import JobSchedule
 from fivenines_core.model.renames import Renames
-from fivenines_core.wire.traffic import ALL_SOURCES, EvidenceSource, TrafficSource
+from fivenines_core.wire.traffic import ALL_SOURCES, EvidenceSource, TrafficSource, WhenTrafficStops
 
 BUDGET_SECONDS = 30 * 86_400.0
 DEFAULT_REMIND_SECONDS = 3_600.0
@@ -71,6 +71,10 @@ class MonitoredService:
     """The ``part_pattern`` of each source that has one."""
     probed_parts: Mapping[str, str] = field(default_factory=dict)
     """By check, the part in which the servers count its probes. If they have no such part, those are in ``other``."""
+    polled_sources: frozenset[TrafficSource] = frozenset()
+    """The sources that the collector reads by itself, from counters or files. The others are pushed."""
+    logged_sources: frozenset[TrafficSource] = frozenset()
+    when_traffic_stops: WhenTrafficStops = "page"
     uptime_from: tuple[EvidenceSource, ...] = ALL_SOURCES
     recipients: frozenset[str] = field(default=frozenset(), compare=False)  # canaries do not use it
     """The addresses of the destinations whose routes name this service: its own, and those of its team."""

@@ -16,6 +16,10 @@ EvidenceSource = Literal["checks", "servers", "clients"]
 ALL_SOURCES: tuple[EvidenceSource, ...] = ("checks", "servers", "clients")
 VANTAGE_OF: dict[TrafficSource, Vantage] = {"servers": Vantage.SERVER, "clients": Vantage.CUSTOMER}
 
+WhenTrafficStops = Literal["page", "ticket", "ignore"]
+TRAFFIC_STOPPED = "traffic_stopped"
+"""The reason of an alert about requests that have stopped arriving."""
+
 UNSPLIT = "requests"
 """The only part of a service that has no ``part`` setting."""
 OTHER = "other"
@@ -76,6 +80,13 @@ class FailingTraffic:
     """True if this has ended while the service's checks still fail."""
     is_standing: bool = False
     """True for the standing errors of the last day, which page nobody."""
+    stopped_per_minute: float | None = None
+    """Set if requests do not fail, but have stopped arriving: so many were usual. Its shares are then zero."""
+
+    @property
+    def has_stopped(self) -> bool:
+        """True if requests have stopped arriving, so that nobody knows whether the service works."""
+        return self.stopped_per_minute is not None
 
     @property
     def share(self) -> float:

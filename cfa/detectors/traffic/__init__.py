@@ -10,6 +10,6 @@ no failure of its own.
 
 ``detector`` has each ``writer``'s counts dated, and hands them to a ``service``, which has a ``source`` for each source.
 That keeps their ``history``, in which ``search`` applies the ``paging_rule``, and follows each ``failure`` to its end.
-What does not page is left to ``standing``. No incident is opened here: :mod:`cfa.alerts.joint` joins the findings with
-those of the checks.
+What does not page is left to ``standing``, and requests that do not arrive to ``stops``. No incident is opened here:
+:mod:`cfa.alerts.joint` joins the findings with those of the checks.
 """

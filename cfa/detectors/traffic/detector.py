@@ -17,7 +17,7 @@ from cfa.detectors.traffic.hosts import Hosts
 from cfa.detectors.traffic.paging_rule import Policy
 from cfa.detectors.traffic.part_state import PartFault, fault_of
 from cfa.detectors.traffic.places import SERVICE_ANSWERED, Dimension
-from cfa.detectors.traffic.report import WHOLE, KnownOfService, Samples, StandingReport, TrafficReport
+from cfa.detectors.traffic.report import WHOLE, KnownOfService, Samples, StandingReport, StopReport, TrafficReport
 from cfa.detectors.traffic.sample_counts import SampleCounts
 from cfa.detectors.traffic.service import ServiceTraffic
 from cfa.detectors.traffic.subjects import Subjects
@@ -30,7 +30,7 @@ from fivenines_core.model.spans import Span
 from fivenines_core.model.subject import counted_name, owner_of, part_of, service_of, subject_of
 from fivenines_core.wire.marks import NEVER, ServiceName, Timestamp
 from fivenines_core.wire.observation import Level, Outcome, Vantage
-from fivenines_core.wire.series import COLLECTOR, FeedEntry, PartReadings, Reading, ScrapeState
+from fivenines_core.wire.series import COLLECTOR, FeedEntry, PartReadings, Reading, ScrapeState, TrafficTimes
 from fivenines_core.wire.traffic import TrafficSource
 
 OVERFLOW_SECONDS = 120.0
@@ -40,6 +40,8 @@ Every count says so until the collector starts afresh, as it does when the limit
 """
 MAX_LATE_SECONDS = 360.0
 """A failure is taken to be at most so much older than it was dated. More is a wrong time zone, and must excuse nothing."""
+STOPPING_SECONDS = 100.0
+"""A service's stop must show before that of a service which it calls, even if it is sampled a minute later."""
 _SOURCE_OF_ROLE: dict[str, TrafficSource] = {"server": "servers", "client": "clients"}
 
 
@@ -98,6 +100,8 @@ class TrafficDetector:
         for target in entry.targets:
             if read_time := self._record_scrape(target, at):
                 read_times.append(read_time)
+        if entry.traffic_times:
+            self._record_past(entry.traffic_times, at)
         by_part = list(entry.by_part)
         for reading in entry.readings:
             if reading.series.vantage is Vantage.CANARY:
@@ -113,6 +117,11 @@ class TrafficDetector:
         for sender, batch in batches.items():
             read_times += self._faults.run(f"service {sender.service}", self._count_batch, sender, batch, at)
         return read_times
+
+    def _record_past(self, times: TrafficTimes, at: float) -> None:
+        traffic = self._state.services.get(times.service)
+        if traffic and (flow := traffic.stops.flows.get(times.source)):
+            flow.volume.note_read_back(times.read_back, at)
 
     def _sender_of(self, parts: PartReadings, entry: FeedEntry) -> _Sender:
         service = parts.series.table
@@ -323,6 +332,20 @@ class TrafficDetector:
         """Return a service's standing errors, or None if nothing new can be said about them in this tick."""
         traffic = self._state.services[name]
         return traffic.standing.review(traffic.sources, self._policy(name), at)
+
+    def stop_for_ticket(self, name: str) -> StopReport | None:
+        """Return the stop of a service's requests that deserves only a ticket, if it has one."""
+        stop = self._state.services[name].stops.for_ticket
+        return StopReport(stop.describe(), stop.until, stop.end_reason) if stop else None
+
+    def is_stopping(self, name: str, at: float) -> bool:
+        """Return whether a stop of a service's requests has paged, or is about to."""
+        traffic = self._state.services.get(name)
+        if traffic is None:
+            return False
+        stops = traffic.stops
+        stop = stops.stop or stops.find_stop(self._inventory.services[name], traffic.sources, STOPPING_SECONDS, at)
+        return stop is not None and stop.pages
 
     def _policy(self, name: str) -> Policy:
         allowance = self._false_pages_per_year / len(self._state.services)

@@ -42,6 +42,8 @@ class TrafficFailure(msgspec.Struct, frozen=True, kw_only=True):
     part: str
     severity: Severity
     """It is ``watch`` until the failure has lasted for long enough, and ``ticket`` if only a lone client has it."""
+    is_stop: bool = False
+    """True if the service's requests do not fail, but have stopped. Its shares are then zero."""
     first_count: Span
     last_count: Span
     """The times that its first and its latest count with a failure cover."""
@@ -83,6 +85,8 @@ class TrafficFailure(msgspec.Struct, frozen=True, kw_only=True):
     @property
     def key(self) -> str:
         """The name of its subject among those of the service."""
+        if self.is_stop:
+            return "stop"
         counted_by = "lone client" if self.is_ticket else self.source
         return f"{counted_by}/{self.part}"
 
@@ -161,6 +165,14 @@ class StandingReport(NamedTuple):
     """A time after which a request has certainly failed. The errors of a day are still reported when none are added."""
 
 
+class StopReport(NamedTuple):
+    """Requests that are known to be missing ``until`` a time, which deserves only a ticket."""
+
+    description: FailingTraffic
+    until: float
+    end_reason: str
+
+
 class KnownOfService(NamedTuple):
     """The state of a service's alert, checks and mutes, which a tick needs besides the counts."""
 
@@ -172,3 +184,7 @@ class KnownOfService(NamedTuple):
     """True if somebody has acknowledged its latest page."""
     muted_among: Callable[[Collection[str]], set[str]]
     """Returns those of some parts that a mute of their own covers."""
+    is_down: bool = False
+    """True if a check is down everywhere, or half of its requests fail."""
+    is_caller_away: bool = False
+    """True if a service that needs it is down or muted, and so may make no requests."""

@@ -17,6 +17,7 @@ from cfa.detectors.traffic.paging_rule import Policy
 from cfa.detectors.traffic.report import WHOLE, KnownOfService, Level, TrafficFailure, TrafficReport
 from cfa.detectors.traffic.source import SourceTraffic
 from cfa.detectors.traffic.standing import StandingErrors, moves_to_ticket
+from cfa.detectors.traffic.stops.watch import Stops
 from cfa.incidents.actions import RESOLVED
 from cfa.incidents.recovery_reasons import STANDING_ERRORS
 from cfa.incidents.removal import NO_LONGER_WATCHED
@@ -44,6 +45,7 @@ class ServiceTraffic(msgspec.Struct):
     probes: dict[str, OwnProbes] = {}
     lone_client: LoneClient = msgspec.field(default_factory=LoneClient)
     standing: StandingErrors = msgspec.field(default_factory=StandingErrors)
+    stops: Stops = msgspec.field(default_factory=Stops)
     echoes: dict[TrafficSource, Echo] = {}
     """The sources whose failure of the whole is explained by the other source's parts."""
     dark_at: Timestamp = NEVER
@@ -53,8 +55,8 @@ class ServiceTraffic(msgspec.Struct):
 
     @property
     def has_failures(self) -> bool:
-        """True if a source has an open failure or a suspect."""
-        return any(source.has_failures for _, source in self.judged())
+        """True if a source has an open failure or a suspect, or if its requests have stopped."""
+        return self.stops.paging is not None or any(source.has_failures for _, source in self.judged())
 
     def judged(self) -> Iterator[tuple[TrafficSource, SourceTraffic]]:
         """Yield all that is judged by itself: the sources, and a lone client."""
@@ -91,6 +93,7 @@ class ServiceTraffic(msgspec.Struct):
                 source.follow_label(service.part_labels[name], service.part_patterns.get(name, ""), policy, now)
             _tick_source(source, policy, known, now)
         self.lone_client.follow(self.sources, now)
+        self.stops.tick(service, self.sources, known, now)
         self.echoes = {name: echo for name, echo in self.echoes.items() if WHOLE in self.sources[name].failures}
         are_checks_down = any(until >= now - TICK_SECONDS for _, until in known.totally_down)
         if are_checks_down and all(now - each.succeeded_at > each.sample_seconds for each in self.sources.values()):
@@ -114,11 +117,17 @@ class ServiceTraffic(msgspec.Struct):
             own = self._failures_of("clients", lone, lone.subjects.history.table(), service, now)
             tickets = [failure for failure in own if failure.is_due]
 
-        if lone and not any(failure.is_due and not failure.is_muted for failure in failures):
+        stop = self.stops.paging
+        # What failed before the requests stopped is no longer the point. Requests that come back and fail are.
+        if stop and not any(each.is_due and each.is_general and each.has_failed_in_tick for each in failures):
+            description = stop.describe()
+        elif lone and not any(failure.is_due and not failure.is_muted for failure in failures):
             own_tables: dict[TrafficSource, CountTable] = {"clients": lone.subjects.history.table()}
             description = describe(tickets, {**self.sources, "clients": lone}, own_tables, self.lone_client.name)
         else:
             description = describe(failures, self.sources, tables, lone_client=None)
+        if stop:
+            failures.append(stop.as_failure(self.sources))
         wholes = [source.subjects.failures.get(WHOLE) for source in self.sources.values()]
         return TrafficReport(
             failures=(*failures, *tickets),
@@ -212,7 +221,7 @@ class ServiceTraffic(msgspec.Struct):
         for name, source in self.judged():
             is_lone = source is self.lone_client.traffic
             own = (each for each in report.failures if each.source == name and each.is_ticket == is_lone)
-            if reasons := {each.part: each.end_reason for each in own if each.end_reason}:
+            if reasons := {each.part: each.end_reason for each in own if each.end_reason and not each.is_stop}:
                 source.end_failures(reasons)
 
     def end_failures_found_by(self, at: float) -> None:

@@ -103,6 +103,12 @@ class SourceTraffic(msgspec.Struct, kw_only=True):
         index = (len(lengths) - 1) * 2 // 3
         return min(lengths[index], MAX_SAMPLE_SECONDS)
 
+    @property
+    def delay_seconds(self) -> float:
+        """The time that a request may take to show in its counts."""
+        rhythms = [writer.rhythm_seconds for writer in self.hosts.writers.values()]
+        return UNREAD_SECONDS + max([self.sample_seconds, *rhythms])
+
     def is_stale(self, now: float) -> bool:
         """Return whether it has had no counts for much longer than is usual."""
         return now - self.requested_at > UNREAD_SECONDS + 2 * self.sample_seconds

@@ -158,9 +158,7 @@ def test_the_ticket_for_a_wrong_clock_names_the_service_and_the_file():
     for now in (0, 60):
         condition.note_writer("/var/log/web2.log", failures=0, lag_seconds=125, now=now)
     site = Site()
-    site.board.report(
-        TroubleKind.COUNTERS_UNREADABLE, service_component("api", "clients"), condition.problem(60).detail
-    )
+    site.board.report(TroubleKind.COUNTERS_UNREADABLE, service_component("api", "clients"), condition.problem().detail)
     site.wait(REST_OF_TEN_MINUTES + 5)
     assert site.messages[0].title.endswith(" of api")
     assert "/var/log/web2.log is 2 min 5 s behind" in site.messages[0].body

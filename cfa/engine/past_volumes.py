@@ -1,0 +1,79 @@
+"""Read from the ledger how many requests each source had in the week before the alarm engine followed it (shell).
+
+So traffic that stops can page right after an upgrade, or once the past of a log has been read.
+"""
+
+import asyncio
+import logging
+from collections.abc import Iterator, Sequence
+
+from cfa.detectors.traffic.report import WHOLE
+from cfa.detectors.traffic.stops.past_volume import PastVolumes
+from cfa.detectors.traffic.stops.volume import KEPT_SECONDS, Volume
+from cfa.engine.engine import Engine
+from cfa.engine.usual_shares import BLOCK_SECONDS, outage_times
+from cfa.feeds.collector_client import CollectorClient
+from cfa.feeds.port import FeedUnavailable
+from cfa.uptime.ledger.own_probes import without_own_probes
+from cfa.uptime.recorder import RESEAL_SECONDS
+from fivenines_core.model.spans import Span, clip, subtract, union
+from fivenines_core.wire.interval import interval_of
+from fivenines_core.wire.totals import Totals, merge_totals
+from fivenines_core.wire.traffic import TrafficSource
+
+logger = logging.getLogger("cfa.engine")
+
+POLL_SECONDS = 60.0
+
+
+class PastVolumeReader:
+    """A background task. It reads only for a new source, and while a source's past is being added to the ledger."""
+
+    def __init__(self, engine: Engine, ledgers: Sequence[CollectorClient]) -> None:
+        self._engine = engine
+        self._ledgers = ledgers
+
+    async def run(self) -> None:
+        """Run until cancelled."""
+        while True:
+            await asyncio.sleep(POLL_SECONDS)
+            # A replay must come to the same results as the run before, which did not have these counts.
+            if self._engine.is_replaying or not any(self._outdated()):
+                continue
+            try:
+                await self._hand_over()
+            except FeedUnavailable as error:
+                logger.info("cannot read last week's requests yet: %s", error)
+
+    def _outdated(self) -> Iterator[tuple[str, TrafficSource, Volume]]:
+        for service, traffic in self._engine.evaluator.require_traffic().state().services.items():
+            for source, flow in traffic.stops.flows.items():
+                if flow.volume.past_read_at < flow.volume.past_changed_at + RESEAL_SECONDS:
+                    yield service, source, flow.volume
+
+    async def _hand_over(self) -> None:
+        read_at = self._engine.evaluator.feed_at
+        end = interval_of(read_at)
+        start = end - KEPT_SECONDS
+        past = PastVolumes(self._engine.config.inventory.renames)
+        for since in range(start, end, BLOCK_SECONDS):
+            await asyncio.to_thread(past.add, await self._real_requests(since, min(end, since + BLOCK_SECONDS)))
+        for service, source, volume in self._outdated():
+            volume.adopt(past.of(service, source, self._ordinary_times(service, start, end)), read_at)
+        await self._engine.wait_for_snapshot()
+
+    async def _real_requests(self, since: int, until: int) -> Totals:
+        inventory = self._engine.config.inventory
+        has_own_probes = any(service.probed_parts for service in inventory.services.values())
+        kind = "checks" if has_own_probes else "tables"
+        by_ledger = [await ledger.totals(kind, since, until, "large") for ledger in self._ledgers]
+        totals = await asyncio.to_thread(merge_totals, by_ledger)
+        # Only the sum matters here, and not whether a probe was refused.
+        return await asyncio.to_thread(without_own_probes, totals, inventory, lambda _service, _route: ())
+
+    def _ordinary_times(self, service: str, start: float, end: float) -> list[Span]:
+        recorder = self._engine.evaluator.recorder
+        names = self._engine.config.inventory.renames.all_names(service)
+        readable = union(span for name in names for span in recorder.watched.readable(name, start))
+        outages = union(each.span for name in names for each in outage_times(recorder, name) if each.subject == WHOLE)
+        return subtract(clip(readable, start, end), outages)

@@ -1,0 +1,141 @@
+"""Expected traffic that stops pages once, and nothing else that is quiet does."""
+
+import pytest
+
+from tests.cfa.detectors.checks.story import down
+from tests.cfa.detectors.traffic.story import COUNTED, TrafficStory, failing
+from tests.cfa.world import START
+
+USUAL = {"acme": 4, "birch": 2}
+SLOW_CHECK = {"every": "30s"}
+API = {"counters": COUNTED, **SLOW_CHECK}
+
+
+class StopStory(TrafficStory):
+    """With ``days``, the ledger knows the usual traffic for so long."""
+
+    def __init__(self, services=None, *, days=8, **settings) -> None:
+        super().__init__(services or {"api": API}, **{"every": 10} | settings)
+        self.flow(4 * self.every["servers"] + self.delay)
+        past = dict.fromkeys(range(int(START) // 300 * 300 - days * 86_400, int(START), 300), 1_800)
+        for traffic in self.evaluator.traffic.state().services.values():
+            for flow in traffic.stops.flows.values():
+                flow.volume.adopt(past, self.evaluator.at)
+
+    def flow(self, seconds, fraction=1.0, **faults):
+        self.per_second = {part: fraction * rate for part, rate in USUAL.items()}
+        self.play(seconds, **faults)
+        return self
+
+    def stop(self, seconds, **faults):
+        return self.flow(seconds, 0.0, **faults)
+
+    def titles(self):
+        lines = [self.text(sent).splitlines()[0] for sent in self.to()]
+        return [" ".join(line.split()) for line in lines if not line.startswith(("UPDATE", "ACK"))]
+
+    def headings(self):
+        return [title.split()[0] for title in self.titles()]
+
+
+@pytest.mark.parametrize(("every", "delay", "trickle"), [(10, 0, 0.0), (60, 30, 0.0), (10, 0, 0.03)])
+def test_a_stop_pages_within_four_minutes_and_costs_nothing(every, delay, trickle):
+    story = StopStory(every=every, delay=delay).flow(100, trickle)
+    story.restart()
+    assert story.flow(140, trickle).titles() == ["PAGE api: requests have stopped"]
+    assert "360 a minute were expected" in story.text(story.to()[0])
+    story.flow(360, trickle).flow(60 + every + delay)
+    assert story.headings() == ["PAGE", "RESOLVED"]
+    assert story.to()[-1].incident.duration_seconds == pytest.approx(600, abs=every + 10)
+    assert story.downtime() == 0
+
+
+def test_each_further_stop_in_the_same_hour_pages_as_soon():
+    story = StopStory()
+    for count in (1, 2, 3):
+        assert len(story.stop(240).pages()) == count
+        story.acknowledge()
+        story.stop(100).flow(300)
+
+
+@pytest.mark.parametrize(("seconds", "fraction"), [(160, 0.0), (600, 0.1)])
+def test_a_pause_or_a_lull_sends_nothing(seconds, fraction):
+    assert StopStory().flow(200).flow(seconds, fraction).flow(60).headings() == []
+
+
+def test_a_burst_of_requests_is_no_all_clear():
+    assert StopStory().stop(300).flow(10, 5).stop(100).headings() == ["PAGE"]
+
+
+def test_requests_that_come_back_and_fail_keep_the_one_page_open():
+    story = StopStory().stop(400).flow(200, fault=failing(0.5))
+    assert story.headings() == ["PAGE"]
+    assert story.flow(60).headings() == ["PAGE", "RESOLVED"]
+
+
+def test_a_tenants_acknowledged_page_does_not_cover_a_stop():
+    story = StopStory().flow(60, fault=failing(1.0, part="birch"))
+    story.acknowledge()
+    assert story.stop(240).titles()[1].endswith("requests have stopped")
+
+
+@pytest.mark.parametrize("cause", ["checks", "requests"])
+def test_an_outage_in_which_requests_stop_is_one_page(cause):
+    story = StopStory()
+    checks = down("api" if cause == "checks" else "")
+    story.flow(60 if cause == "requests" else 0, fault=failing(1.0)).stop(70, checks=checks)
+    story.acknowledge()
+    assert story.stop(330, checks=checks).flow(90).headings() == ["PAGE", "RESOLVED"]
+
+
+def test_a_source_that_cannot_be_read_shows_no_stop():
+    story = StopStory().flow(200)
+    story.unreadable = {"servers"}
+    story.flow(400)
+    story.unreadable = set()
+    assert story.flow(100).headings() == []
+
+
+def test_a_pushed_log_that_stops_may_be_a_stalled_shipper():
+    assert StopStory({"api": {"counters": {"log": "pushed"}, **SLOW_CHECK}}).stop(400).headings() == []
+
+
+@pytest.mark.parametrize(("overrun", "pages"), [(0, 0), (90, 1)])
+def test_a_stop_in_maintenance_pages_only_if_it_overruns(overrun, pages):
+    story = StopStory()
+    story.maintain("api", 300)
+    assert len(story.stop(300 + overrun).flow(90).pages()) == pages
+
+
+@pytest.mark.parametrize("caller", ["down", "muted", "stopped"])
+def test_a_caller_that_is_away_explains_a_stop(caller):
+    story = StopStory({"api": API, "shop": {"needs": "api", **(API if caller == "stopped" else SLOW_CHECK)}})
+    if caller == "muted":
+        story.maintain("shop", 400)
+    story.stop(400, checks=down("shop" if caller == "down" else ""))
+    assert not any("api" in title for title in story.titles())
+    if caller != "stopped":
+        assert story.stop(240).titles()[-1] == "PAGE api: requests have stopped"
+
+
+@pytest.mark.parametrize(("setting", "headings"), [("ticket", ["TICKET", "RESOLVED"]), ("ignore", [])])
+def test_the_setting_changes_what_is_sent(setting, headings):
+    assert StopStory({"api": API | {"when_traffic_stops": setting}}).stop(400).flow(60).headings() == headings
+
+
+def test_a_stop_that_is_resolved_by_hand_does_not_come_back():
+    story = StopStory().stop(200)
+    story.act("resolve", story.sent[-1].incident.id)
+    assert len(story.stop(600).headings()) == 2
+
+
+def test_a_stop_is_closed_after_a_day():
+    story = StopStory().stop(200)
+    story.second += 86_400
+    assert [each for each in story.stop(400).titles() if "api" in each][-1].startswith("CLOSED")
+
+
+def test_in_the_first_week_a_busy_source_that_falls_silent_is_a_ticket_which_hides_no_page():
+    story = StopStory(days=0).flow(400).stop(330)
+    assert story.titles() == ["TICKET api: requests have stopped"]
+    assert story.flow(60, fault=failing(1.0)).headings() == ["TICKET", "RESOLVED", "PAGE"]
