@@ -23,18 +23,22 @@ class StopStory(TrafficStory):
                 flow.volume.adopt(past, self.evaluator.at)
 
     def flow(self, seconds, fraction=1.0, **faults):
+        """Let time pass with a fraction of the usual requests."""
         self.per_second = {part: fraction * rate for part, rate in USUAL.items()}
         self.play(seconds, **faults)
         return self
 
     def stop(self, seconds, **faults):
+        """Let time pass without requests."""
         return self.flow(seconds, 0.0, **faults)
 
     def titles(self):
+        """Return the first line of each message, apart from updates."""
         lines = [self.text(sent).splitlines()[0] for sent in self.to()]
         return [" ".join(line.split()) for line in lines if not line.startswith(("UPDATE", "ACK"))]
 
     def headings(self):
+        """Return only their first words."""
         return [title.split()[0] for title in self.titles()]
 
 
