@@ -67,6 +67,10 @@ class _Covered(msgspec.Struct):
     """The time of that page. Releases up to 0.4.0 did not keep it."""
     is_provisional: bool = False
     """True until ``share`` has been corrected by the counts of slow hosts."""
+    per_second: float = 0.0
+    """The highest rate of its subject's requests."""
+    judged_from: Timestamp = NEVER
+    """The start of its level in the previous tick."""
     better: _Better | None = None
     of_other_hosts: Level | None = None
     """While a failing host is silent, the lowest level of the others. If they get worse, that is a further fault."""
@@ -76,6 +80,13 @@ class _Covered(msgspec.Struct):
         if self.of_other_hosts:
             return self.of_other_hosts.at_most, self.of_other_hosts.requests
         return self.share, self.requests
+
+    def dilution(self, failure: TrafficFailure) -> float:
+        """Return the factor by which its share would be lower if the silent writers went on as before."""
+        rate = failure.level.per_second
+        # The requests of a server that is scaled in go to the others, so that none are missing.
+        missing = min(failure.silent_per_second, self.per_second - rate)
+        return rate / (rate + missing) if missing > 0 and not self.of_other_hosts else 1.0
 
     def follow(self, failure: TrafficFailure) -> None:
         """Take in a tick after its page."""
@@ -193,7 +204,11 @@ class Coverage(msgspec.Struct):
             covered.requests = level.requests
             covered.is_provisional = False
         # Counts from around the page still show what it was about, so they raise the baseline and are not news.
-        if level.since <= self._known_until(failure, told_at):
+        is_rise_known = failure.rose_at <= told_at - TICK_SECONDS
+        is_still_arriving = is_rise_known and covered.judged_from < failure.rise_shown_by
+        covered.judged_from = level.since
+        covered.per_second = max(covered.per_second, level.per_second)
+        if is_still_arriving or level.since <= self._known_until(failure, told_at):
             covered.share = max(covered.share, level.at_least)
             covered.requests = max(covered.requests, level.requests)
             return False
@@ -202,7 +217,8 @@ class Coverage(msgspec.Struct):
             return False
         share, requests = covered.baseline()
         evidence = evidence_of_difference(level.share, level.requests, share, requests)
-        return bool(is_clearly_worse(level.at_least, share) and evidence >= GROWN_EVIDENCE)
+        at_least = level.at_least * covered.dilution(failure) if is_rise_known else level.at_least
+        return bool(is_clearly_worse(at_least, share) and evidence >= GROWN_EVIDENCE)
 
     def _known_until(self, failure: TrafficFailure, told_at: float) -> float:
         """Return the time up to which a failure's counts still show how bad it was at the page."""
@@ -292,6 +308,7 @@ class Coverage(msgspec.Struct):
             failure.level.requests,
             told_at=told_at,
             is_provisional=failure.is_provisional,
+            per_second=failure.level.per_second,
         )
 
     def _follow_checks(self, checks: TotalFailure, known: Sequence[TrafficFailure], told_at: float, now: float) -> None:

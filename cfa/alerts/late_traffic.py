@@ -18,18 +18,28 @@ class PastOutage(NamedTuple):
 
     since: float
     until: float
+    is_of_own_traffic: bool = False
+    """True if its times are those of the same counts, which a slow clock has therefore not moved."""
 
     def explains(self, failure: TrafficFailure) -> bool:
         """Return whether all of a failure's requests may be from this time, be it only by their writers' own times."""
-        return self.since <= failure.began_by and failure.failed_after - failure.least_late_seconds <= self.until
+        shifts = [0.0]
+        if not self.is_of_own_traffic or failure.rose_at <= self.until:
+            shifts.append(failure.least_late_seconds)
+        return any(
+            self.since <= failure.began_by - each and failure.failed_after - each <= self.until for each in shifts
+        )
 
 
 def past_outages(own: ServiceMonitor, needed: Iterable[ServiceMonitor], muted: Iterable[Span]) -> list[PastOutage]:
     """Return a service's latest outages, those of the services that it needs, and the times of its ended mutes."""
-    spans = [(since, until + RECOVERY_SECONDS) for since, until in _latest_outages(own)]
+    spans = [(since, until + RECOVERY_SECONDS) for since, until in own.votes.history.announced[-1:]]
     for monitor in needed:
         spans += [(since, until + TRAFFIC_RECONNECT_SECONDS) for since, until in _latest_outages(monitor)]
     outages = [PastOutage(since - SAME_START_SECONDS, until) for since, until in (*spans, *muted)]
+    if own.joint.last_outage:
+        since, until = own.joint.last_outage
+        outages.append(PastOutage(since - SAME_START_SECONDS, until + RECOVERY_SECONDS, is_of_own_traffic=True))
     # The checks have timed a blip better than slow samples can. Nobody was told of it, so it explains nothing around it.
     blips = [PastOutage(*span) for span in own.votes.history.spans[-1:]]
     return outages + blips

@@ -5,7 +5,7 @@ endpoint. The level says whether single attempts are counted, or calls including
 counts of one series in one second.
 """
 
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import NamedTuple
 
 from collector.clients.directory import CustomerIdentity
@@ -63,6 +63,10 @@ class ClientBatch(NamedTuple):
     readings: tuple[Reading, ...]
     unobserved: tuple[Unobserved, ...] = ()
     points: tuple[LastPoint, ...] = ()
+
+    def from_replica(self, number: int) -> "ClientBatch":
+        """Return the batch as that of one of the client's processes."""
+        return self._replace(readings=tuple(replace(reading, replica=number) for reading in self.readings))
 
 
 def client_series(

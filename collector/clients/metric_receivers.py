@@ -13,10 +13,11 @@ import contextlib
 import json
 from collections.abc import Callable, Iterable
 from dataclasses import replace
+from itertools import groupby
 
 from aiohttp import web
 
-from collector.clients import otlp, otlp_protobuf, payloads, remote_write
+from collector.clients import http_clients, otlp, otlp_protobuf, payloads, remote_write
 from collector.clients.batch_submitter import BatchSubmitter
 from collector.clients.context import ReceiverContext
 from collector.clients.counting import ClientBatch, CountBuffer, PointDimensions, client_series
@@ -95,13 +96,21 @@ class MetricReceivers:
         duplicates = {id(metric) for metric in otlp.duplicate_metrics(metrics)}
         async with self._lock:
             await self._flush()
-            results = [
-                "repeated" if id(metric) in duplicates else self._count_otlp_point(metric, point)
-                for metric in metrics
-                for point in metric.points
-            ]
+            results = []
+            for replica, own in groupby(metrics, self._replica_of_caller):
+                results += [
+                    "repeated" if id(metric) in duplicates else self._count_otlp_point(metric, point)
+                    for metric in own
+                    for point in metric.points
+                ]
+                self._pending += [batch.from_replica(replica) if replica else batch for batch in self._buffer.drain()]
             await self._flush()
         return self._record_results("otlp", results)
+
+    def _replica_of_caller(self, metric: otlp.OtlpMetric) -> int | None:
+        """Tell the replicas of a service's caller apart, so that one's successes do not pass for another's recovery."""
+        may_call_service = bool(self._config.services_by_host) and metric.name in http_clients.METRICS
+        return metric.replica_number if may_call_service else None
 
     def _count_otlp_point(self, metric: otlp.OtlpMetric, point: otlp.DataPoint) -> str:
         dimensions = otlp.dimensions_of(metric, point, self._config)

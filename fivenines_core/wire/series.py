@@ -70,6 +70,8 @@ class Reading:
     counts: dict[Outcome, int]
     latency: tuple[int, ...] = ()
     failures: tuple[Observation, ...] = ()
+    replica: int | None = None
+    """For a caller of a service, a number for the process that has pushed these counts. The ledger does not keep it."""
     covered_seconds: int = 1
 
 

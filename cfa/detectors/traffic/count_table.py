@@ -50,6 +50,10 @@ class CountTable(NamedTuple):
         failed = self.failed.sum(axis=1, where=is_included, dtype=np.float64)
         return CountTable(self.since, self.until, requests, failed)
 
+    def joined_with(self, later: "CountTable") -> "CountTable":
+        """Return the table with further rows."""
+        return CountTable(*(np.concatenate(pair) for pair in zip(self, later, strict=True)))
+
     def as_column(self) -> "CountTable":
         """Return a single subject's table in the form of one with several parts."""
         return CountTable(self.since, self.until, self.requests[:, None], self.failed[:, None])

@@ -21,6 +21,7 @@ from cfa.detectors.traffic.report import WHOLE, KnownOfService, Samples, Standin
 from cfa.detectors.traffic.sample_counts import SampleCounts
 from cfa.detectors.traffic.service import ServiceTraffic
 from cfa.detectors.traffic.subjects import Subjects
+from cfa.detectors.traffic.tally import Tally
 from cfa.detectors.traffic.usual import UsualShares
 from cfa.detectors.traffic.writer import Writer
 from cfa.statistics.count_policy import TICK_SECONDS
@@ -31,7 +32,7 @@ from fivenines_core.model.subject import counted_name, owner_of, part_of, servic
 from fivenines_core.wire.marks import NEVER, ServiceName, Timestamp
 from fivenines_core.wire.observation import Level, Outcome, Vantage
 from fivenines_core.wire.series import COLLECTOR, FeedEntry, PartReadings, Reading, ScrapeState, TrafficTimes
-from fivenines_core.wire.traffic import TrafficSource
+from fivenines_core.wire.traffic import NUMBER_SIGN, TrafficSource
 
 OVERFLOW_SECONDS = 120.0
 """A source counts as having more parts than ``parts_max`` for this long after a count has said so.
@@ -69,6 +70,8 @@ class _Sender(NamedTuple):
     source: TrafficSource
     host: str
     way: Literal["scrape", "log", "push"]
+    client: str
+    """The host without the number of its replica."""
 
 
 class TrafficDetector:
@@ -125,10 +128,12 @@ class TrafficDetector:
 
     def _sender_of(self, parts: PartReadings, entry: FeedEntry) -> _Sender:
         service = parts.series.table
+        name = self._host_name(parts.series.host, service)
+        if entry.host != COLLECTOR:
+            return _Sender(service, _source_of(parts), parts.writer or name, "push", client=name)
         if parts.writer:
-            return _Sender(service, _source_of(parts), parts.writer, "log")
-        host = self._host_name(parts.series.host, service)
-        return _Sender(service, _source_of(parts), host, "scrape" if entry.host == COLLECTOR else "push")
+            return _Sender(service, _source_of(parts), parts.writer, "log", client=parts.writer)
+        return _Sender(service, _source_of(parts), name, "scrape", client=name)
 
     def _has_late_failures(self, service: str, parts: PartReadings) -> bool:
         if parts.covered_seconds <= GAP_SECONDS or not any(outcome.is_bad for outcome in parts.counts):
@@ -245,6 +250,7 @@ class TrafficDetector:
             source.hosts.record_reading(at)
 
         late_seconds = []
+        totals: dict[Span, Tally] = defaultdict(Tally)
         for parts, own_time, time in zip(batch, own_times, times, strict=True):
             counts = self._real_counts(sender, parts, time or own_time)
             if not counts.requests:
@@ -255,8 +261,12 @@ class TrafficDetector:
                 source.counts.add(counts.total())
                 continue
             self._count(sender, parts, counts)
+            totals[time] += counts.total()
             if counts.failures:
                 late_seconds.append(time[1] - own_time[1])
+        if writer := source.hosts.writers.get(sender.host):
+            for time in sorted(totals):
+                writer.pace.add(totals[time], writer.shift)
         if late_seconds:
             source.hosts.late_seconds[sender.host] = min(max(late_seconds), MAX_LATE_SECONDS)
         is_punctual = sender.way == "scrape" or (times == own_times and at - min(own_times)[0] <= FRESH_SECONDS)
@@ -281,9 +291,10 @@ class TrafficDetector:
         }
         if sender.source == "clients":
             is_answered = 2 * _answered_failures(sender, parts) > counts.failures.total()
+            places["client"] = sender.client
             places["answer"] = SERVICE_ANSWERED if is_answered else ""
             if counts.failures:
-                source.hosts.ledger_names[sender.host] = parts.series.host
+                source.hosts.ledger_names[sender.client] = parts.series.host
             counts = traffic.lone_client.take_own(places, counts)
         if counts.requests:
             source.add(places, counts)
@@ -396,4 +407,5 @@ def _as_single_part(service: str, reading: Reading) -> PartReadings:
         at=reading.at,
         counts={outcome: {part: count} for outcome, count in reading.counts.items() if count},
         covered_seconds=reading.covered_seconds,
+        writer=f"{reading.series.host}{NUMBER_SIGN}{reading.replica}" if reading.replica else "",
     )

@@ -7,7 +7,10 @@ from collections.abc import Collection
 from math import inf
 
 import msgspec
+import numpy as np
 
+from cfa.detectors.traffic.count_table import CountTable
+from cfa.detectors.traffic.pace import latest_rise
 from cfa.detectors.traffic.writer import Writer
 from cfa.statistics.count_policy import TICK_SECONDS, VANISHED_SECONDS
 from fivenines_core.model.spans import Span
@@ -42,6 +45,8 @@ class Hosts(msgspec.Struct, kw_only=True):
     """For each writer, how much later than by its own times its latest failed requests were dated."""
     attempts_at: dict[str, Timestamp] = {}
     """When each client last counted single attempts. Its counts of whole calls would repeat those."""
+    clients_at: dict[str, Timestamp] = {}
+    """When each client last had a request. One that pushes metrics may have several replicas, each of them a host."""
     ledger_names: dict[str, str] = {}
     """The ledger's name for each client that has had failures. That of a scraped one begins with its service."""
 
@@ -102,6 +107,25 @@ class Hosts(msgspec.Struct, kw_only=True):
                 complete_until = min(complete_until, until)
         return complete_until
 
+    def awaited(self, until: float) -> CountTable:
+        """Return what the slow writers will have counted up to a time, if they go on as in their latest delivery."""
+        rows = []
+        for writer in self.writers.values():
+            seconds = until - writer.dated_until
+            if writer.rhythm_seconds > TICK_SECONDS and 0 < seconds < writer.rhythm_seconds + 2 * TICK_SECONDS:
+                requests = seconds * writer.pace.usual.per_second
+                rows.append((writer.dated_until, until, requests, requests * writer.pace.usual.share))
+        return CountTable(*np.array(rows).reshape(-1, len(CountTable._fields)).T)
+
+    def silent_per_second(self, since: float, until: float) -> float:
+        """Return the former rate of requests of the writers that have fallen silent in a time."""
+        silent = (writer for writer in self.writers.values() if since <= writer.dated_until < until)
+        return sum(writer.pace.usual.per_second for writer in silent)
+
+    def latest_rise(self) -> Span:
+        """Return when the failed share last rose at any writer, and by when all that rose with it have shown that."""
+        return latest_rise([rise for writer in self.writers.values() for rise in writer.pace.rises])
+
     def delivered_until(self, hosts: Collection[str]) -> float:
         """Return the time up to which all writers among these hosts have delivered, unless they are out of service."""
         delivered = [self.reported_at.get(host, inf) for host in hosts if host in self.writers]
@@ -119,7 +143,8 @@ class Hosts(msgspec.Struct, kw_only=True):
         """Forget the hosts that have been silent for five minutes. They are taken to be out of service."""
         self.reported_at = {host: at for host, at in self.reported_at.items() if at > now - VANISHED_SECONDS}
         self.attempts_at = {host: at for host, at in self.attempts_at.items() if at > now - VANISHED_SECONDS}
-        self.ledger_names = {host: name for host, name in self.ledger_names.items() if host in self.reported_at}
+        self.clients_at = {client: at for client, at in self.clients_at.items() if at > now - VANISHED_SECONDS}
+        self.ledger_names = {host: name for host, name in self.ledger_names.items() if host in self.clients_at}
         self.late_seconds = {host: late for host, late in self.late_seconds.items() if host in self.reported_at}
         self.writers = {host: each for host, each in self.writers.items() if now - each.arrived_at < CLOCK_KEPT_SECONDS}
         oldest = max(self.counted_until.values(), default=NEVER) - VANISHED_SECONDS

@@ -18,6 +18,7 @@ from cfa.detectors.traffic.source import SourceTraffic
 from cfa.incidents.removal import NO_LONGER_WATCHED
 from fivenines_core.wire.traffic import TrafficSource
 
+MIN_OTHER_CLIENTS = 2
 GROWN_SECONDS = 300.0
 """A client is no longer small if its failed requests were a tenth of everybody's requests for so long."""
 
@@ -39,7 +40,7 @@ class LoneClient(msgspec.Struct):
         """Take in a sample of any client, and return it without the failures that are only this client's problem."""
         if self.traffic is None:
             return counts
-        if places["host"] != self.name:
+        if places["client"] != self.name:
             self.traffic.add(places, counts.as_successes())
             return counts
         self.traffic.add(places, counts)
@@ -73,6 +74,9 @@ def _failing_alone(sources: Mapping[TrafficSource, SourceTraffic]) -> str | None
     """Return a small client that fails while the other clients and the servers do not, or None."""
     clients = sources.get("clients")
     if clients is None or not clients.has_failures:
+        return None
+    # A client that cannot be read for a moment still counts among the others.
+    if len(clients.hosts.clients_at) <= MIN_OTHER_CLIENTS:
         return None
     if servers := sources.get("servers"):
         # Among many tenants, one or another is often suspected for a moment.

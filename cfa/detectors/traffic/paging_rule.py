@@ -72,20 +72,38 @@ class Verdicts(NamedTuple):
 
 
 class PagingRule:
-    """The rule for the windows that end at ``end``. A usual share is NaN while it is unknown."""
+    """The rule for the windows that end at ``end``. A usual share is NaN while it is unknown.
 
-    def __init__(self, policy: Policy, everything: CountTable, usual_of_service: float, end: float) -> None:
+    The ``awaited`` requests of slow writers count among all of the service's, but they prove no failure.
+    """
+
+    def __init__(
+        self,
+        policy: Policy,
+        everything: CountTable,
+        usual_of_service: float,
+        end: float,
+        awaited: CountTable | None = None,
+    ) -> None:
         self._policy = policy
         self._usual_of_service = usual_of_service
         starts_of_thirds = end - _SECONDS * np.array([3, 2, 1]) / 3
         ends_of_thirds = starts_of_thirds + _SECONDS / 3
         self._fractions = everything.fractions(starts_of_thirds[..., None], ends_of_thirds[..., None])
         self._all_requests = self._thirds(everything.as_column()).requests.sum(axis=1)
+        self._awaited_good = np.zeros(_SECONDS.shape)
+        if awaited is not None:
+            self._awaited_good = awaited.fractions(end - _SECONDS, end).dot(awaited.requests - awaited.failed)[:, None]
+        self._all_requests = self._all_requests + self._awaited_good
 
     def judge_whole(self, whole: CountTable) -> Verdicts:
         """Judge the service as a whole. A fault that hits everybody must not need more while a large part is left out."""
         thirds = self._thirds(whole.as_column())
-        return self._judge(thirds, self._limits_of_service(thirds, self._serious_shares(self._usual_of_service)))
+        dilution = 1 + share_of(self._awaited_good, self._all_requests - self._awaited_good)
+        serious = dilution * self._serious_shares(self._usual_of_service)
+        verdicts = self._judge(thirds, self._limits_of_service(thirds, serious))
+        # The failure's end is judged by the counts of all writers.
+        return verdicts._replace(limit=verdicts.limit / dilution)
 
     def judge_parts(self, parts: CountTable, usual: Array) -> Verdicts:
         """Judge some parts. One whose failed requests alone are enough for the service fails too."""

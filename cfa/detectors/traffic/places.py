@@ -12,7 +12,7 @@ from cfa.detectors.traffic.tally import Tally, total
 from cfa.statistics.objective import Verdict, verdict
 from fivenines_core.wire.marks import NEVER, Timestamp
 
-Dimension = Literal["zone", "version", "host", "answer"]
+Dimension = Literal["zone", "version", "host", "client", "answer"]
 SERVICE_ANSWERED = "answered"
 """The place, in the dimension ``answer``, of failed requests that have reached the service. No client is to blame."""
 
@@ -24,7 +24,6 @@ MIN_MISSING_FAILURES = 10
 """The other places are known to work if they would have had this many failures at the worst one's rate."""
 LASTING_TICKS = 3
 """A single burst shows in fewer ticks than this."""
-MIN_OTHER_CLIENTS = 2
 
 
 class _Counts(NamedTuple):
@@ -119,12 +118,12 @@ class Places(msgspec.Struct):
         return place if place and do_others_work and other_failures <= negligible + background else None
 
     def lone_client(self, counts: RecentCounts, healthy_share: float) -> str | None:
-        """Return a small client that fails while several others are healthy, or None."""
+        """Return a small client that fails while the others are healthy, or None."""
         _, by_answer = self._counts("answer")
         if 2 * by_answer[SERVICE_ANSWERED] > by_answer.total():
             return None
-        host = self.concentration("host", healthy_share)
-        requests, failures = self._counts("host")
+        host = self.concentration("client", healthy_share)
+        requests, failures = self._counts("client")
         # After missed samples, the client's count covers more time than the others' counts of the same ticks.
         failing = total(tick.failing for tick in self.ticks)
         in_same_time, _ = counts.between(failing.since, failing.until)
@@ -132,7 +131,7 @@ class Places(msgspec.Struct):
             return None
         del requests[host], failures[host]
         do_others_fail = verdict(requests.total() - failures.total(), failures.total(), healthy_share) is Verdict.BREACH
-        return host if len(requests) >= MIN_OTHER_CLIENTS and not do_others_fail else None
+        return None if do_others_fail else host
 
 
 def _increase(counts: dict[str, int], place: str, count: int) -> None:

@@ -34,6 +34,11 @@ class Level(NamedTuple):
     at_least: float
     at_most: float
 
+    @property
+    def per_second(self) -> float:
+        """The rate of its requests."""
+        return self.requests / max(1.0, self.until - self.since)
+
 
 class TrafficFailure(msgspec.Struct, frozen=True, kw_only=True):
     """A part, or the whole, that fails by the counts of one source."""
@@ -61,6 +66,11 @@ class TrafficFailure(msgspec.Struct, frozen=True, kw_only=True):
     """True if a slow host has yet to count any of its time, so that its shares may be too high."""
     lacks_failing_host: bool = False
     """True if a host that had the failure has no counts in the time of ``level``."""
+    silent_per_second: float = 0.0
+    """The former rate of requests at the writers that have fallen silent since it began."""
+    rose_at: Timestamp = NEVER
+    rise_shown_by: Timestamp = NEVER
+    """When the failed share last rose at one of its source's writers, and when the last of them dated that."""
     shown_time: Span
     share: float
     share_of_all: float

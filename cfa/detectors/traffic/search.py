@@ -43,6 +43,8 @@ class Tick(NamedTuple):
     sample_seconds: float
     table: CountTable
     arrived: CountTable
+    awaited: CountTable
+    """What its slow writers will probably have counted, of all parts together."""
 
 
 class _Candidate(NamedTuple):
@@ -67,7 +69,7 @@ class Search:
         self._history = subjects.history
         self._tick = tick
         self._end = end
-        self._rule = PagingRule(tick.policy, tick.table.together(), subjects.usual_share(WHOLE), end)
+        self._rule = PagingRule(tick.policy, tick.table.together(), subjects.usual_share(WHOLE), end, tick.awaited)
         self._in_whole = subjects.in_whole(tick.table)
 
     def run(self) -> None:

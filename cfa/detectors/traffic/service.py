@@ -18,6 +18,7 @@ from cfa.detectors.traffic.report import WHOLE, KnownOfService, Level, TrafficFa
 from cfa.detectors.traffic.source import SourceTraffic
 from cfa.detectors.traffic.standing import StandingErrors, moves_to_ticket
 from cfa.detectors.traffic.stops.watch import Stops
+from cfa.detectors.traffic.writer import MAX_RHYTHM_SECONDS
 from cfa.incidents.actions import RESOLVED
 from cfa.incidents.recovery_reasons import STANDING_ERRORS
 from cfa.incidents.removal import NO_LONGER_WATCHED
@@ -153,6 +154,8 @@ class ServiceTraffic(msgspec.Struct):
         everything = table.together()
         in_whole = subjects.in_whole(table)
         unmuted = table.together(~subjects.history.mask(subjects.muted))
+        awaited = source.hosts.awaited(subjects.history.until)
+        rose_at, rise_shown_by = source.hosts.latest_rise()
         complete_until = source.hosts.complete_until(source.sample_seconds)
         reasons = self._end_reasons(name, source, everything, service, now)
         muted = {part for each in self.sources.values() for part in each.subjects.muted}
@@ -161,9 +164,9 @@ class ServiceTraffic(msgspec.Struct):
             level = level_of(failure, counts, complete_until)
             echo_of = self._follow_echo(name, level) if subject == WHOLE and severity == "page" else ()
             shown = shown_time(failure, counts, complete_until)
-            sums = counts.between(*shown)
+            sums = (counts.joined_with(awaited) if subject == WHOLE else counts).between(*shown)
             # The whole lacks the failed requests of muted parts, so their other requests must not dilute it.
-            compared = unmuted if subject == WHOLE else everything
+            compared = (unmuted if subject == WHOLE else everything).joined_with(awaited)
             yield TrafficFailure(
                 source=name,
                 part=subject,
@@ -178,6 +181,11 @@ class ServiceTraffic(msgspec.Struct):
                 level=level,
                 is_provisional=complete_until < level.until,
                 lacks_failing_host=source.failing_hosts_counted_until <= level.since,
+                silent_per_second=source.hosts.silent_per_second(
+                    failure.traced_to - MAX_RHYTHM_SECONDS, level.until - TICK_SECONDS
+                ),
+                rose_at=rose_at,
+                rise_shown_by=rise_shown_by,
                 shown_time=shown,
                 share=float(sums.share) or failure.counted.share,
                 share_of_all=float(share_of(sums.failed, compared.between(*shown).requests)),

@@ -150,6 +150,8 @@ class SourceTraffic(msgspec.Struct, kw_only=True):
         self.subjects.history.add(counts)
         self.places.add(places, counts.total(without=self.aside))
         self.hosts.record_count(places["host"], counts.covered)
+        if client := places.get("client"):
+            _, self.hosts.clients_at[client] = counts.covered
         for status, by_part in counts.statuses.items():
             sums = self.statuses.setdefault(status, {})
             for part, count in by_part.items():
@@ -185,7 +187,8 @@ class SourceTraffic(msgspec.Struct, kw_only=True):
         subjects.runs.add(arrived, subjects.history)
 
         if self.has_failures or subjects.standing or self._may_fail(arrived):
-            tick = Tick(now, policy, self.sample_seconds, subjects.history.table(), arrived)
+            awaited = self.hosts.awaited(subjects.history.until)
+            tick = Tick(now, policy, self.sample_seconds, subjects.history.table(), arrived, awaited)
             self._follow_failures(tick)
             subjects.suspects = {}
             for end in self.hosts.ends_of_counts(since=arrived.until[0]):

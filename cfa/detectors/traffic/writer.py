@@ -11,6 +11,7 @@ from collections.abc import Sequence
 
 import msgspec
 
+from cfa.detectors.traffic.pace import Pace
 from cfa.statistics.count_policy import TICK_SECONDS
 from fivenines_core.model.late_counts import FRESH_SECONDS
 from fivenines_core.model.spans import Span
@@ -39,6 +40,12 @@ class Writer(msgspec.Struct):
     dated_until: Timestamp = NEVER
     """The arrival of its latest batch, and the end of its newest count by the collector's clock."""
     delivery: _Delivery = msgspec.field(default_factory=_Delivery)
+    pace: Pace = msgspec.field(default_factory=Pace)
+
+    @property
+    def shift(self) -> float:
+        """What is added to its times. Reading a file takes a few seconds, which must not move a punctual writer's."""
+        return self.offset if self.offset > TICK_SECONDS else 0.0
 
     @property
     def rhythm_seconds(self) -> float:
@@ -49,8 +56,7 @@ class Writer(msgspec.Struct):
         """Take in a batch. Return the time that each count stands for, or None if it says nothing about the present."""
         own_newest = max(until for _, until in own_times)
         self._follow_lag(now - own_newest, now)
-        # Reading a file takes a few seconds, which must not move the times of a punctual writer.
-        shift = self.offset if self.offset > TICK_SECONDS else 0.0
+        shift = self.shift
         newest = own_newest + shift
 
         of_batch = self._time_of_batch(newest, now)
