@@ -59,6 +59,7 @@ def _parse_arguments() -> argparse.Namespace:
         "traffic": "play worlds in which servers and clients count real requests",
         "traffic-twins": "compare each of those with twins that have more or fewer sources",
         "fault-twins": "play a fault alone, and again behind an earlier, unrelated one",
+        "writers": "play logs and pushed metrics from several writers, and compare with one punctual writer",
         "scripts": "play the manual's sentences about traffic, each with the messages that it promises",
         "long-scripts": "play those that take between half an hour and a day",
     }
@@ -108,8 +109,9 @@ def _tell(seed: int, trial: Trial) -> int:
     violations = trial.judge(record)
     _say(tell(record, violations, most=None))
     first_by_rule = {each.rule: each for each in reversed(violations)}
-    for violation in first_by_rule.values():
-        _say(f"\n{story(seed, violation, trial)}")
+    if not record.world.script:  # it cannot be shrunk, so there is no shorter story
+        for violation in first_by_rule.values():
+            _say(f"\n{story(seed, violation, trial)}")
     return int(bool(first_by_rule))
 
 

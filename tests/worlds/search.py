@@ -22,6 +22,8 @@ from tests.worlds.twins.earlier_faults import hidden_by_earlier_fault, world_wit
 from tests.worlds.twins.healthy_checks import changed_downtime, flapping_world
 from tests.worlds.twins.reloads import differences, reloaded_world
 from tests.worlds.world import World
+from tests.worlds.writers.generate import world_with_writers
+from tests.worlds.writers.oracle import judge_writers
 
 
 class Trial(NamedTuple):
@@ -41,9 +43,21 @@ TRAFFIC_TWINS = Trial("traffic-twins", world_with_traffic, differences_by_source
 FAULT_TWINS = Trial("fault-twins", world_with_two_faults, hidden_by_earlier_fault)
 SCRIPTS = Trial("scripts", scripted_world, judge_script)
 LONG_SCRIPTS = Trial("long-scripts", long_scripted_world, judge_script)
+WRITERS = Trial("writers", world_with_writers, judge_writers)
 TRIALS = {
     trial.name: trial
-    for trial in (PROMISES, TEAMS, TWINS, HEALTHY_TWINS, TRAFFIC, TRAFFIC_TWINS, FAULT_TWINS, SCRIPTS, LONG_SCRIPTS)
+    for trial in (
+        PROMISES,
+        TEAMS,
+        TWINS,
+        HEALTHY_TWINS,
+        TRAFFIC,
+        TRAFFIC_TWINS,
+        FAULT_TWINS,
+        SCRIPTS,
+        LONG_SCRIPTS,
+        WRITERS,
+    )
 }
 
 

@@ -114,4 +114,6 @@ def _describe(service: Service) -> str:
     details += [service.quorum and f"quorum {service.quorum}"]
     details += [service.run_seconds and f"runs for {service.run_seconds} s", service.has_run_ids and "with run ids"]
     details += [service.traffic and str(service.traffic), not service.has_checks and "no checks"]
+    if service.fleet:
+        details.append("\n    ".join(map(str, [service.fleet, *service.fleet.writers])))
     return f"{service.name}: {', '.join(filter(None, details))}"

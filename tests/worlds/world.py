@@ -6,6 +6,7 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 
 from tests.worlds.traffic.model import Traffic
+from tests.worlds.writers.model import Fleet
 
 KINDS = ("webhook", "slack", "pagerduty", "alertmanager")
 PAGERS = ("pagerduty", "alertmanager")
@@ -36,7 +37,8 @@ class Service:
     A service without an extra check may have several ``addresses``. They differ in their port. If it
     ``has_zones``, the first is in ``az1``, the second in ``az2``, and so on.
     A job that ``gives_up`` does not repeat a ping that the engine has not taken.
-    A service with ``traffic`` has real requests, and may do without checks.
+    A service with ``traffic``, which is scraped, or with a ``fleet`` of writers has real requests. It may do
+    without checks.
     """
 
     name: str
@@ -61,6 +63,7 @@ class Service:
     traffic: Traffic | None = None
     has_checks: bool = True
     objective: float | None = None
+    fleet: Fleet | None = None
 
     @property
     def targets(self) -> tuple[str, ...]:
@@ -225,6 +228,10 @@ STORY = {
     "busy": "{} answers 503 with Retry-After for {}",
     "cut": "{3} cannot reach {0} for {1}",
     "requests_fail": "requests to {} fail for {}",
+    "failure_goes_on": "requests to {} go on failing for {}",
+    "writer_stalls": "a writer of {} delivers nothing for {}",
+    "file_is_lost": "a log file of {} is lost",
+    "scale_in": "a host of {} is taken out of service",
     "background": "{} has background errors for {}",
     "idle": "{} gets no real requests for {}",
     "unreadable": "the counters of {} cannot be read for {}",
@@ -270,6 +277,7 @@ CONDITIONS = (*OUTAGES, *ABSENCES, *API_TROUBLES, "cut", "stuck")
 """The states of services and destinations. Each subject is in one at a time."""
 TRAFFIC_CONDITIONS = ("requests_fail", "background", "idle", "unreadable", "reset")
 """The states of real requests and of their counters. They may overlap."""
+WRITER_CONDITIONS = ("failure_goes_on", "writer_stalls", "file_is_lost", "scale_in")
 MUTES = ("silence", "maintenance")
 INCIDENT_ACTIONS = ("acknowledge", "acknowledge_own", "resolve", "silence_button")
 OPERATIONS = (*MUTES, *INCIDENT_ACTIONS, "silence_tickets", "end_mute")
@@ -304,7 +312,7 @@ class World:
 
     With ``is_shorthand``, each service names its team's addresses under its own ``notify``. With ``teams``, it
     names its team instead. ``epoch`` is the time of day at the start. Counters are read every ``scrape_every``.
-    A world that follows a ``script`` has its name, and lists the ``expected`` messages.
+    A world that follows a ``script`` has its name, is never shrunk, and may list the ``expected`` messages.
     """
 
     services: tuple[Service, ...]
@@ -324,8 +332,13 @@ class World:
 
     @property
     def has_traffic(self) -> bool:
-        """True if the requests of any service are counted."""
+        """True if the requests of any service are scraped."""
         return any(service.traffic for service in self.services)
+
+    @property
+    def has_writers(self) -> bool:
+        """True if the requests of any service are logged or pushed."""
+        return any(service.fleet for service in self.services)
 
     def service(self, name: str) -> Service:
         """Return a service."""
@@ -394,6 +407,8 @@ def write_configuration(world: World, folder: Path, edits: Sequence[Event] = ())
     teams = {team.name: _team_settings(team) for team in world.teams}
     for service in configured:
         services[service.name] |= {"team": service.team} if service.team in teams else {}
+        if service.fleet:
+            services[service.name] |= service.fleet.settings(service.name, folder, is_changed=service.name in changed)
     for destination in world.destinations:
         settings = _address_settings(destination, folder)
         served = [each.name for each in configured if each.team != UNOWNED and destination.serves(each)]

@@ -17,6 +17,7 @@ from cfa.delivery.build import build_destinations
 from cfa.delivery.destinations.http import JsonPoster
 from cfa.delivery.destinations.port import DeliveryFailed
 from cfa.delivery.destinations.refusal import refusal
+from cfa.engine.troubles import TroubleMonitor
 from cfa.feeds.collector_client import CollectorClient
 from cfa.pagerduty.connection import ApiConnection, Response
 from cfa.process import Ports, build
@@ -25,6 +26,7 @@ from cfa.state.renamed_rows import rename_stored_services
 from dashboards.console.incident import silence_scope
 from fivenines.embedded.removed import with_removed
 from fivenines_core.io.responses import RequestRejected
+from fivenines_core.io.troubles import TROUBLES
 from fivenines_core.wire.api_incidents import Incident
 from fivenines_core.wire.ping import Ping
 from tests.worlds.playing.processes import Process
@@ -77,11 +79,12 @@ def totals_come_from(ledger):
 
 
 class EngineProcess(Process):
-    """The alarm engine, through all of its runs."""
+    """The alarm engine, through all of its runs. Only if it ``tells_troubles`` is an unreadable source a ticket."""
 
-    def __init__(self, config, feed) -> None:
+    def __init__(self, config, feed, *, tells_troubles: bool = False) -> None:
         super().__init__("engine")
         self._config, self._feed = config, feed
+        self._tells_troubles = tells_troubles
         self._path: Path = config.cfa.data_dir / "cfa.sqlite"
         self._reloaded = asyncio.Event()
         self._reloaded.set()
@@ -93,10 +96,13 @@ class EngineProcess(Process):
         async def collectors(*_):
             return self._feed
 
+        def troubles(_engine, _database, committer, _stack):
+            return {"troubles": TroubleMonitor(TROUBLES, [], committer, time.time).run} if self._tells_troubles else {}
+
         ports = Ports(
             collectors=collectors,
             destinations=build_destinations,
-            troubles=lambda *_: {},
+            troubles=troubles,
             clock=time.time,
             monotonic=time.monotonic,
         )

@@ -16,6 +16,7 @@ from tests.worlds.playing.probing import CanaryProcess, Collector
 from tests.worlds.record import Act, Downtime, Record
 from tests.worlds.traffic.collecting import Ledger, ScraperProcess
 from tests.worlds.world import PAUSES, RELOADS, STOPPED_SHARE, Event, write_configuration
+from tests.worlds.writers.receiving import ReceiverProcess
 
 RELOAD_SECONDS = 0.3
 MAX_STOP_SECONDS = 2.1
@@ -32,9 +33,12 @@ class Installation:
         config = load(write_configuration(self._world, folder, self._edits))
         self._config = config
         self._collector = Collector(config.collector)
-        self._scrapers = [ScraperProcess(config.collector, self._collector, folder)] if self._world.has_traffic else []
+        self._readers = [ScraperProcess(config.collector, self._collector, folder)] if self._world.has_traffic else []
+        if self._world.has_writers:
+            self.receiver = ReceiverProcess(config.collector, self._collector)
+            self._readers.append(self.receiver)
         self.ledger = Ledger(self._collector, lambda: self._config.cfa.inventory.renames)
-        self.engine = EngineProcess(config, self._collector)
+        self.engine = EngineProcess(config, self._collector, tells_troubles=self._world.has_writers)
         paused = {each.subject.replace("centre", "az1") for each in self._world.events if each.kind in PAUSES}
         self._canaries = {
             zone: CanaryProcess(zone, config.canary, self._collector, folder / zone, watches_itself=zone in paused)
@@ -45,7 +49,7 @@ class Installation:
 
     async def start(self) -> None:
         """Start everything."""
-        for process in (self.engine, *self._canaries.values(), *self._scrapers):
+        for process in (self.engine, *self._canaries.values(), *self._readers):
             await process.start()
 
     async def downtime(self) -> dict[str, Downtime]:
@@ -63,14 +67,14 @@ class Installation:
     async def shut_down(self) -> None:
         """Kill what still runs. Raises what has ended a process earlier."""
         async with AsyncExitStack() as stack:
-            for process in (self.engine, *self._canaries.values(), *self._scrapers):
+            for process in (self.engine, *self._canaries.values(), *self._readers):
                 if process.is_running:
                     stack.push_async_callback(process.kill)
 
     async def undergo(self, event: Event) -> None:
         """Let an event happen, once its processes are free of earlier ones."""
         targets = {zone: [canary] for zone, canary in self._canaries.items()}
-        targets["centre"] = [*targets.get("az1", []), *self._scrapers, self._collector, self.engine]
+        targets["centre"] = [*targets.get("az1", []), *self._readers, self._collector, self.engine]
         processes = targets.get(event.subject, [self.engine])
         async with AsyncExitStack() as locks:
             for process in processes:
@@ -105,8 +109,8 @@ class Installation:
         await asyncio.sleep(RELOAD_SECONDS)
         for canary in self._canaries.values():
             canary.reload(config.canary)
-        for scraper in self._scrapers:
-            await scraper.reload(config.collector)
+        for reader in self._readers:
+            await reader.reload(config.collector)
         await self.engine.start_with(config)
 
     async def _restart(self, event: Event, processes: list) -> None:

@@ -21,7 +21,18 @@ from tests.worlds.playing.processes import PausableLoop
 from tests.worlds.playing.services import Services
 from tests.worlds.record import Act, Record, Refusal, Request
 from tests.worlds.traffic.exporters import Exporters
-from tests.worlds.world import ABSENCES, CLOCK_STEPS, CONDITIONS, OPERATIONS, TRAFFIC_CONDITIONS, Event, World
+from tests.worlds.world import (
+    ABSENCES,
+    CLOCK_STEPS,
+    CONDITIONS,
+    OPERATIONS,
+    TRAFFIC_CONDITIONS,
+    WRITER_CONDITIONS,
+    Event,
+    World,
+)
+from tests.worlds.writers.receiving import logs_in_virtual_time
+from tests.worlds.writers.sending import senders_of
 
 NETWORK_SECONDS, TIMEOUT_SECONDS = 0.02, 30.0
 MEMORY_FOLDER = "/dev/shm" if Path("/dev/shm").is_dir() else None
@@ -39,6 +50,7 @@ def play(world: World) -> Record:
         stack.enter_context(run.services.listening())
         stack.enter_context(Exporters(run.record, run.now).listening())
         stack.enter_context(questions_go_to(run.pagerduty.answer))
+        stack.enter_context(logs_in_virtual_time())
         stack.enter_context(healthy_machine())
         stack.enter_context(posts_go_to(run.receive))
         stack.enter_context(patch.object(logging.root, "handlers", [_ErrorLog(run.record.errors)]))
@@ -75,6 +87,7 @@ class _Run:
         return self.world.epoch + self.now() - self._set_back
 
     async def play(self, folder: Path) -> None:
+        self._senders = senders_of(self.world, folder)
         self._installation = Installation(self.record, folder, self.now)
         self._engine = self._installation.engine
         self._people = People(self.record, self._engine, self.now)
@@ -84,7 +97,8 @@ class _Run:
     async def _play_events(self) -> None:
         await self._installation.start()
         work = [Job(each, self.record, self._engine, self.now).run() for each in self.world.services if each.is_job]
-        conditions = (*CONDITIONS, *TRAFFIC_CONDITIONS)
+        work += [each.run(self._installation.receiver, self.now) for each in self._senders]
+        conditions = (*CONDITIONS, *TRAFFIC_CONDITIONS, *WRITER_CONDITIONS)
         work += [self._happen(event) for event in self.world.events if event.kind not in conditions]
         try:
             async with asyncio.TaskGroup() as group:

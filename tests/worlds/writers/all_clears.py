@@ -1,0 +1,101 @@
+"""An alert ends when the writers that failed have shown a recovery, and neither earlier nor much later."""
+
+from collections.abc import Iterator
+from math import inf
+
+from tests.worlds.rules.messages import Message
+from tests.worlds.rules.truth import Violation
+from tests.worlds.traffic.truth import TICK
+from tests.worlds.world import Event
+from tests.worlds.writers.model import FILES
+from tests.worlds.writers.pages import page_deadline
+from tests.worlds.writers.timetable import Timetable
+from tests.worlds.writers.truth import Cause, WritersTruth
+
+HEALTHY_SECONDS, HEALTHY_COUNTS = 20, 2
+SILENT_SECONDS = 300
+"""A writer is given up after so long."""
+FLAPPING_SECONDS = 600
+TELLING_FAILURES = 5
+"""So many failed requests of one writer are no background errors."""
+MISSED_FAILURES = 30
+"""A failure is surely over when it would have cost so many more requests."""
+
+
+def false_all_clears(truth: WritersTruth) -> Iterator[Violation]:
+    """Yield each RESOLVED while a writer still fails by all that it has delivered, and each CLOSED without a silence."""
+    for ending in truth.endings:
+        is_all_clear = ending.text.startswith("RESOLVED")
+        failing = [each for cause in _known_causes(truth, ending) for each in _still_failing(truth, cause, ending.at)]
+        names = ", ".join(sorted({each.writer.name for each in failing}))
+        if is_all_clear and failing:
+            yield truth.violation(ending.at, "false_all_clear", f"{ending}, without a recovery of {names}")
+        if not is_all_clear and not _has_silent_writer(truth, ending.at):
+            yield truth.violation(ending.at, "closed_without_silence", str(ending))
+
+
+def _known_causes(truth: WritersTruth, ending: Message) -> Iterator[Cause]:
+    """Yield the causes that have paged by then, or should have."""
+    pages = [each for each in truth.pages if each.at < ending.at]
+    unmuted = [each for each in truth.causes if not any(ending.at < act.end for act in truth.mutes_of(each.first))]
+    for number, cause in enumerate(unmuted):
+        has_paged = any(cause.first.at < each.at and cause.first.part in each.text for each in pages[number:])
+        if has_paged or page_deadline(truth, cause) < ending.at:
+            yield cause
+
+
+def _still_failing(truth: WritersTruth, cause: Cause, at: float) -> Iterator[Timetable]:
+    for writer, timetable in truth.timetables.items():
+        own = [each for each in cause.phases if each.host in ("", writer.name)]
+        failed = sum(truth.failed(each, writer, timetable.delivered_until(at - TICK)) for each in own)
+        fails_until = max((each.end for each in own if truth.seconds_to_page(each) < inf), default=0)
+        if failed >= TELLING_FAILURES and timetable.delivered_until(at) <= fails_until and at < truth.left_at(writer):
+            yield timetable
+
+
+def _has_silent_writer(truth: WritersTruth, at: float) -> bool:
+    """Return whether a writer that failed has had nothing but a backlog for five minutes."""
+    since = at - SILENT_SECONDS + 2 * TICK
+    for cause in truth.causes:
+        for timetable in truth.timetables_of(cause.first):
+            fresh_from = timetable.after_backlog(timetable.delivered_until(since), 1)
+            if timetable.delivery_of(fresh_from + 1).at > at - 2 * TICK:
+                return True
+    return False
+
+
+def missing_all_clears(truth: WritersTruth) -> Iterator[Violation]:
+    """Yield the alerts that stay open although all of their causes are known to be over."""
+    for page in truth.pages:
+        deadline = page.at
+        for cause in truth.causes:
+            if cause.first.at < deadline:
+                deadline = max(deadline, _ends_by(truth, cause))
+        ending = next((each for each in truth.endings if each.at > page.at), None)
+        if deadline == page.at or deadline > truth.world.seconds:
+            continue
+        if ending is None:
+            yield truth.violation(deadline, "missing_all_clear", "the alert is still open")
+        elif ending.at > deadline:
+            yield truth.violation(deadline, "late_all_clear", f"{ending}, {ending.at - deadline:.0f} s late")
+
+
+def _ends_by(truth: WritersTruth, cause: Cause) -> float:
+    due = max(_shown_to_end(truth, phase, each) for phase in cause.phases for each in truth.timetables_of(phase))
+    if cause.is_return:
+        due += FLAPPING_SECONDS
+    return truth.sent_by(cause.end, due + 2 * TICK)
+
+
+def _shown_to_end(truth: WritersTruth, failure: Event, timetable: Timetable) -> float:
+    """Return when a writer has shown its recovery, has left, or is given up."""
+    evidence = MISSED_FAILURES / (truth.fleet.rate * truth.share_of_all(failure))
+    last_count = max(TICK, timetable.blur)
+    seconds = last_count + max(HEALTHY_SECONDS, HEALTHY_COUNTS * timetable.blur, evidence)
+    shown_at = timetable.known_at(timetable.after_backlog(failure.end, seconds) + seconds)
+    if shown_at < inf:
+        return shown_at
+    last_heard_at = timetable.known_at(timetable.delivered_until(inf))
+    if truth.fleet.kind == FILES and truth.left_at(timetable.writer) < inf:
+        return last_heard_at + seconds + max(each.delay for each in truth.timetables.values())
+    return last_heard_at + SILENT_SECONDS + seconds

@@ -1,0 +1,70 @@
+"""Draw each writer's requests, and work out when it delivers them."""
+
+import zlib
+from typing import NamedTuple
+
+import numpy as np
+
+from tests.worlds.world import Event, Service, World
+from tests.worlds.writers.model import TENANTS, Writer
+
+FAILURES = ("requests_fail", "failure_goes_on")
+SECOND, WRITER, TENANT = range(3)
+"""The axes of the arrays."""
+
+
+class Load:
+    """The ``good`` and the ``failed`` requests of a service, which do not depend on how they are delivered."""
+
+    def __init__(self, world: World, service: Service) -> None:
+        fleet = service.fleet
+        self._names = [each.name for each in fleet.writers]
+        weights = np.tile([float(each.weight) for each in fleet.writers], (int(world.seconds), 1))
+        for event in world.happenings(("scale_in",), service.name):
+            weights[int(event.at) :, self._names.index(event.host)] = 0.0
+        rates = np.multiply.outer(fleet.rate * weights / weights.sum(WRITER, keepdims=True), list(TENANTS.values()))
+        shares = np.zeros(rates.shape)
+        for event in world.happenings((*FAILURES, "background"), service.name):
+            cells = self.cells(event)
+            shares[cells] = np.maximum(shares[cells], event.share)
+
+        seed = zlib.crc32(f"{world.seed} {service.name}".encode())
+        requests = np.random.RandomState([seed, 0]).poisson(rates)
+        self.failed = np.random.RandomState([seed, 1]).binomial(requests, shares)
+        self.good = requests - self.failed
+
+    def cells(self, event: Event) -> tuple:
+        """Return the index of the requests that an event concerns."""
+        writer = self._names.index(event.host) if event.host else slice(None)
+        tenant = list(TENANTS).index(event.part) if event.part else slice(None)
+        return slice(int(event.at), int(event.end)), writer, tenant
+
+
+class Delivery(NamedTuple):
+    """At a time, a writer hands over the requests that have ended from ``since`` to ``until``."""
+
+    at: int
+    since: int
+    until: int
+
+
+def deliveries(world: World, service: Service, writer: Writer) -> list[Delivery]:
+    """Return all of a writer's deliveries. One that is scaled in delivers its last requests first."""
+
+    def own(*kinds: str) -> list[Event]:
+        return [each for each in world.happenings(kinds, service.name) if each.host in ("", writer.name)]
+
+    stalls = own("writer_stalls", "file_is_lost")
+    leaves_at = world.seconds
+    if not service.fleet.is_merged:
+        leaves_at = min((each.at for each in own("scale_in")), default=leaves_at)
+    found = []
+    since = 0
+    for at in range(writer.phase, int(world.seconds), writer.every):
+        until = min(at - writer.lag, int(leaves_at))
+        if writer.speed:
+            until = min(until, since + writer.speed * writer.every)
+        if until > since and not any(each.at <= at < each.end for each in stalls):
+            found.append(Delivery(at, since, until))
+            since = until
+    return found
