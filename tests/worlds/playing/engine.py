@@ -21,6 +21,7 @@ from cfa.engine.troubles import TroubleMonitor
 from cfa.feeds.collector_client import CollectorClient
 from cfa.pagerduty.connection import ApiConnection, Response
 from cfa.process import Ports, build
+from cfa.services.unreadable import unchecked_services, unwatched_services
 from cfa.state.database import EngineDatabase
 from cfa.state.renamed_rows import rename_stored_services
 from dashboards.console.incident import silence_scope
@@ -78,6 +79,18 @@ def totals_come_from(ledger):
     return patch.multiple(CollectorClient, totals=ledger.totals, excluded_times=ledger.excluded_times)
 
 
+def _watch_troubles(engine, _database, committer, _stack) -> dict:
+    monitor = TroubleMonitor(
+        TROUBLES,
+        [],
+        committer,
+        time.time,
+        unwatched_services=lambda: unwatched_services(engine.evaluator),
+        unchecked_services=lambda: unchecked_services(engine.evaluator),
+    )
+    return {"troubles": monitor.run}
+
+
 class EngineProcess(Process):
     """The alarm engine, through all of its runs. Only if it ``tells_troubles`` is an unreadable source a ticket."""
 
@@ -96,13 +109,10 @@ class EngineProcess(Process):
         async def collectors(*_):
             return self._feed
 
-        def troubles(_engine, _database, committer, _stack):
-            return {"troubles": TroubleMonitor(TROUBLES, [], committer, time.time).run} if self._tells_troubles else {}
-
         ports = Ports(
             collectors=collectors,
             destinations=build_destinations,
-            troubles=troubles,
+            troubles=_watch_troubles if self._tells_troubles else lambda *_: {},
             clock=time.time,
             monotonic=time.monotonic,
         )

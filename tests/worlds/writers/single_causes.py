@@ -187,7 +187,7 @@ def a_file_is_lost(draft: Draft) -> None:
     end = draft.fail(start + 20, draft.long() + 20, host=FIRST)
     host, at = draft.pick((SECOND, start), (FIRST, end - 20))
     draft.add(at, "file_is_lost", FOREVER, host=host)
-    draft.last_until(at + 200)
+    draft.last_until(at + 230)
 
 
 PLOTS = (

@@ -9,7 +9,8 @@ from tests.worlds.writers.pages import known_to_last
 from tests.worlds.writers.timetable import BACKLOG_AGE
 from tests.worlds.writers.truth import WritersTruth
 
-UNREADABLE_SECONDS = 120
+UNREADABLE_SECONDS = 150
+UNREADABLE_WITH_CHECKS_SECONDS = 600
 
 
 def wrong_tickets(truth: WritersTruth) -> Iterator[Violation]:
@@ -19,7 +20,8 @@ def wrong_tickets(truth: WritersTruth) -> Iterator[Violation]:
     owed = {each: known_to_last(truth, each, truth.seconds_to_page(each)) for each in truth.lone_failures}
     for loss in truth.events("file_is_lost"):
         restarts = [act.end for act in truth.record.acts if act.kind in ("kill", "restart")]
-        owed[loss] = max([loss.at + TICK, *restarts]) + UNREADABLE_SECONDS
+        wait = UNREADABLE_WITH_CHECKS_SECONDS if truth.service.has_checks else UNREADABLE_SECONDS
+        owed[loss] = max([loss.at + TICK, *restarts]) + wait
     for event, due in owed.items():
         deadline = truth.sent_by(event.at, due + 2 * TICK)
         if deadline < truth.world.seconds and not any(each.at <= deadline for each in tickets):
