@@ -6,13 +6,23 @@ import time
 from collections.abc import Sequence
 from pathlib import Path
 
-from tests.worlds.ci_seeds import CI_SHARDS, CI_TRAFFIC_SEEDS
+from tests.worlds.ci_seeds import CI_SHARDS, CI_TRAFFIC_SEEDS, CI_WRITERS_SEEDS
 from tests.worlds.coverage import RULES, cheapest_cover, choose_shards, situations, worlds_by_rule
 from tests.worlds.playing.play import play
 from tests.worlds.rules.allowances import Allowance
 from tests.worlds.rules.oracle import Verdict, examine
 from tests.worlds.saving import SavedWorld, load, read, save, saved_names, what_breaks
-from tests.worlds.search import PROMISES, TRAFFIC, TRIALS, Trial, collect_garbage_rarely, command_for, search, story
+from tests.worlds.search import (
+    PROMISES,
+    TRAFFIC,
+    TRIALS,
+    WRITERS,
+    Trial,
+    collect_garbage_rarely,
+    command_for,
+    search,
+    story,
+)
 from tests.worlds.sharpness import measure
 from tests.worlds.stories import shrink, tell
 from tests.worlds.traffic.oracle import TRAFFIC_RULES, examine_traffic
@@ -87,7 +97,7 @@ def _search(seeds: Sequence[int], trial: Trial, jobs: int) -> int:
 
 def _play_as_ci(jobs: int) -> int:
     seeds = [seed for shard in CI_SHARDS for seed in shard]
-    for trial, chosen in ((PROMISES, seeds), (TRAFFIC, CI_TRAFFIC_SEEDS)):
+    for trial, chosen in ((PROMISES, seeds), (TRAFFIC, CI_TRAFFIC_SEEDS), (WRITERS, CI_WRITERS_SEEDS)):
         for seed, violations in search(chosen, trial, jobs=jobs):
             if violations:
                 _say(f"seed {seed} breaks {violations[0].rule}: {violations[0].text}\nsee: {command_for(seed, trial)}")
@@ -99,7 +109,7 @@ def _play_as_ci(jobs: int) -> int:
             found, expected = (", ".join(each) or "nothing" for each in (what_breaks(violations), saved.breaks))
             _say(f"{name} breaks {found} instead of {expected}\nsee: python -m tests.worlds --saved {name}")
             return 1
-    played = len(seeds) + len(CI_TRAFFIC_SEEDS)
+    played = len(seeds) + len(CI_TRAFFIC_SEEDS) + len(CI_WRITERS_SEEDS)
     _say(f"{played} seeds and {len(saved_names())} saved worlds, of which none broke a promise")
     return 0
 

@@ -19,3 +19,6 @@ CI_TRAFFIC_SEEDS = (
     4, 18, 28, 33, 34, 61, 68, 74, 83, 86, 91, 92, 99, 100, 129, 130, 132, 137, 146, 152, 155, 157, 160, 165, 183,
 )  # fmt: skip
 """Together they test every rule about traffic. ``python -m tests.worlds --traffic --choose --seeds 200`` picks them."""
+
+CI_WRITERS_SEEDS = (1, 2, 3, 8, 16, 18, 23, 27)
+"""A late writer, timeouts, two rhythms, a partial repair, two stalls, a lost file, and a second failure."""

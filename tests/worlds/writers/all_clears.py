@@ -17,8 +17,8 @@ SILENT_SECONDS = 300
 """A writer is given up after so long."""
 FLAPPING_SECONDS = 600
 TELLING_FAILURES = 5
-"""So many failed requests of one writer are no background errors."""
-MISSED_FAILURES = 30
+"""So many failed requests are no background errors."""
+MISSED_FAILURES = 50
 """A failure is surely over when it would have cost so many more requests."""
 
 
@@ -48,9 +48,18 @@ def _still_failing(truth: WritersTruth, cause: Cause, at: float) -> Iterator[Tim
     for writer, timetable in truth.timetables.items():
         own = [each for each in cause.phases if each.host in ("", writer.name)]
         failed = sum(truth.failed(each, writer, timetable.delivered_until(at - TICK)) for each in own)
-        fails_until = max((each.end for each in own if truth.seconds_to_page(each) < inf), default=0)
+        fails_until = max((each.end for each in own if _would_page(truth, each, at)), default=0)
         if failed >= TELLING_FAILURES and timetable.delivered_until(at) <= fails_until and at < truth.left_at(writer):
             yield timetable
+
+
+def _would_page(truth: WritersTruth, phase: Event, at: float) -> bool:
+    """Return whether a phase is enough for a page, unless what has arrived of it looks healthy by chance."""
+    delivered = {each.writer: each.delivered_until(at) for each in truth.timetables_of(phase)}
+    has_arrived = min(delivered.values()) >= phase.at + HEALTHY_SECONDS
+    failed = sum(truth.failed(phase, writer, until) for writer, until in delivered.items())
+    looks_healthy = has_arrived and failed < TELLING_FAILURES
+    return truth.seconds_to_page(phase) < inf and not looks_healthy
 
 
 def _has_silent_writer(truth: WritersTruth, at: float) -> bool:
@@ -90,8 +99,9 @@ def _ends_by(truth: WritersTruth, cause: Cause) -> float:
 def _shown_to_end(truth: WritersTruth, failure: Event, timetable: Timetable) -> float:
     """Return when a writer has shown its recovery, has left, or is given up."""
     evidence = MISSED_FAILURES / (truth.fleet.rate * truth.share_of_all(failure))
-    last_count = max(TICK, timetable.blur)
-    seconds = last_count + max(HEALTHY_SECONDS, HEALTHY_COUNTS * timetable.blur, evidence)
+    # A line that is dated by its request's start does not say when in its delivery the request failed.
+    count_seconds = timetable.writer.every if timetable.writer.timeout else timetable.blur
+    seconds = max(TICK, count_seconds) + max(HEALTHY_SECONDS, HEALTHY_COUNTS * count_seconds, evidence)
     shown_at = timetable.known_at(timetable.after_backlog(failure.end, seconds) + seconds)
     if shown_at < inf:
         return shown_at

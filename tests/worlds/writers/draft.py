@@ -13,9 +13,10 @@ FOREVER = 10_000
 
 
 class Draft:
-    """A plot first hires the writers, and then adds the events."""
+    """A plot first hires the writers, and then adds the events. It has been played ``turn`` times before."""
 
-    def __init__(self, seed: int) -> None:
+    def __init__(self, seed: int, turn: int) -> None:
+        self._turn = turn
         self.random = Random(f"writers {seed}")
         self.events: list[Event] = []
         self.objective = 99.99
@@ -24,6 +25,10 @@ class Draft:
     def pick(self, *choices):
         """Return one of the choices."""
         return self.random.choice(choices)
+
+    def in_turn(self, *variants):
+        """Return the next of a plot's main variants, so that a few seeds play them all."""
+        return variants[self._turn % len(variants)]
 
     def chance(self, probability: float) -> bool:
         """Return True with this probability."""
@@ -59,7 +64,8 @@ class Draft:
         """Change one writer, or all."""
         changed = self.fleet.at(host)
         writers = [replace(each, **fields) if each in changed else each for each in self.fleet.writers]
-        self.fleet = replace(self.fleet, writers=tuple(replace(w, phase=w.phase % w.every) for w in writers))
+        writers = [replace(each, phase=each.phase % each.every) for each in writers]
+        self.fleet = replace(self.fleet, writers=tuple(writers))
 
     def make_punctual(self, host: str, **but) -> None:
         """Take a writer's quirks away, apart from these."""

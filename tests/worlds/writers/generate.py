@@ -12,8 +12,9 @@ PLOTS = (*single_causes.PLOTS, *second_causes.PLOTS)
 
 def world_with_writers(seed: int) -> World:
     """Return a seed's world. Each service has a team of its own, with a chat and a pager."""
-    draft = Draft(seed)
-    plot = PLOTS[seed % len(PLOTS)]
+    turn, number = divmod(seed, len(PLOTS))
+    draft = Draft(seed, turn)
+    plot = PLOTS[number]
     plot(draft)
     for event in draft.events:
         if event.kind in FAILURES:

@@ -6,7 +6,7 @@ from typing import NamedTuple
 import numpy as np
 
 from tests.worlds.world import Event, Service, World
-from tests.worlds.writers.model import TENANTS, Writer
+from tests.worlds.writers.model import QUIET_TENANT, TENANTS, Writer
 
 FAILURES = ("requests_fail", "failure_goes_on")
 SECOND, WRITER, TENANT = range(3)
@@ -27,9 +27,14 @@ class Load:
         for event in world.happenings((*FAILURES, "background"), service.name):
             cells = self.cells(event)
             shares[cells] = np.maximum(shares[cells], event.share)
+            rates[cells] *= event.storm
+        for event in world.happenings(("idle",), service.name):
+            rates[self.cells(event)] = 0.0
 
         seed = zlib.crc32(f"{world.seed} {service.name}".encode())
         requests = np.random.RandomState([seed, 0]).poisson(rates)
+        quiet = list(TENANTS).index(QUIET_TENANT)
+        requests[..., quiet] = _regular_requests(rates[..., quiet], np.random.RandomState([seed, 2]))
         self.failed = np.random.RandomState([seed, 1]).binomial(requests, shares)
         self.good = requests - self.failed
 
@@ -38,6 +43,15 @@ class Load:
         writer = self._names.index(event.host) if event.host else slice(None)
         tenant = list(TENANTS).index(event.part) if event.part else slice(None)
         return slice(int(event.at), int(event.end)), writer, tenant
+
+
+def _regular_requests(rates: np.ndarray, random: np.random.RandomState) -> np.ndarray:
+    """Return evenly spaced requests, by second and writer. By chance, a quiet tenant's failure could show at any time."""
+    by_second = np.diff(rates.sum(WRITER).cumsum().astype(int), prepend=0)
+    requests = np.zeros(rates.shape, int)
+    for second in np.flatnonzero(by_second):
+        requests[second] = random.multinomial(by_second[second], rates[second] / rates[second].sum())
+    return requests
 
 
 class Delivery(NamedTuple):

@@ -39,7 +39,7 @@ def page_deadline(truth: WritersTruth, cause: Cause) -> float:
         known_to_last(truth, each, max(wait, truth.seconds_to_page(each, is_rise=cause.is_rise))) for each in enough
     )
     earlier = [each.at for each in truth.pages if each.at < due and not _may_report(truth, each, cause)]
-    if earlier and not _is_dealt_with(truth, earlier[-1], failure.at):
+    if earlier and not _is_dealt_with(truth, earlier[-1], due):
         due = max(due, earlier[-1] + REPEAT_SECONDS)
         if failure.end < due:
             return inf
@@ -53,7 +53,7 @@ def _is_dealt_with(truth: WritersTruth, paged_at: float, by: float) -> bool:
 
 def _may_report(truth: WritersTruth, page: Message, cause: Cause) -> bool:
     failure = cause.first
-    shown_at = min(each.delivery_of(failure.at + TICK).at for each in truth.timetables_of(failure))
+    shown_at = min(each.delivery_of(failure.at + MIN_WAIT - TICK).at for each in truth.timetables_of(failure))
     return shown_at <= page.at and failure.part in page.text
 
 

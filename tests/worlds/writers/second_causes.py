@@ -21,19 +21,24 @@ def _one_after_another(draft: Draft, *failures: dict, pause: int = 0) -> None:
 
 def a_rise(draft: Draft) -> None:
     draft.hire(slowest=60, rate=40)
-    shares = draft.pick((0.08, 1.0), (0.06, 0.33), (0.5, 1.0), (0.06, 0.4, 1.0))
+    shares = draft.in_turn((0.06, 0.33), (0.5, 1.0), (0.06, 0.4, 1.0), (0.08, 1.0))
     _one_after_another(draft, *({"share": share} for share in shares))
 
 
 def a_further_writer_fails(draft: Draft) -> None:
+    """It fails later by its own clock too. Otherwise nobody could tell it from a late writer of the first failure."""
     draft.hire(1, 4, 1, slowest=60)
-    _one_after_another(draft, {"host": FIRST}, {"host": SECOND}, pause=draft.pick(0, 60))
+    (writer,) = draft.fleet.at(SECOND)
+    _one_after_another(draft, {"host": FIRST}, {"host": SECOND}, pause=draft.pick(0, 60) + max(0, writer.behind))
 
 
 def a_further_tenant_fails(draft: Draft) -> None:
     draft.hire(has_tenants=True, slowest=60, rate=40)
     first = {"part": "globex", "host": draft.pick(FIRST, ALL)}
-    _one_after_another(draft, first, {"part": "hooli", "host": draft.pick(SECOND, ALL)}, pause=draft.pick(20, 120))
+    pause, was_idle = draft.in_turn((20, False), (120, True), (120, False))
+    _one_after_another(draft, first, {"part": "hooli", "host": draft.pick(SECOND, ALL)}, pause=pause)
+    if was_idle:  # then only its time shows that it has not failed with the first
+        draft.add(0, "idle", draft.events[-1].at, part="hooli")
 
 
 def the_rest_follows_a_tenant(draft: Draft) -> None:
@@ -47,12 +52,13 @@ def the_rest_follows_a_tenant(draft: Draft) -> None:
 
 
 def a_quiet_tenant_fails_first(draft: Draft) -> None:
-    """Another tenant pages while its evidence grows."""
-    draft.hire(has_tenants=True, kinds=(SHIPPERS, FILES), slowest=15, rate=30)
+    """Another tenant pages while its evidence grows. Retries may then let a window find it that lacks its start."""
+    draft.hire(has_tenants=True, kinds=(SHIPPERS, FILES), slowest=15, rate=20)
     draft.change(ALL, lag=0)
     start = draft.start()
     draft.fail(start, 350, part=QUIET_TENANT)
-    draft.fail(start + 65, 285, part="globex")
+    draft.fail(start + 70, 280, part="globex")
+    draft.add(start + 150, "background", 200, part=QUIET_TENANT, storm=draft.in_turn(1, 4))
 
 
 def a_rise_after_ten_better_minutes(draft: Draft) -> None:
@@ -65,11 +71,11 @@ def a_rise_after_ten_better_minutes(draft: Draft) -> None:
 
 def a_failure_follows_an_all_clear(draft: Draft) -> None:
     draft.hire(has_tenants=True, slowest=30, rate=40)
-    if draft.chance(0.5):
-        draft.make_punctual(FIRST, behind=draft.pick(120, 300))
+    behind, part, wait = draft.in_turn((120, "globex", 0), (0, "acme", 100), (0, "globex", 0), (300, "acme", 100))
+    if behind:
+        draft.make_punctual(FIRST, behind=behind)
     end = draft.fail(draft.start(), draft.long(FIRST), part="acme", host=FIRST)
     draft.may_acknowledge(end - 5)
-    part, wait = draft.pick(("globex", 0), ("globex", 0), ("acme", 100))
     draft.fail(end + draft.long(FIRST), draft.long() + wait, part=part, host=draft.pick(FIRST, FIRST, SECOND))
 
 
@@ -89,7 +95,7 @@ def a_failure_follows_a_mute(draft: Draft) -> None:
     unmuted_at = draft.add(start, draft.pick("silence", "maintenance"), 80)
     (writer,) = draft.fleet.at(FIRST)
     end = unmuted_at + max(0, writer.behind) + writer.timeout + draft.long(FIRST) + 10
-    since = draft.pick(start + 10, unmuted_at + 10)
+    since = draft.in_turn(start + 10, unmuted_at + 10)
     draft.fail(since, end - since, host=FIRST)
 
 
@@ -97,7 +103,7 @@ def a_lone_client_fails_first(draft: Draft) -> None:
     draft.hire(1, 7, 7, kinds=(CALLERS,), has_tenants=True, slowest=15, rate=200)
     draft.change(FIRST, gives_up=True)
     start, long = draft.start(), draft.long()
-    end = draft.fail(start + long, long + 90, **draft.pick({"part": QUIET_TENANT}, {"share": 0.04}))
+    end = draft.fail(start + long, long + 90, **draft.in_turn({"part": QUIET_TENANT}, {"share": 0.04}))
     draft.fail(start, end - start, host=FIRST)
 
 

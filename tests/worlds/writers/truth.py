@@ -3,14 +3,14 @@
 from dataclasses import dataclass, field, replace
 from math import inf
 
-from tests.worlds.record import Record
+from tests.worlds.record import Act, Record
 from tests.worlds.rules.messages import Message, read_messages
 from tests.worlds.rules.truth import Violation
 from tests.worlds.traffic.evidence import Subject
 from tests.worlds.traffic.truth import MIN_WAIT, TICK
 from tests.worlds.world import MUTES, Event, Service
 from tests.worlds.writers.load import FAILURES, Load
-from tests.worlds.writers.model import TENANTS, Writer
+from tests.worlds.writers.model import QUIET_TENANT, TENANTS, Writer
 from tests.worlds.writers.timetable import Timetable
 
 SENDING_SECONDS = 2
@@ -89,11 +89,12 @@ class WritersTruth:
         subjects = [Subject(rate, share, allowed)]
         if failure.part:
             weight = TENANTS[failure.part]
-            subjects.append(Subject(rate * weight, share / weight, allowed, is_part=True))
+            is_regular = failure.part == QUIET_TENANT
+            subjects.append(Subject(rate * weight, share / weight, allowed, is_part=True, is_regular=is_regular))
         seconds = max(MIN_WAIT, min(each.seconds_to_page() for each in subjects))
         return max(seconds, RISE_FAILURES / (rate * share)) if is_rise else seconds
 
-    def mutes_of(self, failure: Event) -> list:
+    def mutes_of(self, failure: Event) -> list[Act]:
         """Return the mutes of a failure's service."""
         return [act for act in self.record.acts if act.kind in MUTES and failure.subject in act.services]
 

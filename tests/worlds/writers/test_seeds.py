@@ -1,0 +1,27 @@
+"""The promises hold in the worlds with several writers."""
+
+import pytest
+
+from tests.worlds.ci_seeds import CI_WRITERS_SEEDS
+from tests.worlds.saving import what_breaks
+from tests.worlds.search import WRITERS, command_for, search
+
+
+def assert_promises_hold(seeds) -> None:
+    broken = [
+        f"{command_for(seed, WRITERS)}: {', '.join(what_breaks(violations))}"
+        for seed, violations in search(seeds, WRITERS)
+        if violations
+    ]
+    if broken:
+        pytest.fail("\n".join(broken), pytrace=False)
+
+
+@pytest.mark.proof(part="worlds", ci=True)
+def test_the_chosen_worlds_with_writers_keep_the_promises():
+    assert_promises_hold(CI_WRITERS_SEEDS)
+
+
+@pytest.mark.proof(part="worlds")
+def test_a_hundred_worlds_with_writers_keep_the_promises():
+    assert_promises_hold(range(100))
