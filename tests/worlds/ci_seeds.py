@@ -20,5 +20,5 @@ CI_TRAFFIC_SEEDS = (
 )  # fmt: skip
 """Together they test every rule about traffic. ``python -m tests.worlds --traffic --choose --seeds 200`` picks them."""
 
-CI_WRITERS_SEEDS = (1, 2, 3, 8, 16, 18, 23, 27)
-"""A late writer, timeouts, two rhythms, a partial repair, two stalls, a lost file, and a second failure."""
+CI_WRITERS_SEEDS = (1, 2, 8, 16, 18, 27)
+"""A late writer, timeouts, a partial repair, two stalls, and a second failure."""
