@@ -5,6 +5,7 @@ is None, the incident is routed as a whole.
 """
 
 from collections.abc import Collection, Iterable, Mapping, Sequence
+from dataclasses import replace
 
 from cfa.config.destinations import LOG_NAME, Destination, Escalation, NotifiedSeverity, Route, destinations_by_name
 from cfa.incidents.incident import Incident, with_table_alias
@@ -38,6 +39,7 @@ class Routes:
       that only escalations name is left out, and gets the page when its escalation is due.
     * If the news that a destination is broken would page only broken ones, the others get it like a page without a route.
     * If no canary reports (``monitoring_blind``), all destinations are notified, because outages would go unnoticed.
+      If unreadable counters leave one service unwatched, those of its tickets and of its pages are.
     * A destination that belongs to a team, and that no route names, is left out of all the rules above. It gets only a
       page that would otherwise reach nothing but the log.
     """
@@ -125,15 +127,23 @@ class Routes:
         ``broken`` names the destinations that are known to accept no pages. It matters only for an incident about
         a broken destination.
         """
-        if incident.finding == "monitoring_blind":
+        if incident.finding == "monitoring_blind" and incident.trouble and "service" in incident.scope:
+            # Whoever would be paged for this service must know that no page can come.
+            outage = replace(incident, category="availability", scope={"service": incident.scope["service"]})
+            told = {*self._routed(incident, "ticket", affected), *self._routed(outage, "page", affected)}
+            names = [name for name in self._configured if name in told]
+        elif incident.finding == "monitoring_blind":
             names = self._without_idle_teams(list(self._configured), severity)
         else:
-            names = self._without_idle_teams(self.accepting(severity), severity)
-            names = self._chosen_by_routes(names, incident, severity, affected)
+            names = self._routed(incident, severity, affected)
         destinations = self._without_aliases(names)
         if incident.is_about_delivery:
             return self._avoiding(incident.scope["destination"], broken, destinations, severity)
         return destinations
+
+    def _routed(self, incident: Incident, severity: NotifiedSeverity, affected: AffectedService | None) -> list[str]:
+        names = self._without_idle_teams(self.accepting(severity), severity)
+        return self._chosen_by_routes(names, incident, severity, affected)
 
     def _without_aliases(self, names: list[str]) -> tuple[str, ...]:
         """Return each destination once, under the first name of its address."""

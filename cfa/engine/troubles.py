@@ -82,11 +82,7 @@ class TroubleMonitor:
         return list(merged.values())
 
 
-def _precedence(report: Trouble) -> tuple[bool, float]:
+def _precedence(report: Trouble) -> tuple[bool, bool, float]:
     """Return the sort key for reports about the same kind of trouble and component. The last in order is kept."""
-    # True sorts after False, so the first value says which report wins. Among equals, the later ``since`` wins.
-    if report.kind is TroubleKind.COUNTERS_UNREADABLE:
-        # It is enough that one collector can read a service's request counters, so "over" wins.
-        return report.is_over, report.since
-    # Any other trouble lasts while any collector has it, so "not over" wins.
-    return not report.is_over, report.since
+    # A trouble lasts while any collector has it, unless another collector may have taken over the work.
+    return not report.may_have_moved, not report.is_over, report.since

@@ -152,7 +152,7 @@ def describe_trouble(situation: Situation) -> Description:
     if kind is TroubleKind.FAILURES_COUNT_AS_GOOD and examples[MAX_LISTED:]:  # each needs an edit of its own
         facts.append(Fact("Also", ", ".join(example.endpoint for example in examples[MAX_LISTED:])))
     return Description(
-        subject=wording.subject,
+        subject=f"{wording.subject} of {situation.names(services)}" if services else wording.subject,
         title=title,
         lead=f"{when}. {wording.consequence}",
         facts=tuple(facts),

@@ -18,7 +18,8 @@ class UnreadableWriters:
     After a start, it takes ``round_seconds`` to try them all. Until then, those that work do not end a trouble.
     """
 
-    def __init__(self, board: TroubleBoard, round_seconds: float = 0.0) -> None:
+    def __init__(self, board: TroubleBoard, round_seconds: float = 0.0, *, are_pushed: bool = False) -> None:
+        self._are_pushed = are_pushed
         self._board = board
         self._round_seconds = round_seconds
         self._first_read_at: dict[str, float] = {}
@@ -36,6 +37,8 @@ class UnreadableWriters:
 
         lasting = [each.detail for each in problems.values() if now - each.since >= UNREADABLE_SECONDS]
         if lasting:
-            self._board.report(TroubleKind.COUNTERS_UNREADABLE, source, "; ".join(lasting))
+            self._board.report(
+                TroubleKind.COUNTERS_UNREADABLE, source, "; ".join(lasting), may_have_moved=self._are_pushed
+            )
         elif not problems and now - first_read_at >= self._round_seconds:
             self._board.clear(TroubleKind.COUNTERS_UNREADABLE, source)

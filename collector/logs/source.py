@@ -5,6 +5,7 @@ import logging
 from collections.abc import Iterable
 
 from collector.config.logs import LoggedRequests
+from collector.ingest.good_errors import GoodErrors
 from collector.ingest.unreadable import UnreadableWriters
 from collector.logs.condition import UNREADABLE_FILE, Problem
 from collector.logs.counting import Counted
@@ -13,8 +14,7 @@ from collector.past.reading import LedgerAccess
 from fivenines_core.io.troubles import TROUBLES
 from fivenines_core.model.subject import owner_of, part_of
 from fivenines_core.wire.series import Instances, ScrapeState
-from fivenines_core.wire.status_counts import StatusCounts
-from fivenines_core.wire.troubles import TroubleKind, service_component
+from fivenines_core.wire.troubles import service_component
 
 logger = logging.getLogger("collector")
 
@@ -34,7 +34,8 @@ class LogSource:
         self._component = service_component(log.service, log.counted_by)
         self._loop = asyncio.get_running_loop()
         self._heard_at = self._loop.time()
-        self._unreadable = UnreadableWriters(TROUBLES)
+        self._unreadable = UnreadableWriters(TROUBLES, are_pushed=not log.files)
+        self._good_errors = GoodErrors({log.name: self._component}, TROUBLES)
         self._problem: Problem | None = None
         self._latest: Counted | None = None
 
@@ -47,7 +48,8 @@ class LogSource:
         self._heard_at = self._loop.time()
         self._note(counted.problem)
         if counted.statuses:
-            self._report_good_errors(counted.statuses)
+            errors = frozenset(status for status in counted.statuses.good if status.startswith("5"))
+            self._good_errors.record(self.log.name, errors, self._heard_at)
 
     def fail(self, error: LogFileError) -> None:
         """Note that nothing could be counted."""
@@ -66,14 +68,6 @@ class LogSource:
         if problem and (before is None or before.code != problem.code):
             logger.warning("%s: %s", self.log.name, problem.detail)
         self._unreadable.record(self._component, self.log.name, problem.detail if problem else "", self._loop.time())
-
-    def _report_good_errors(self, statuses: StatusCounts) -> None:
-        """Report a trouble while 5xx responses count as good, because the setting ``bad`` does not select them."""
-        if errors := sorted(status for status in statuses.good if status.startswith("5")):
-            detail = f"bad does not select the status {', '.join(errors)}"
-            TROUBLES.report(TroubleKind.FAILURES_COUNT_AS_GOOD, self._component, detail)
-        else:
-            TROUBLES.clear(TroubleKind.FAILURES_COUNT_AS_GOOD, self._component)
 
     def state(self, notes: Iterable[str] = (), *, is_reading_past: bool = False) -> ScrapeState | None:
         """Return the state to publish, with further ``notes``, or None before the first attempt to read."""

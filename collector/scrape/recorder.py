@@ -7,9 +7,10 @@ bad), not as healthy.
 import asyncio
 import contextlib
 import logging
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping, Sequence
 
 from collector.config.scrape import ScrapeTarget
+from collector.ingest.good_errors import GoodErrors
 from collector.ingest.metrics import Metrics
 from collector.ingest.scrape_troubles import server_component
 from collector.ingest.submission import Bookmark, ScrapeSubmission
@@ -17,7 +18,6 @@ from collector.ingest.unreadable import UnreadableWriters
 from collector.ledger.writer import BusyError, LedgerWriter, StorageUnavailableError
 from collector.scrape.clock_step import ClockStep
 from collector.scrape.deltas import ScrapeGaps
-from collector.scrape.good_errors import GoodErrors
 from collector.scrape.reader import ScrapeResult
 from collector.scrape.replicas import INDISTINCT
 from collector.scrape.roster import Server, server_name
@@ -64,6 +64,7 @@ class ScrapeRecorder:
         self._gaps = ScrapeGaps()
         self._sources = sources
         self._unreadable = UnreadableWriters(TROUBLES, round_seconds)
+        self._lost_instances: dict[str, Sequence[str]] = {}
         self._good_errors = GoodErrors(sources, TROUBLES)
 
     def state_of(self, target: ScrapeTarget) -> ScrapeState | None:
@@ -98,6 +99,8 @@ class ScrapeRecorder:
         state.record(server, result, at)
         self._report_problems(target, state, result, at)
         self._record_readability(target, server, result.problem)
+        if result.instances:
+            self._record_instances(target, result.instances.unreadable, now)
         # If the clock was set forward, the skipped time is taken off the time that the counts cover.
         self._clock_step.follow(self._clock(), now)
         by_part = tuple(map(self._clock_step.taken_off, result.by_part))
@@ -143,6 +146,16 @@ class ScrapeRecorder:
         detail = "" if problem in _READABLE else f"{_shown_name(target, server)}: {problem.replace('_', ' ')}"
         now = asyncio.get_running_loop().time()
         self._unreadable.record(source, server_name(target.name, server.number), detail, now)
+
+    def _record_instances(self, target: ScrapeTarget, unreadable: Sequence[str], now: float) -> None:
+        """Follow each instance that a Prometheus cannot scrape by itself, so that a rolling restart is no trouble."""
+        source = self._sources.get(target.name)
+        if source is None:
+            return
+        for instance in sorted({*self._lost_instances.get(target.name, ()), *unreadable}):
+            detail = f"Prometheus has no usable samples of {instance}" if instance in unreadable else ""
+            self._unreadable.record(source, f"{target.name} {instance}", detail, now)
+        self._lost_instances[target.name] = unreadable
 
     def _note_change(self, target: ScrapeTarget, server: Server, before: str, result: ScrapeResult) -> None:
         if before == result.problem:

@@ -47,6 +47,7 @@ class Trouble:
     """A component's report on one kind of trouble. ``since`` is in UTC; ``detail`` is one line without secrets.
 
     ``is_over`` says that the component has seen the thing work, which is more than having reported nothing.
+    ``may_have_moved`` is set for a pushed log, whose shipper may have turned to another collector.
     """
 
     kind: TroubleKind
@@ -54,6 +55,7 @@ class Trouble:
     detail: str
     since: float
     is_over: bool = False
+    may_have_moved: bool = False
 
 
 def service_component(service: str, source: TrafficSource = "servers") -> str:

@@ -1,9 +1,12 @@
 """Keep one incident for each kind of trouble that fivenines has itself, whichever components report it (pure).
 
+Unreadable counters or logs concern a service's own team, so each service has its own incident for them.
+
 Most troubles last, such as a full disk. An *event* happens once, such as the repair of a database. An incident has one
 *example* for each component that reports the trouble, with the component's name in the example's ``endpoint``.
 """
 
+from collections import defaultdict
 from collections.abc import Iterable, Sequence
 
 from cfa.incidents.incident import Incident, IncidentEvent
@@ -59,13 +62,10 @@ def evaluate(
     resolved by hand opens again only for a trouble that begins later. ``watched_since`` is this engine's start.
     ``unchecked`` names the services without checks, and ``unwatched`` those that have no readable traffic either.
     """
-    incidents = [incident for incident in known if incident.is_internal and "trouble" in incident.scope]
     events: list[IncidentEvent] = []
-    for kind in TroubleKind:
-        own = [incident for incident in incidents if incident.scope["trouble"] == kind]
-        troubles = [trouble for trouble in current(reports, now) if trouble.kind is kind]
+    for (kind, _), (reported, own) in _by_subject(current(reports, now), known).items():
         incident = next((incident for incident in own if incident.state == "open"), None)
-        troubles = [trouble for trouble in troubles if _is_due(trouble, incident, unwatched, unchecked, now)]
+        troubles = [trouble for trouble in reported if _is_due(trouble, incident, unwatched, unchecked, now)]
         unexplained = [trouble for trouble in troubles if not _is_explained(trouble, known)]
         if incident is None:
             if not all(_was_resolved(trouble, own) for trouble in unexplained):
@@ -76,6 +76,28 @@ def evaluate(
         elif reason := _end_reason(kind, incident, reports, now, watched_since):
             events.append(close_incident(incident, now, reason))
     return events
+
+
+def _by_subject(
+    troubles: Iterable[Trouble], known: Iterable[Incident]
+) -> dict[tuple[TroubleKind, str | None], tuple[list[Trouble], list[Incident]]]:
+    """Sort troubles and their incidents by their kind and, if they have one, their service."""
+    subjects: dict[tuple[TroubleKind, str | None], tuple[list[Trouble], list[Incident]]] = defaultdict(lambda: ([], []))
+    for incident in known:
+        if incident.trouble:
+            _, incidents = subjects[incident.trouble, incident.scope.get("service")]
+            incidents.append(incident)
+    for trouble in troubles:
+        # Up to 0.4.0, all services shared one ticket. If that is still open, it keeps those that it names.
+        _, shared = subjects[trouble.kind, None]
+        is_shared = any(each.state == "open" and _is_named_in(trouble, each) for each in shared)
+        own, _ = subjects[trouble.kind, None if is_shared else _service_of(trouble)]
+        own.append(trouble)
+    return subjects
+
+
+def _service_of(trouble: Trouble) -> str | None:
+    return service_in(trouble.component) if trouble.kind is TroubleKind.COUNTERS_UNREADABLE else None
 
 
 def _is_due(
@@ -111,7 +133,7 @@ def _left_unwatched(troubles: Iterable[Trouble], unwatched: Sequence[str]) -> se
 
 
 def _unreadable_services(troubles: Iterable[Trouble]) -> set[str]:
-    return {service_in(trouble.component) for trouble in troubles if trouble.kind is TroubleKind.COUNTERS_UNREADABLE}
+    return {service for trouble in troubles if (service := _service_of(trouble))}
 
 
 def _is_explained(trouble: Trouble, incidents: Iterable[Incident]) -> bool:
@@ -139,6 +161,7 @@ def _update(
     details = _details(troubles, unwatched)
     reporting = {trouble.component for trouble in troubles}
     details["examples"] = (*details["examples"], *(e for e in incident.examples if e.endpoint not in reporting))
+    details["scope"] = incident.scope
     details["first_failure_at"] = incident.first_failure_at
     return apply_detection(incident, AlarmState.ALARM, Detection(AlarmSignal.NEWS, "scope_changed", now, details))[1]
 
@@ -151,6 +174,10 @@ def _end_reason(
         return REPORTED if all(now - example.at >= EVENT_SECONDS for example in incident.examples) else None
     # In a report that a trouble is over, ``since`` is its end. ``abs`` allows for a clock that was set back.
     over_since = {report.component: report.since for report in reports if report.kind is kind}
+    if kind is TroubleKind.COUNTERS_UNREADABLE:  # another service's reports must not hold this ticket open
+        over_since = {
+            each.endpoint: over_since[each.endpoint] for each in incident.examples if each.endpoint in over_since
+        }
     if all(example.endpoint in over_since for example in incident.examples):
         return OVER if all(abs(now - at) >= RECOVERY_SECONDS for at in over_since.values()) else None
     timeout = UNREPORTED_BACKUP_SECONDS if kind is TroubleKind.BACKUP_FAILED else UNREPORTED_SECONDS
@@ -162,10 +189,11 @@ def _details(troubles: Sequence[Trouble], unwatched: Sequence[str]) -> IncidentD
     first = troubles[0]
     summary = f"{WORDING[first.kind].title}: " + "; ".join(f"{t.component}: {t.detail}" for t in troubles)
     details = internal_problem_details({"trouble": first.kind.value}, first.since, summary)
+    if service := _service_of(first):
+        details["scope"]["service"] = service
     details["examples"] = tuple(warning_example(t.since, "internal_error", t.component, t.detail) for t in troubles)
     services = _left_unwatched(troubles, unwatched)
-    # By these names, the ticket also goes where the services' own tickets go.
     details["blast_radius"] = BlastRadius(tables=tuple(sorted(services or _unreadable_services(troubles))))
     if services:
-        details["finding"] = "monitoring_blind"  # an incident with this finding goes to every destination
+        details["finding"] = "monitoring_blind"  # it then also goes where the service's pages go
     return details

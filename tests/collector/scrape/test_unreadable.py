@@ -56,6 +56,13 @@ async def test_counters_that_were_read_are_not_unreadable(target, problem, monke
     assert not lasting(TROUBLES)
 
 
+def test_an_instance_that_prometheus_has_lost_is_unreadable_but_a_rolling_restart_is_not():
+    recorder = ScrapeRecorder(None, None, {"a": "service shop"}, clock=None, round_seconds=0)
+    for minute, lost in enumerate([["p1"], ["p2"], ["p3"], ["p3"], ["p3"], []]):
+        recorder._record_instances(SimpleNamespace(name="a"), lost, 60 * minute)
+        assert lasting(TROUBLES) == ({"service shop": "Prometheus has no usable samples of p3"} if minute == 4 else {})
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("source", "failure", "reason"),

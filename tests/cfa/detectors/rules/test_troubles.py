@@ -174,15 +174,53 @@ def test_each_further_unreadable_service_is_announced_once():
         assert site.messages[-1].facts[0].label == f"Service s{number}"
     for report in site.board.reports():
         site.board.clear(report.kind, report.component)
-    assert len(site.wait(60)) == 27
+    assert len(site.wait(60)) == 26 + 25
     assert site.messages[-1].is_all_clear
 
 
-@pytest.mark.parametrize(("kind", "opened"), [(TroubleKind.COUNTERS_UNREADABLE, 0), (TroubleKind.CANNOT_STORE, 1)])
-async def test_one_collector_that_reads_a_service_is_enough(kind, opened):
+def test_each_team_hears_only_of_its_own_unreadable_service():
+    site = site_with_unreadable("api", "shop")
+    severities = {"api-chat": ("ticket",), "api-pager": ("page",), "shop-chat": ("ticket",), "shop-pager": ("page",)}
+    routes = Routes(
+        {
+            name: Destination(name=name, kind="webhook", url=f"http://{name}.test", severities=own)
+            for name, own in severities.items()
+        },
+        [Route(scope={"service": [name]}, to=[f"{name}-chat", f"{name}-pager"]) for name in ("api", "shop")],
+    )
+    site.unwatched = ["api"]
+    site.wait(REST_OF_TEN_MINUTES)
+    site.board.clear(TroubleKind.COUNTERS_UNREADABLE, "service api")
+    site.wait(30)
+    assert [(each.state, routes.destinations_for(each, "ticket")) for each in site.incidents.values()] == [
+        ("closed", ("api-chat", "api-pager")),
+        ("open", ("shop-chat",)),
+    ]
+
+
+def test_the_shared_ticket_of_an_older_release_is_not_sent_again():
+    site = site_with_unreadable("api")
+    site.wait(REST_OF_TEN_MINUTES)
+    (ticket,) = site.incidents.values()
+    site.incidents[ticket.id] = replace(ticket, scope={"trouble": "counters_unreadable"})
+    site.wait(3600)
+    site.board.clear(TroubleKind.COUNTERS_UNREADABLE, "service api")
+    site.wait(30)
+    assert [each.closed_reason for each in site.incidents.values()] == ["trouble_over"]
+
+
+@pytest.mark.parametrize(
+    ("kind", "is_pushed", "opened"),
+    [
+        (TroubleKind.COUNTERS_UNREADABLE, False, 1),
+        (TroubleKind.COUNTERS_UNREADABLE, True, 0),
+        (TroubleKind.CANNOT_STORE, False, 1),
+    ],
+)
+async def test_a_healthy_collector_ends_only_the_trouble_of_a_pushed_log(kind, is_pushed, opened):
     class Collector:
         def __init__(self, is_over):
-            self.report = Trouble(kind, "service shop", "", 100.0, is_over)
+            self.report = Trouble(kind, "service shop", "", 100.0, is_over, may_have_moved=is_pushed and not is_over)
 
         async def troubles(self):
             return [self.report]

@@ -12,7 +12,7 @@ SETTLE_SECONDS = 20.0
 class GoodErrors:
     """The sources that have done so under the present settings. A restart of their servers corrects nothing.
 
-    ``sources`` maps each target's name to the name of its source in a trouble, such as ``clients of shop``.
+    ``sources`` maps the name of each target or log to the name of its source in a trouble, such as ``clients of shop``.
     """
 
     def __init__(self, sources: Mapping[str, str], board: TroubleBoard) -> None:
