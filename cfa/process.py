@@ -43,11 +43,13 @@ from cfa.engine.troubles import TroubleMonitor
 from cfa.features import Features, with_generated_pages
 from cfa.feeds.collector_client import CollectorClient
 from cfa.feeds.port import Feed
+from cfa.parts.over_budget import OverBudgetReader
 from cfa.people.links import LinkSigner
 from cfa.services.live import LiveUptime
 from cfa.services.unreadable import unchecked_services, unwatched_services
 from cfa.state.database import EngineDatabase
 from cfa.state.renamed_rows import rename_stored_services
+from cfa.uptime.part_book import divided_services
 from cfa.uptime.terms import TermsHistory
 from fivenines_core.io.client_tls import collector_tls
 from fivenines_core.io.data_folder import data_folder
@@ -275,6 +277,8 @@ async def build(
         jobs |= ports.troubles(engine, database, committer, stack)
         jobs["retention"] = partial(delete_expired_periodically, database, ports.clock)
         jobs |= await features.load_tasks(lambda url: _connect(config, [url], stack)[url])
+        if divided_services(config.inventory):
+            jobs["part-budgets"] = OverBudgetReader(engine.evaluator, api.parts.live_parts).run
         if parts_on(config.status_pages):
             jobs["published-parts"] = api.status_pages.part_counts.keep_current
         jobs |= await features.customer_tasks(stack)

@@ -50,7 +50,11 @@ def figures_of(alert: Alert, monitor: ServiceMonitor | None, recorder: UptimeRec
     traffic = _traffic(alert, monitor, healthy)
     if traffic and traffic.part_count:
         parts = [
-            replace(part, downtime_seconds=_downtime_seconds(part.name, alert, monitor, recorder, now))
+            replace(
+                part,
+                downtime_seconds=_downtime_seconds(part.name, alert, monitor, recorder, now),
+                is_over_budget=part.name in recorder.parts_over_budget.get(alert.service, ()),
+            )
             for part in traffic.worst_parts
         ]
         traffic = replace(traffic, worst_parts=tuple(parts))

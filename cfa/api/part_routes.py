@@ -56,9 +56,10 @@ class PartsApi:
             raise web.HTTPNotFound(text=f"no service {service} is configured")
         if service not in divided_services(inventory):
             raise web.HTTPNotFound(text=f"{service} has no parts; set part under its counters or its clients")
-        return common_label(inventory.services[service].part_labels.values()), self._live_parts(service)
+        return common_label(inventory.services[service].part_labels.values()), self.live_parts(service)
 
-    def _live_parts(self, service: str) -> LiveParts:
+    def live_parts(self, service: str) -> LiveParts:
+        """Return the figures of a divided service's parts."""
         if service not in self._live:
             self._live[service] = LiveParts(self._uptime, service)
         return self._live[service]
@@ -66,7 +67,7 @@ class PartsApi:
     def metrics(self) -> Iterator[Metric]:
         """Return the metrics of each divided service's worst parts."""
         services = divided_services(self._engine.config.inventory)
-        return self._exporter.metrics({service: self._live_parts(service) for service in services})
+        return self._exporter.metrics({service: self.live_parts(service) for service in services})
 
     def is_part(self, name: str) -> bool:
         """Return whether a name such as ``api/acme`` is that of a part of a divided service."""
@@ -81,7 +82,7 @@ class PartsApi:
 
     def has_read_failed(self, service: str) -> bool:
         """Return whether the latest attempt to read the counts of a service's parts failed."""
-        return self._live_parts(service).problem is not None
+        return self.live_parts(service).problem is not None
 
     def _overflowing(self, service: str) -> list[TrafficSource]:
         """Return the sources of counts, servers or clients, that have too many parts to count each by name."""

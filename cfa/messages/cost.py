@@ -50,7 +50,10 @@ def _downtime(situation: Situation, affected_services: Sequence[AffectedService]
         # Name the worst tenant or route first. Its outage costs a large service next to nothing, so the service's
         # figure alone would look harmless.
         text = f"{shorten(part.name, MAX_NAME_CHARS)} {_seconds(min(part.downtime_seconds, lasted))}"
-        text += f" of its {duration(allowance)}" if allowance else ""
+        if allowance and (part.is_over_budget or part.downtime_seconds > allowance):
+            text += f", and over its 30-day budget of {duration(allowance)}"
+        elif allowance:
+            text += f" of its {duration(allowance)}"
         text += f"; the service {_seconds(seconds)}"
     else:
         text = f"down {_seconds(seconds)}"

@@ -46,6 +46,8 @@ class UptimeRecorder:
         self._unsaved: list[RecordedOutage] = []
         self.failing_times: dict[str, dict[str, FailingTime]] = {}
         self.open_times: dict[str, list[OpenTime]] = {}
+        self.parts_over_budget: dict[str, set[str]] = {}
+        """Those of each failing service, as :mod:`cfa.parts.over_budget` last read them. They are not saved."""
         self._unsaved_times: dict[str, FailingTime] = {}
         self._changed_at: dict[float, float] = {}
         """Maps the start of a day to when the ledger last received old counts that reach back into that day."""

@@ -41,7 +41,9 @@ def worst_parts(incident: Incident) -> list[WorstPart]:
 
 def _detail(part: FailedShare) -> str:
     text = f"{wording.failed_percent(part.share)} of its requests failed"
-    return f"{text}, {wording.whole(part.failures)} in all" if part.failures else text
+    if part.failures:
+        text += f", {wording.whole(part.failures)} in all"
+    return f"{text}; it is over its 30-day budget" if part.is_over_budget else text
 
 
 def parts_heading(incident: Incident) -> str:

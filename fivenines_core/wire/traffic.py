@@ -41,6 +41,8 @@ class FailedShare:
     """The number of a part's standing errors."""
     downtime_seconds: float | None = None
     """What the incident has cost a part so far."""
+    is_over_budget: bool = False
+    """True if a part is known to have been down for longer than its last 30 days allow."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
