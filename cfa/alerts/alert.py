@@ -19,6 +19,7 @@ from typing import Literal
 
 import msgspec
 
+from cfa.alerts.faults import FaultLog
 from cfa.alerts.signs import are_new, failing_signs
 from cfa.detectors.checks.downtime import DowntimeMeter
 from cfa.detectors.checks.failures import Failure
@@ -26,7 +27,7 @@ from cfa.detectors.checks.target import TargetKey
 from fivenines_core.model.page_after import RECOVERY_SECONDS
 from fivenines_core.model.spans import Stretch, added_up, whole_second
 from fivenines_core.wire.flapping import RETURN_RECOVERY_SECONDS, Returns
-from fivenines_core.wire.incident import FailureExample, Severity, Span
+from fivenines_core.wire.incident import FailureExample, Fault, Severity, Span
 from fivenines_core.wire.marks import NEVER, Scope, ServiceName, Timestamp
 from fivenines_core.wire.series import CutOff
 from fivenines_core.wire.traffic import FailingTraffic
@@ -200,6 +201,9 @@ class Alert(msgspec.Struct, kw_only=True):
     """A remark that the alert's rule adds to the incident's summary, such as that only one host of a location fails."""
     earlier: list[Span] = []
     """The start and end of each of the service's previous alerts in the same open incident."""
+    fault_log: FaultLog = msgspec.field(default_factory=FaultLog)
+    earlier_faults: list[Fault] = []
+    """The separate faults of this alert, and of the ``earlier`` ones."""
     blip_seconds: float = 0.0
     """The downtime of earlier outages that were too short to page, if it would not yet have fired without them."""
     traffic: FailingTraffic | None = None
@@ -254,6 +258,12 @@ class Alert(msgspec.Struct, kw_only=True):
         """The start of its service's first alert in the incident."""
         return min([self.started_at, *(start for start, _ in self.earlier)])
 
+    @property
+    def faults(self) -> list[Fault]:
+        """Its service's faults in the incident."""
+        own = self.fault_log.faults(self.service, self.started_at, self.ended_at or self.recovered_at)
+        return [*self.earlier_faults, *own]
+
     def began_in(self, cut_off: CutOff) -> bool:
         """Return whether the alert began with failures that mean nothing, because fivenines itself was offline.
 
@@ -286,6 +296,7 @@ class Alert(msgspec.Struct, kw_only=True):
         self.down_seconds = 0.0
         if self.recovered_at is None:
             self.recovered_at = up_since
+            self.fault_log.end_checks(up_since)
 
     def become_return(self) -> None:
         """Mark the alert as a return: a failure soon after a recovery, which is also called flapping.
@@ -316,6 +327,7 @@ class Alert(msgspec.Struct, kw_only=True):
     def continue_from(self, previous: "Alert") -> None:
         """Add the times and failures of the service's previous alert in the same incident to this alert's totals."""
         self.earlier = [*previous.earlier, (previous.started_at, previous.ended_at or self.started_at)]
+        self.earlier_faults = previous.faults
         self.counts.planned_failures += previous.counts.planned_failures
         self.earlier_cost = {each: previous.cost_in_incident(each) for each in previous.earlier_cost | previous.cost}
 

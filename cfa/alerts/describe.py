@@ -12,7 +12,7 @@ from typing import Literal
 
 from cfa.alerts.alert import MAX_EXAMPLES, Alert, AlertState
 from cfa.alerts.alert_figures import AlertFigures
-from cfa.alerts.summary import examples_of, headline, how_it_fails, summary, total_counts, typical_failure
+from cfa.alerts.summary import examples_of, faults_of, headline, how_it_fails, summary, total_counts, typical_failure
 from cfa.detectors.diagnosis.finding import FailureBreakdown, classify_failure
 from cfa.detectors.diagnosis.server_view import side_of
 from cfa.incidents.lifecycle import IncidentDetails
@@ -190,6 +190,7 @@ class IncidentWriter:
             blast_radius=BlastRadius(endpoints=checks, operations=("check",), tables=tuple(sorted(services))),
             services=services,
             checks=checks,
+            faults=faults_of(everything),
             cause=cause.service if cause else None,
             affected=tuple(self.affected_service(alert) for alert in everything),
         )

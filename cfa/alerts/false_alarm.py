@@ -10,6 +10,7 @@ from dataclasses import replace
 import msgspec
 
 from cfa.alerts.alert import Alert, AlertState
+from cfa.alerts.faults import FaultLog
 from cfa.incidents.incident import CENTRE_CUT_OFF, Incident, IncidentEvent
 from cfa.incidents.lifecycle import append_event, as_false_alarm, close_incident
 from cfa.incidents.recovery_reasons import RECOVERED
@@ -32,6 +33,7 @@ def earlier_outage(alert: Alert) -> Alert:
         ended_at=ended_at,
         end_reason=RECOVERED,
         earlier=earlier,
+        fault_log=FaultLog(),
     )
 
 
@@ -56,4 +58,5 @@ def without_falsely_affected(closed: Incident, cut_off: CutOff, at: float) -> In
     if len(real) == len(closed.affected):
         return None
     services = tuple(each.service for each in real)
-    return append_event(replace(closed, affected=real, services=services), "updated", at, CENTRE_CUT_OFF)
+    faults = tuple(each for each in closed.faults if each.service in services)
+    return append_event(replace(closed, affected=real, services=services, faults=faults), "updated", at, CENTRE_CUT_OFF)

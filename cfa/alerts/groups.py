@@ -25,6 +25,7 @@ from cfa.alerts.false_alarm import earlier_outage, without_falsely_affected
 from cfa.alerts.group import Group, GroupsState, Members, Resolution, by_incident
 from cfa.alerts.held_back import HeldBack
 from cfa.alerts.signs import is_same_outage
+from cfa.alerts.summary import record_fault_of_checks
 from cfa.config.policy import KEEP_CLOSED_SECONDS
 from cfa.incidents.incident import CENTRE_CUT_OFF, Incident, IncidentEvent
 from cfa.incidents.lifecycle import (
@@ -86,6 +87,9 @@ class IncidentGroups:
         events = []
         for alert in ended:
             events += run(f"service {alert.service}", self._record_end, alert, at)
+        for alert in alerts:
+            if alert.kind == "outage" and alert.traffic is None:  # a joint alert keeps its own log
+                run(f"service {alert.service}", record_fault_of_checks, alert, alert, at)
 
         members = by_incident(alerts)
         down = {alert.service for alert in alerts if alert.kind == "outage"}
@@ -328,6 +332,8 @@ class IncidentGroups:
             return [self._update(group, alerts, STAYS_DOWN, at, "paged")]
         # A chronic failure, which is the only alert of its incident, has grown from a ticket into a page.
         if alerts[0].severity == "page" and group.incident.severity != "page":
+            # After a lone client's ticket, the alert has the start of the failure that pages.
+            group.incident = replace(group.incident, first_failure_at=alerts[0].started_at)
             return [self._update(group, alerts, alerts[0].reason, at, "paged")]
         # A service that has fired (``was_due``) has now recovered, or fails in another scope or at other checks.
         if any(each.was_due and _has_moved_or_ended(each, after.get(service)) for service, each in before.items()):

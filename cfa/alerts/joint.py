@@ -21,9 +21,11 @@ from cfa.alerts.cost import CostMeter
 from cfa.alerts.coverage import Coverage
 from cfa.alerts.ends import End, end_reason, ends_after_tick
 from cfa.alerts.failure_scopes import listed_parts, scope_of_part
+from cfa.alerts.faults import FaultLog
 from cfa.alerts.muted_failures import MutedFailures, first_unmuted_start
 from cfa.alerts.retrospect import Retrospect
 from cfa.alerts.signs import CHECKS, signs_of
+from cfa.alerts.summary import record_fault_of_checks
 from cfa.detectors.checks.downtime import DowntimeMeter
 from cfa.detectors.traffic.report import WHOLE, Samples, TrafficFailure, TrafficReport
 from cfa.incidents.evidence import TotalFailure
@@ -36,6 +38,7 @@ from fivenines_core.wire.traffic import TRAFFIC_STOPPED, FailingTraffic, Traffic
 
 SEVERE_SHARE = 0.5
 """From this share of failed requests on, a page gives a sustained failure as its reason, and not the error budget."""
+LONE_CLIENT = "one_customer_alone"
 OUTLASTED_SECONDS = 30.0
 """So long after the checks have recovered, the latest counts no longer describe their outage."""
 
@@ -77,6 +80,7 @@ class JointRule(msgspec.Struct, omit_defaults=True):
         """
         self.alert = msgspec.structs.replace(leader, downtime=DowntimeMeter())
         leader.incident_id = None
+        leader.fault_log = FaultLog()
 
     def open(self, service: str, due: Sequence[TrafficFailure]) -> None:
         """Open an alert for the traffic alone."""
@@ -127,10 +131,21 @@ class JointRule(msgspec.Struct, omit_defaults=True):
     def _raise_severity(self, alert: Alert) -> None:
         due = [failure for failure in self.failures if failure.is_due and failure.is_failing]
         if paging := [failure for failure in due if failure.severity == "page"]:
+            self._leave_lone_client(alert, min(failure.since for failure in paging))
             _page(alert, _reason_to_page(paging))
         elif due and not alert.has_fired:
             # A failure that is due deserves only a ticket if a single client has it.
-            alert.fire("one_customer_alone")
+            alert.fire(LONE_CLIENT)
+
+    def _leave_lone_client(self, alert: Alert, since: float) -> None:
+        """Make a lone client's ticket an alert about the failure that now pages. That client's was no outage."""
+        if alert.reason == LONE_CLIENT:
+            alert.started_at = max(alert.started_at, since)
+            alert.unbroken_since = None
+            alert.down_seconds = 0.0
+            self.retrospect = Retrospect()
+            self.meters = {}
+            self.last_count = None
 
     def _follow_last_count(self, current: Sequence[TrafficFailure]) -> None:
         """Bring ``last_count`` up to date. The ``current`` failures have had failed requests in this tick."""
@@ -163,6 +178,8 @@ class JointRule(msgspec.Struct, omit_defaults=True):
         the service.
         """
         self.coverage.follow(report, checks, told_at, now)
+        paging = [each for each in report.failures if each.severity == "page" and not each.echo_of]
+        alert.fault_log.follow_traffic(paging, report.description, now)
         if alert.traffic:
             alert.traffic = replace(alert.traffic, further_parts=tuple(self.coverage.further_parts))
 
@@ -223,6 +240,8 @@ class JointRule(msgspec.Struct, omit_defaults=True):
 
     def record_member_end(self, member: Alert) -> None:
         """Note that an alert of the checks has ended."""
+        if self.alert and member.has_fired and member.ended_at:
+            self.alert.fault_log.end_checks(member.ended_at)
         if member.has_fired and member.end_reason in RECOVERY_REASONS:
             self.checks_up_since = max(self.checks_up_since, member.ended_at or NEVER)
             self.ends = list(dict.fromkeys([*self.ends, End("checks", WHOLE, RECOVERED)]))
@@ -233,8 +252,11 @@ class JointRule(msgspec.Struct, omit_defaults=True):
         for member in fired:
             self.checks_up_since = max(self.checks_up_since, member.recovered_at or NEVER)
             if member.severity == "page":
+                self._leave_lone_client(alert, member.started_at)
                 _page(alert, member.reason)
                 self._leave_out_muted(member.started_at)
+        if fired and fired[0].severity == "page":
+            record_fault_of_checks(alert, fired[0], now)
         self._record_failing(alert, fired)
         self._show_checks(alert, fired)
         if alert.is_failing:

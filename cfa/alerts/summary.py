@@ -11,13 +11,16 @@ from cfa.alerts.alert import MAX_EXAMPLES, Alert
 from cfa.incidents.recovery_reasons import RECOVERY_REASONS
 from cfa.messages.description import example_of, failure_phrase, on_request
 from cfa.messages.traffic import how_requests_fail
+from fivenines_core.model.faults import healthy_seconds
 from fivenines_core.model.formatting import duration, join_names, percent, time_of_day
-from fivenines_core.wire.incident import FailureExample, IncidentEvidence
+from fivenines_core.wire.incident import FailureExample, Fault, IncidentEvidence
 from fivenines_core.wire.marks import NEVER
 
 MAX_NAMES = 3
 """A headline names up to this many services. If there are more, it gives only their number."""
 MAX_LISTED_SERVICES = 20
+PARTIAL_PAUSE_SECONDS = 60.0
+"""While only some probes fail, so long without a failure does not separate two faults."""
 
 
 def total_counts(counts: Iterable[dict[str, int]]) -> dict[str, int]:
@@ -30,12 +33,31 @@ def total_counts(counts: Iterable[dict[str, int]]) -> dict[str, int]:
 
 def examples_of(alerts: Sequence[Alert]) -> list[FailureExample]:
     """Return the alerts' example failures: the latest of each service, then the second latest of each, and so on."""
-    return [
-        alert.counts.examples[rank]
-        for rank in range(MAX_EXAMPLES)
-        for alert in alerts
-        if rank < len(alert.counts.examples)
-    ]
+    by_alert = [_current_examples(alert) for alert in alerts]
+    return [examples[rank] for rank in range(MAX_EXAMPLES) for examples in by_alert if rank < len(examples)]
+
+
+def _current_examples(alert: Alert) -> list[FailureExample]:
+    """Return the examples of the latest return, if the service flaps. Earlier ones may have had another cause."""
+    since = alert.returns.since if alert.returns else NEVER
+    return [example for example in alert.counts.examples if example.at >= since] or alert.counts.examples
+
+
+def faults_of(alerts: Sequence[Alert]) -> tuple[Fault, ...]:
+    """Return the faults of all these alerts, if one of them has had several."""
+    if not any(alert.earlier_faults or len(alert.fault_log.entries) > 1 for alert in alerts):
+        return ()
+    return tuple(sorted((fault for alert in alerts for fault in alert.faults), key=lambda fault: fault.since))
+
+
+def record_fault_of_checks(alert: Alert, checks: Alert, now: float) -> None:
+    """Tell an alert's log how its ``checks`` fail. They are the alert itself, or the member of a joint alert."""
+    if up_since := checks.recovered_at:
+        alert.fault_log.end_checks(up_since)
+        return
+    since = checks.returns.since if checks.returns else checks.started_at
+    pause_seconds = PARTIAL_PAUSE_SECONDS if checks.was_partial else 0.0
+    alert.fault_log.follow_checks(since, how_it_fails([checks]), now, pause_seconds=pause_seconds)
 
 
 def typical_failure(alerts: Sequence[Alert]) -> FailureExample | None:
@@ -81,7 +103,11 @@ def _how_requests_fail(alerts: Sequence[Alert]) -> str:
 
 
 def _failing_checks(alerts: Sequence[Alert]) -> set[str]:
-    return {key.check for alert in alerts for key in alert.targets}
+    checks = {key.check for alert in alerts for key in alert.targets}
+    # A check stays among the targets while its recovery is watched.
+    with_example = {example.endpoint for alert in alerts for example in alert.counts.examples}
+    only_watched = with_example - {example.endpoint for example in examples_of(alerts)}
+    return checks - only_watched
 
 
 def headline(alerts: Sequence[Alert], cause: Alert | None, scope: dict[str, str]) -> str:
@@ -136,7 +162,8 @@ def summary(lead: str, subjects: Sequence[Alert], recovered: Sequence[Alert], ev
     else:
         outcome = "back" if subjects[0].end_reason in RECOVERY_REASONS else "closed"
         ended_at = max(alert.ended_at or NEVER for alert in subjects)
-        clauses = [f"{lead}, {outcome} after {duration(ended_at - started_at)}"]
+        healthy = healthy_seconds([fault for fault in faults_of(everything) if fault.since >= started_at])
+        clauses = [f"{lead}, {outcome} after {duration(ended_at - started_at - healthy)}"]
 
     locations = join_names(sorted({name for alert in everything for name in alert.counts.locations}))
     if all(alert.only_traffic and alert.only_traffic.has_stopped for alert in everything):

@@ -20,6 +20,7 @@ from cfa.delivery.destinations.port import BatchingDestination, DeliveryFailed, 
 from cfa.delivery.outbox_state import OutboxState, WaitingTimes
 from cfa.delivery.pacing import MAX_POLL_SECONDS, Batch, Pacer, retry_at
 from cfa.incidents.notification import LOG, UNANSWERED_SECONDS, Notification, PendingNotification
+from fivenines_core.model.faults import start_before_page
 
 logger = logging.getLogger("cfa.delivery.outbox")
 
@@ -205,7 +206,7 @@ class DestinationWorker:
         name = self._destination.name
         # The log is always the quickest, but wakes nobody. It counts only if there is no other destination.
         may_be_earliest = name != LOG or len(self._outbox.names) == 1
-        seconds = delivered_at - incident.first_failure_at
+        seconds = delivered_at - start_before_page(incident, notification.at)
         self._outbox.time_to_page.observe(name, incident.id, seconds, first=may_be_earliest)
 
     async def _record_failure(self, batch: Batch, keys: dict[int, str], failure: DeliveryFailed) -> None:

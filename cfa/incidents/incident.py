@@ -22,6 +22,7 @@ import msgspec
 from cfa.incidents.alert_status import FIRST_FAILURE, WHOLE_INCIDENT, AlertStatus, Phase
 from cfa.incidents.older_releases import infer_source
 from cfa.incidents.source import DetectorKind
+from fivenines_core.model.faults import healthy_seconds
 from fivenines_core.model.public_updates import current_updates
 from fivenines_core.model.subject import are_only_checks
 from fivenines_core.wire.flapping import Returns
@@ -124,8 +125,10 @@ class Incident(IncidentRecord):
 
     @property
     def duration_seconds(self) -> float | None:
-        """The length of the latest outage as shown everywhere, or None while the incident is open."""
-        return None if self.ended_at is None else self.ended_at - self.first_failure_at
+        """For how long the latest episode failed, as shown everywhere, or None while the incident is open."""
+        if self.ended_at is None:
+            return None
+        return self.ended_at - self.first_failure_at - healthy_seconds(self.faults)
 
     def outages(self, service: str | None = None) -> list[Outage]:
         """Return its outages, oldest first.

@@ -29,6 +29,7 @@ from fivenines_core.wire.incident import (
     Episode,
     EventName,
     FailureExample,
+    Fault,
     Finding,
     IncidentEvidence,
     IncidentObservers,
@@ -144,6 +145,7 @@ class IncidentDetails(TypedDict):
     cause: NotRequired[str | None]
     slow_ms: NotRequired[float | None]
     affected: NotRequired[tuple[AffectedService, ...]]
+    faults: NotRequired[tuple[Fault, ...]]
     job: NotRequired[JobRuns]
     related: NotRequired[tuple[str, ...]]
 
@@ -298,6 +300,7 @@ def as_false_alarm(incident: Incident, cut_off: CutOff) -> Incident:
         summary=f"false alarm: the centre had lost its network for {lasted} from {time_of_day(cut_off.since)}",
         evidence=replace(incident.evidence, budget_burned=0.0),
         affected=recovered_services,
+        faults=(),
     )
 
 
@@ -311,6 +314,7 @@ def reopen_incident(old: Incident, at: float, first_failure_at: float) -> Incide
         closed_reason=old.closed_reason or "",
         ended_at=old.ended_at,
         affected=old.affected,
+        faults=old.faults,
         budget_burned=old.evidence.budget_burned,
     )
     return replace(
@@ -322,6 +326,7 @@ def reopen_incident(old: Incident, at: float, first_failure_at: float) -> Incide
         closed_at=None,
         closed_reason=None,
         recovery=None,
+        faults=(),
         folded_into=None,
         severity="watch",  # the lowest, from which the new episode's signal raises it
         earlier=(*old.earlier, episode),

@@ -8,6 +8,7 @@ from cfa.incidents.recovery_reasons import STANDING_ERRORS
 from cfa.incidents.removal import NO_LONGER_WATCHED, NO_RECENT_RESULTS
 from cfa.messages.description import Description, Situation, latest_start, went_down_at
 from cfa.messages.gaps import end_of_gap_after_last_failure
+from fivenines_core.model.faults import healthy_seconds
 from fivenines_core.model.formatting import duration
 
 MIN_UNWATCHED_SECONDS = 5.0
@@ -129,6 +130,8 @@ def _describe_recovery(situation: Situation, description: Description) -> Ending
     elif down_at and not have_requests_failed:
         seconds = max(0.0, ended_at - down_at)
         lead = f"It was down from {situation.time(down_at)} to {ended}. The first failure was at {began}."
+    elif healthy := healthy_seconds(incident.faults):
+        lead = f"It lasted from {began} to {ended}, apart from {duration(healthy)} in which nothing failed."
     else:
         lead = f"It lasted from {began} to {ended}."
     # This all-clear comes ten minutes after the recovery, which would otherwise look like a delay.

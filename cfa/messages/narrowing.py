@@ -22,10 +22,12 @@ def narrowed(incident: Incident, services: Collection[str], at: float) -> Incide
     subjects, names = current or affected_services, tuple(each.service for each in affected_services)
     checks = tuple(sorted({check for each in affected_services for check in each.checks}))
     summary = "; ".join(f"{each.service}: {each.summary}" for each in subjects[:20])
+    began_at = min(each.since or incident.first_failure_at for each in affected_services)
     view = replace(
         incident,
         scope=subjects[0].scope if all(each.scope == subjects[0].scope for each in subjects) else incident.scope,
-        first_failure_at=min(each.since or incident.first_failure_at for each in affected_services),
+        first_failure_at=began_at,
+        faults=tuple(each for each in incident.faults if each.service in names and each.since >= began_at),
         summary=incident.summary if incident.is_retracted else summary,
         evidence=_evidence(incident.evidence, affected_services),
         examples=tuple(example for example in incident.examples if example.endpoint in checks),

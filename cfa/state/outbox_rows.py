@@ -18,6 +18,7 @@ import msgspec
 from cfa.incidents.incident import CENTRE_CUT_OFF
 from cfa.incidents.notification import ABANDON_AFTER_SECONDS, Notification, NotificationKind, PendingNotification
 from cfa.state.older_notifications import decode_notification
+from fivenines_core.model.faults import start_before_page
 from fivenines_core.wire.incident import TimelineEntry
 
 _IS_PENDING = "delivered_at IS NULL AND abandoned_at IS NULL"
@@ -229,7 +230,7 @@ class OutboxRows:
         ).fetchall()
         notifications = [(decode_notification(body), first or logged) for body, first, logged in rows]
         return [
-            at - notification.incident.first_failure_at
+            at - start_before_page(notification.incident, notification.at)
             for notification, at in notifications
             if notification.incident.category == "availability"
         ]

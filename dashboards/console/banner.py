@@ -19,6 +19,7 @@ from dataclasses import dataclass
 from dashboards.console import wording
 from dashboards.console.incident import is_acute, title_of
 from dashboards.console.overview import STALE_AFTER_SECONDS
+from fivenines_core.model.faults import healthy_seconds
 from fivenines_core.wire.api_incidents import Incident
 from fivenines_core.wire.api_status import Cell, Status
 
@@ -98,7 +99,7 @@ def _incident_banner(status: Status, open_incidents: Sequence[Incident]) -> Bann
         recovery = wording.recovered(max(incident.works_since or 0.0 for incident in shown), status.at)
         return Banner("warn", "✓", wording.capital(recovery), detail)
     if shown and shown[0].first_failure_at is not None:
-        detail += f", for {wording.duration(status.at - shown[0].first_failure_at)}"
+        detail += f", for {wording.duration(status.at - shown[0].first_failure_at - healthy_seconds(shown[0].faults))}"
     if paging or not open_incidents:
         return Banner("failing", "✕", wording.plural(count, "incident"), detail)
     kind = "ticket" if any(incident.severity == "ticket" for incident in failing) else "warning"

@@ -7,6 +7,7 @@ import glob
 from dataclasses import dataclass, replace
 
 from dashboards.console import wording
+from fivenines_core.model.faults import healthy_seconds
 from fivenines_core.wire.api_incidents import Incident
 from fivenines_core.wire.incident import AffectedService
 
@@ -98,7 +99,8 @@ def duration_of(incident: Incident, now: float) -> str:
     """Format the length of the outage, so far if it goes on."""
     if incident.duration_seconds is not None:
         return wording.duration(incident.duration_seconds)
-    return wording.duration((incident.closed_at or incident.works_since or now) - incident.started_at)
+    until = incident.closed_at or incident.works_since or now
+    return wording.duration(until - incident.started_at - healthy_seconds(incident.faults))
 
 
 def failure_ratio(incident: Incident) -> str:

@@ -11,12 +11,13 @@ from dashboards.console import overview, wording
 from dashboards.console.incident import card, duration_of, explaining_incidents, failure_ratio, is_acute
 from dashboards.console.incident_traffic import WorstPart, parts_heading, traffic_findings, worst_parts
 from dashboards.console.timeline import audience_text, reason_text, shown_entries
+from fivenines_core.model.faults import fault_text, start_before_page
 from fivenines_core.model.formatting import budget_percent
 from fivenines_core.model.public_updates import numbered_updates
 from fivenines_core.model.reasons import phrase_of
 from fivenines_core.wire.api_incidents import Incident
 from fivenines_core.wire.api_services import Service
-from fivenines_core.wire.incident import UNCONFIRMED_ENDS, AffectedService, FailureExample, TimelineEntry
+from fivenines_core.wire.incident import MAX_FAULTS, UNCONFIRMED_ENDS, AffectedService, FailureExample, TimelineEntry
 
 SERVICES_MAX = 50
 GRAPHS_MAX = 3
@@ -91,6 +92,7 @@ class IncidentPage:
     services: tuple[Related, ...]
     incidents: tuple[Related, ...]
     timeline: tuple[TimelineRow, ...]
+    faults: tuple[tuple[float, str], ...]
 
 
 def build(incident: Incident, services: Mapping[str, Service], others: Sequence[Incident], now: float) -> IncidentPage:
@@ -98,6 +100,7 @@ def build(incident: Incident, services: Mapping[str, Service], others: Sequence[
     own = [services.get(name) or Service(name=name) for name in services_of(incident)[:SERVICES_MAX]]
     numbers = {update: number for number, update in numbered_updates(incident.timeline).items()}
     return IncidentPage(
+        faults=tuple((fault.since, fault_text(fault, incident)) for fault in incident.faults[-MAX_FAULTS:]),
         facts=(
             _duration_fact(incident, now),
             *(
@@ -165,11 +168,13 @@ def _duration_fact(incident: Incident, now: float) -> Fact:
         # The timeline of a reopened incident also has the pages for its earlier outages.
         pages = [each.at for each in incident.timeline if each.event == "paged" and each.at >= incident.started_at]
         first_paged_at = min(pages, default=incident.paged_at)
-        paged = first_paged_at and f", paged after {wording.duration(first_paged_at - incident.started_at)}"
+        paged = ""
+        if first_paged_at:
+            paged = f", paged after {wording.duration(first_paged_at - start_before_page(incident, first_paged_at))}"
         return Fact(
             "Duration",
             duration_of(incident, now),
-            f"{'until it recovered' if incident.works_since else 'so far'}{paged or ''}",
+            f"{'until it recovered' if incident.works_since else 'so far'}{paged}",
         )
     return Fact("Duration", duration_of(incident, now), reason_text(incident.closed_reason))
 

@@ -252,6 +252,26 @@ class AffectedService:
         return self.state == "recovered" and self.end_reason in ("", "recovered", "blip", LEARNED_LATE)
 
 
+MAX_FAULTS = 100
+"""The limit on a service's faults in one episode. The last one takes in all that follow."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Fault:
+    """One of a service's separate failures in an incident: a return, or a tenant or route that fails at its own time.
+
+    ``until`` is None while it lasts. ``found_at`` is when it became part of the incident, and ``summary`` says how it
+    fails. ``parts`` are a few of the tenants or routes to which it is limited.
+    """
+
+    service: ServiceName
+    since: Timestamp
+    until: Timestamp | None = None
+    found_at: Timestamp
+    summary: str
+    parts: tuple[str, ...] = ()
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Episode:
     """An earlier open period of an incident that was reopened because its scope failed again soon after closing.
@@ -267,6 +287,7 @@ class Episode:
     ended_at: Timestamp | None = None
     affected: tuple[AffectedService, ...] = ()
     budget_burned: float | None = None
+    faults: tuple[Fault, ...] = ()
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -306,6 +327,7 @@ class IncidentRecord:
     * ``children``: the incidents that were merged ("folded") into this one.
     * ``folded_into``: the incident that this one was merged into.
     * ``earlier``: the previous episodes, oldest first.
+    * ``faults``: the separate failures of its services. It is empty unless one of them has had several.
     * ``cause``: the one of several failing services that all the others need.
     * ``slow_ms``: the latency limit that slow responses exceed.
     * ``job``: set if the incident is about a job's heartbeat.
@@ -350,6 +372,7 @@ class IncidentRecord:
     slow_ms: float | None = None
     job: JobRuns | None = None
     related: tuple[ServiceName, ...] = ()
+    faults: tuple[Fault, ...] = ()
 
     @property
     def main_reason(self) -> str:

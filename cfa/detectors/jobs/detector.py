@@ -31,7 +31,7 @@ from cfa.incidents.source import DetectorKind
 from cfa.incidents.triage import Triage
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.wire.flapping import RETURN_RECOVERY_SECONDS, RETURN_SECONDS, RETURNED, STAYS_DOWN, Returns
-from fivenines_core.wire.incident import BlastRadius, FailureExample, JobRuns, RecoveryEvidence
+from fivenines_core.wire.incident import MAX_FAULTS, BlastRadius, FailureExample, Fault, JobRuns, RecoveryEvidence
 from fivenines_core.wire.marks import NEVER, ServiceName, Timestamp
 from fivenines_core.wire.ping import HOLD_SECONDS, Ping
 
@@ -132,6 +132,8 @@ class JobDetector:
             return []
         details = self._details(service, failure, returns)
         details["first_failure_at"] = incident.first_failure_at
+        if returns and incident.recovery:
+            details["faults"] = _with_further_fault(incident, incident.recovery.last_failure_at, details, at)
         updated = replace(with_details(incident, details), recovery=None)
         event = IncidentEvent(incident=updated, event="updated", at=at, reason=FIGURES)
         # ``lasting`` is the number of the latest return that has lasted long enough to page.
@@ -145,7 +147,8 @@ class JobDetector:
         recovery = incident.recovery or RecoveryEvidence(
             last_failure_at=at, quiet_seconds=RETURN_RECOVERY_SECONDS, successes=1
         )
-        self.open[service] = replace(incident, recovery=recovery)
+        faults = tuple(replace(each, until=each.until or recovery.last_failure_at) for each in incident.faults)
+        self.open[service] = replace(incident, recovery=recovery, faults=faults)
         if at - recovery.last_failure_at >= RETURN_RECOVERY_SECONDS:
             return [self._close(service, RECOVERED, at)]
         return (
@@ -256,3 +259,17 @@ class JobDetector:
         for name, state in states.items():
             if name in self._schedules and (name not in self.jobs or state.pings > self.jobs[name].state.pings):
                 self.jobs[name] = Job(self._schedules[name], state, self._inventory.time_zone)
+
+
+def _with_further_fault(old: Incident, recovered_at: float, new: IncidentDetails, at: float) -> tuple[Fault, ...]:
+    """Return the faults of a job that has failed again while its recovery was watched."""
+    (service,) = old.services
+
+    def fault(since: float, until: float | None, found_at: float, summary: str) -> Fault:
+        summary = summary.removeprefix(f"{service}: ")
+        return Fault(service=service, since=since, until=until, found_at=found_at, summary=summary)
+
+    if len(old.faults) >= MAX_FAULTS:
+        return (*old.faults[:-1], replace(old.faults[-1], until=None))
+    earlier = old.faults or (fault(old.first_failure_at, recovered_at, old.opened_at, old.summary),)
+    return (*earlier, fault(max(recovered_at, new["job"].since), None, at, new["summary"]))

@@ -9,6 +9,7 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import asdict, replace
 from functools import cache
 from itertools import pairwise
+from math import inf
 
 from cfa.reports.figures.sources import source_histories
 from cfa.reports.model.incidents import Outage, ReportedIncident
@@ -19,6 +20,7 @@ from cfa.uptime.timeline import ExclusionRow
 from fivenines_core.model.contracts import allowed_seconds
 from fivenines_core.model.inventory import BUDGET_SECONDS
 from fivenines_core.model.spans import clip, union
+from fivenines_core.wire.slots import whole_slots
 
 MIN_EXPLAINED = 0.5
 """A needed service is the cause of an outage if it explains more than this fraction of the downtime."""
@@ -67,7 +69,7 @@ def _with_budget(outage: Outage, of_service: Sequence[Outage], objective: float)
     """Complete an outage's cost. ``of_service`` are all of its service's outages in the incident."""
     if outage.cost is None:
         return outage
-    seconds = outage.cost.seconds
+    seconds = outage.recorded_seconds if outage.title else outage.cost.seconds
     if seconds is None:
         seconds = sum(each.recorded_seconds for each in of_service if each.episode == outage.episode)
     budget_seconds = allowed_seconds(objective, BUDGET_SECONDS)
@@ -82,10 +84,20 @@ def least_budget_first(line: ServiceUptime) -> tuple[bool, bool, float]:
 
 def _title_during(incident: ReportedIncident, row: DowntimeRow) -> str:
     """Return the title that an incident had at the time of a row."""
-    for outage in incident.outages_of(row.service):
-        if outage.overlaps(row.began_at, row.ended_at):
-            return incident.title_during(outage)
-    return incident.title or incident.summary
+    during = [outage for outage in incident.outages_of(row.service) if outage.overlaps(row.began_at, row.ended_at)]
+    return "; ".join(dict.fromkeys(map(incident.title_during, during))) or incident.title or incident.summary
+
+
+def _turns(outages: dict[int, Outage]) -> list[tuple[float, int]]:
+    """Return from when on downtime is each outage's: the newest has it, until it ends while an older one goes on."""
+    turns = [(outage.began_at // 1, number) for number, outage in outages.items()]
+    for outage in outages.values():
+        if outage.ended_at is not None:
+            _, end = whole_slots(outage.began_at, outage.ended_at)
+            going_on = [number for number, each in outages.items() if each.began_at < end < (each.ended_at or inf)]
+            if going_on:
+                turns.append((end, going_on[-1]))
+    return sorted(turns)
 
 
 class _Join:
@@ -172,17 +184,20 @@ class _Join:
         return (uptime.downtime_seconds or 0.0) + uptime.planned_downtime_seconds + uptime.excluded_downtime_seconds
 
     def charge(self, outages: Sequence[Outage], rows: Sequence[Downtime]) -> Iterator[Outage]:
-        """Divide a service's downtime in one incident among its outages: each gets all until the next begins."""
+        """Divide a service's downtime in one incident among its outages."""
         inside = sorted(
             (n for n, one in enumerate(outages) if one.overlaps(*self._span)), key=lambda n: outages[n].began_at
         )
         pieces: dict[int, Sequence[DowntimeRow]] = dict.fromkeys(inside, rows)
         if rows and len(inside) > 1:
             start, end = self._span
-            edges = (start, *(max(start, outages[number].began_at // 1) for number in inside[1:]), end)
+            turns = _turns({number: outages[number] for number in inside})
+            edges = (start, *(min(end, max(start, at)) for at, _ in turns[1:]), end)
             incident, timeline = self._incident_of(rows[0]), self._timeline(rows[0].service)
-            for number, span in zip(inside, pairwise(edges), strict=True):
-                pieces[number] = [row for row in timeline.rows(*span) if self._incident_of(row) is incident]
+            pieces = dict.fromkeys(inside, ())
+            for (_, number), span in zip(turns, pairwise(edges), strict=True):
+                of_incident = [row for row in timeline.rows(*span) if self._incident_of(row) is incident]
+                pieces[number] = [*pieces[number], *of_incident]
         for number, outage in enumerate(outages):
             own = pieces.get(number, ())
             yield replace(

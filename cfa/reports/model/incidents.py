@@ -11,9 +11,10 @@ from cfa.incidents.recovery_reasons import RECOVERY_REASONS
 from cfa.messages.description import Situation
 from cfa.messages.titles import describe, title_of
 from cfa.services.catalogue import ServiceCatalogue
+from fivenines_core.model.faults import healthy_seconds, page_time
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.subject import owner_of
-from fivenines_core.wire.incident import AffectedService, Episode, TimelineEntry
+from fivenines_core.wire.incident import AffectedService, Episode, Fault, TimelineEntry
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -50,6 +51,7 @@ class Outage:
     * ``cost``: what people see if it has one. Only the service's last outage in an episode has a cost.
     * ``checks``, ``locations``: the checks that failed, and the locations that saw it.
     * ``downtime_seconds``, ``planned_downtime_seconds``: its part of a report's figures, if the service has an uptime.
+    * ``title``: set if it is one of the service's several faults in the episode. Each then has its own cost.
     * ``downtime_kind``: set only in the rows that a report adds for downtime outside any incident's outage.
     """
 
@@ -74,6 +76,7 @@ class Outage:
     failed_requests: int | None = None
     downtime_kind: str | None = None
     cost: Cost | None = None
+    title: str = ""
 
     @property
     def has_uptime(self) -> bool:
@@ -154,6 +157,7 @@ class ReportedIncident:
         services = (catalogue or ServiceCatalogue(inventory.services)).services_of(incident)
         notes = [(entry.event, f"{entry.note} ({entry.by})") for entry in incident.timeline if entry.by and entry.note]
         failing = incident.outages()
+        healthy = sum(healthy_seconds(episode.faults) for episode in episodes)
         if incident.is_about_standing_errors:  # it is no outage; its cost is among the scattered failures
             spans = ()
             failing = []
@@ -175,7 +179,7 @@ class ReportedIncident:
             episodes=spans,
             failing_seconds=None
             if incident.closed_at is None
-            else sum((end or start) - start for start, end in failing),
+            else sum((end or start) - start for start, end in failing) - healthy,
             tables=tuple(dict.fromkeys((*scope_names, *incident.services, *incident.blast_radius.tables))),
             failures=incident.evidence.failures,
             attempts=incident.evidence.attempts,
@@ -191,7 +195,12 @@ class ReportedIncident:
             ),
             updates=tuple(entry.note for entry in incident.public_updates if entry.note),
             published=tuple(incident.public_updates),
-            outages=tuple(outage for service in dict.fromkeys(services) for outage in _outages(incident, service)),
+            outages=tuple(
+                each
+                for service in dict.fromkeys(services)
+                for outage in _outages(incident, service)
+                for each in _by_fault(outage, incident, inventory)
+            ),
         )
 
     def overlaps(self, start: float, end: float) -> bool:
@@ -200,7 +209,9 @@ class ReportedIncident:
         return any(began < end and (closed is None or closed >= start) for began, closed in spans)
 
     def title_during(self, outage: Outage) -> str:
-        """Return the title of the episode to which one of its outages belongs."""
+        """Return the title of one of its outages: its own, or else that of its episode."""
+        if outage.title:
+            return outage.title
         if outage.episode < len(self.earlier_titles):
             return self.earlier_titles[outage.episode]
         return self.title or self.summary
@@ -210,14 +221,22 @@ class ReportedIncident:
         return tuple(update.note for update in self.published if update.note and is_in_report(update, name))
 
     def outages_of(self, service: str | None) -> list[Outage]:
-        """Return one service's outages, or for None those of the whole incident, one for each episode."""
+        """Return one service's outages, or for None those of the whole incident, merged where several fail at once."""
         if not self.outages:  # an older alarm engine reports only episodes
             is_affected = service is None or service in map(owner_of, self.tables)
             return [self._episode_as_outage(number) for number in range(len(self.episodes)) if is_affected]
         if service is not None:
             return [outage for outage in self.outages if outage.service == service]
-        numbers = sorted({outage.episode for outage in self.outages})
-        return [self._merge([outage for outage in self.outages if outage.episode == number]) for number in numbers]
+        if len({outage.service for outage in self.outages}) == 1:
+            return list(self.outages)
+        together: list[list[Outage]] = []
+        episode, reached = None, -inf
+        for outage in sorted(self.outages, key=lambda each: (each.episode, each.began_at)):
+            if outage.episode != episode or (outage.title and outage.began_at > reached):
+                together.append([])
+            together[-1].append(outage)
+            episode, reached = outage.episode, max(reached, outage.ended_at or inf)
+        return [self._merge(pieces) for pieces in together]
 
     def _episode_as_outage(self, number: int) -> Outage:
         began, closed = self.episodes[number]
@@ -240,6 +259,7 @@ class ReportedIncident:
         return replace(
             max(pieces, key=lambda piece: piece.paged_at is not None),
             service="",
+            title="",
             began_at=began,
             ended_at=None if ended == inf else ended,
             duration_seconds=None if ended == inf else ended - began,
@@ -316,6 +336,47 @@ def _outages(incident: Incident, service: str) -> Iterator[Outage]:
                 locations=own.locations if own else (),
                 cost=_cost(service, own, has_ended=ended is not None) if is_last else None,
             )
+
+
+def _by_fault(outage: Outage, incident: Incident, inventory: Inventory) -> Iterator[Outage]:
+    """Yield a row for each fault in an outage, or the outage itself if its service had only one in the episode."""
+    episode = incident.episodes[outage.episode]
+    faults = [fault for fault in episode.faults if fault.service == outage.service]
+    inside = [fault for fault in faults if outage.began_at <= fault.since <= (outage.ended_at or inf)]
+    if len(faults) <= 1 or not inside:
+        yield outage
+        return
+    timeline = [
+        entry
+        for entry in incident.timeline
+        if entry.at <= (episode.closed_at or inf) and (not entry.services or outage.service in entry.services)
+    ]
+    for fault in inside:
+        ended_at = fault.until or outage.ended_at
+        has_joined_page = fault is inside[0] and (outage.paged_at or inf) <= fault.found_at
+        page = outage.paged_at if has_joined_page else page_time(fault, faults, timeline)
+        acknowledgements = (each.at for each in timeline if each.event == "acknowledged" and each.at >= (page or inf))
+        yield replace(
+            outage,
+            title=f"{inventory.title_of(outage.service)}: {fault.summary}",
+            began_at=fault.since,
+            ended_at=ended_at,
+            duration_seconds=None if ended_at is None else ended_at - fault.since,
+            paged_at=page,
+            acknowledged_at=next(acknowledgements, None),
+            recovered=outage.recovered or (ended_at or inf) < (outage.ended_at or inf),
+            budget_burned=outage.budget_burned if fault is inside[-1] else None,
+            failure_ratio=None,
+            scope={"service": outage.service},
+            cost=_cost_of_fault(fault, faults, outage.cost),
+        )
+
+
+def _cost_of_fault(fault: Fault, faults: list[Fault], of_all: Cost | None) -> Cost:
+    """Return a cost for the report to complete. The worst part's stays if no other fault can have added to it."""
+    if of_all and [each for each in faults if not each.parts or of_all.part in each.parts] == [fault]:
+        return replace(of_all, seconds=None)
+    return Cost(service=fault.service)
 
 
 def _page_times(

@@ -168,6 +168,7 @@ TABLES = {
             "excluded_downtime_seconds",
             "estimated_downtime_seconds",
             "failed_requests",
+            "title",
         ),
     ),
     "weeks": ExportedTable(

@@ -22,6 +22,7 @@ from dashboards.console.incident import notification_summary, was_muted
 from dashboards.console.scopes import late_detection_note
 from dashboards.console.service_detail import counts_heading, traffic_label, window_headings
 from dashboards.console.timeline import audience_text, reason_text, shown_entries
+from fivenines_core.model.faults import fault_text
 from fivenines_core.model.formatting import budget_percent, duration, local_time, objective_percent, uptime_percent
 from fivenines_core.model.part_scopes import typed_scope
 from fivenines_core.model.public_updates import numbered_updates
@@ -324,6 +325,8 @@ def _extra_rows(incident: Incident) -> list[tuple[str, str]]:
         "Includes": ", ".join(incident.children),
         "Reopened": incident.earlier and f"{len(incident.earlier)}×",
     }
+    for number, fault in enumerate(incident.faults, 1):
+        rows[f"Fault {number}"] = f"{format_timestamp(fault.since, incident.time_zone)}, {fault_text(fault, incident)}"
     for number, update in numbered_updates(incident.timeline).items():
         rows[f"Update {number}"] = update.note
     return [(name, str(text)) for name, text in rows.items() if text]
