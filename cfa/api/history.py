@@ -20,9 +20,11 @@ from cfa.api.parameters import parse_choice, parse_time
 from cfa.api.part_routes import PartsApi
 from cfa.api.service_routes import ServicesApi
 from cfa.engine.engine import Engine
+from cfa.incidents.incident import Incident
 from cfa.parts.graph import part_graph, unread_graph
 from cfa.services import history
 from cfa.services.source_views import source_lines
+from cfa.services.stops import stopped_times
 from fivenines_core.io.responses import json_response
 from fivenines_core.model.masking import without_secrets
 from fivenines_core.model.subject import owner_of, part_of
@@ -52,6 +54,11 @@ class _CachedGraphs:
     def is_fresh(self) -> bool:
         """True for a quarter of a step after the first load, but for no longer than ``CACHE_SECONDS``."""
         return self.at is not None and time.monotonic() - self.at <= min(CACHE_SECONDS, self.starts.step / 4)
+
+
+def _has_failures(incident: Incident) -> bool:
+    # An outage that ends as a stop of the requests has downtime, but its evidence counts nothing.
+    return incident.evidence.failures > 0 or any(each.downtime_seconds for each in incident.affected)
 
 
 class HistoryApi:
@@ -126,6 +133,8 @@ class HistoryApi:
         counts for seconds after those have arrived.
         """
         books = {service: await self._parts.book(service) for service in set(map(owner_of, names))}
+        uptime = self._services.uptime
+        stopped = {service: stopped_times(uptime.book(), service) for service in books}
         unread = {}
         for name in names:
             service = owner_of(name)
@@ -133,7 +142,7 @@ class HistoryApi:
             if book is None:
                 unread[name] = unread_graph(is_loading=not self._parts.has_read_failed(service))
             else:
-                cached.graphs[name] = part_graph(book, part_of(name), cached.starts)
+                cached.graphs[name] = part_graph(book, part_of(name), cached.starts, stopped[service])
             await asyncio.sleep(0)
         return unread
 
@@ -150,7 +159,7 @@ class HistoryApi:
             for kind in kinds:
                 for point in await self._read_ledgers(kind, queried, starts, cached.missing):
                     points[kind, queried[point.service]].append(point)
-        for incident in await self._services.incidents(starts.start, lambda incident: incident.evidence.failures > 0):
+        for incident in await self._services.incidents(starts.start, _has_failures):
             for name in names.intersection(catalogue.services_of(incident)):
                 incidents[name].append(incident)
         await self._services.uptime.refresh()
@@ -165,7 +174,7 @@ class HistoryApi:
             else:
                 graph = history.build_graph(starts, points["tables", name], points["latency", name], slow_ms)
             if self._has_uptime(name):
-                graph = history.with_uptime(graph, book.timeline(name), starts)
+                graph = history.with_uptime(graph, book.timeline(name), starts, stopped_times(book, name))
             cached.graphs[name] = replace(
                 graph,
                 sources=source_lines(evaluator, book, name, starts) if in_detail else {},

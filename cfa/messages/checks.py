@@ -5,6 +5,7 @@ An incident's ``cause`` is a failing service that the others need, and it is lis
 """
 
 from collections.abc import Iterator, Sequence
+from dataclasses import replace
 
 from cfa.incidents.incident import Incident, outages_in
 from cfa.incidents.removal import NO_LONGER_WATCHED
@@ -32,6 +33,7 @@ from fivenines_core.model.formatting import duration, failed_percent, join_names
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.reasons import phrase_of, step_of
 from fivenines_core.model.requests import short_request
+from fivenines_core.model.stops import is_mere_stop
 from fivenines_core.wire.incident import AffectedService
 
 MAX_ROWS = 10
@@ -51,7 +53,7 @@ def describe_checks(situation: Situation) -> Description:
     if location := incident.scope.get("observer_zone"):
         return _describe_location(situation, location, failing, tuple(responses))
     rows = _rows(situation, affected_services, with_origin=not _share_locations(situation.inventory, failing))
-    return Description(
+    description = Description(
         subject=situation.names([each.service for each in affected_services]),
         title=_title(situation, failing),
         lead=" ".join((_lead(situation, failing), *_blip_remark(situation, failing))),
@@ -64,6 +66,7 @@ def describe_checks(situation: Situation) -> Description:
         ),
         steps=tuple(_steps(situation, failing)),
     )
+    return replace(description, recovery="requests are back") if is_mere_stop(*affected_services) else description
 
 
 def _affected_of_older(incident: Incident) -> tuple[AffectedService, ...]:
@@ -90,6 +93,8 @@ def _title(situation: Situation, failing: Sequence[AffectedService]) -> str:
     place += f" at {incident.scope['router']}" if "router" in incident.scope else ""
     if len(failing) == 1:
         return f"{names}{place}: {'intermittent ' if _is_partial(incident, first) else ''}{first.summary}"
+    if is_mere_stop(*failing):
+        return f"{names}: {first.summary}"
     if incident.cause:
         others = situation.names([each.service for each in failing[1:]])
         return (
@@ -137,6 +142,8 @@ def _lead(situation: Situation, failing: Sequence[AffectedService]) -> str:
         if traffic.has_stopped:
             return how_requests_have_stopped(traffic, since)
         return f"Failing{again} {since}: {how_much_fails(traffic)}. Seen by {who_sees_it(traffic)}."
+    if is_mere_stop(*failing):
+        return f"Next to no requests have been counted {since}."
     partial = [each for each in failing if _is_partial(incident, each)]
     if len(partial) == len(failing):
         return f"{failed_percent(incident.evidence.share)} of probes have failed {since}{origin}."
@@ -276,7 +283,9 @@ def _traffic_facts(inventory: Inventory, failing: Sequence[AffectedService]) -> 
     if affected.traffic.is_over:
         yield Fact("Earlier problem", how_requests_fail(affected.traffic))
         return
-    if affected.checks:
+    if affected.checks and affected.traffic.has_stopped:
+        yield Fact("Traffic", how_requests_fail(affected.traffic))
+    elif affected.checks:
         yield Fact("Traffic", f"{how_requests_fail(affected.traffic)}, seen by {who_sees_it(affected.traffic)}")
     yield from traffic_facts(affected.traffic)
 
@@ -294,7 +303,7 @@ def _steps(situation: Situation, failing: Sequence[AffectedService]) -> Iterator
     step = first_step(first.only_traffic) if first.only_traffic else step_of(first.reason, first.status)
     if situation.incident.cause:
         yield f"start with {situation.names([first.service])}: {step}"
-    elif len(failing) > 1:
+    elif len(failing) > 1 and not is_mere_stop(*failing):
         address = _shared_address(failing)
         yield f"check {address}, which they share" if address else "check what these services have in common"
     else:

@@ -13,6 +13,7 @@ from fivenines_core.model.formatting import budget_percent, failed_percent, join
 from fivenines_core.model.inventory import BUDGET_SECONDS
 from fivenines_core.model.part_wording import plural_label
 from fivenines_core.model.plain_text import shorten
+from fivenines_core.model.stops import still_counting
 from fivenines_core.wire.traffic import ALL_SOURCES, OTHER, FailedShare, FailingTraffic
 
 STANDS_OUT_FACTOR = 1.25
@@ -27,7 +28,7 @@ _DAY_SECONDS = 86_400
 def how_requests_fail(traffic: FailingTraffic) -> str:
     """Return a text such as ``20 % of requests fail``, or ``tenants elm and birch are down``."""
     if traffic.has_stopped:
-        return f"no requests at the {_source_names(traffic)}" if _still_counting(traffic) else "requests have stopped"
+        return f"no requests at the {_source_names(traffic)}" if still_counting(traffic) else "requests have stopped"
     if traffic.lone_client:
         return f"requests fail for the client {shorten(traffic.lone_client, MAX_NAME_CHARS)}"
     parts = _only_parts(traffic)
@@ -46,18 +47,14 @@ def _source_names(traffic: FailingTraffic) -> str:
     return join_names(sorted(source.name for source in traffic.sources))
 
 
-def _still_counting(traffic: FailingTraffic) -> list[str]:
-    return [name for name in traffic.healthy_sources if name != "checks"]
-
-
 def how_requests_have_stopped(traffic: FailingTraffic, since: str) -> str:
     """Return the first paragraph about a stop. ``since`` is a phrase such as ``since 12:00 (3 min)``."""
     usual = f"{traffic.stopped_per_minute or 0:,.0f} a minute"
     text = f"The {_source_names(traffic)} have counted next to no requests {since}; {usual} were expected."
-    if others := _still_counting(traffic):
+    if others := still_counting(traffic):
         text += f" The {join_names(others)} still count some."
     if "checks" in traffic.healthy_sources:
-        text += " Its checks pass."
+        text += " The checks pass."
     return text
 
 
@@ -151,7 +148,7 @@ def _failed_later(traffic: FailingTraffic) -> Sequence[str]:
 
 def first_step(traffic: FailingTraffic) -> str:
     """Say what to do first."""
-    if traffic.has_stopped and _still_counting(traffic):
+    if traffic.has_stopped and still_counting(traffic):
         return "check that their log or counters are still being written"
     if traffic.has_stopped:
         return "try it from outside; check DNS, the CDN, the certificate and the load balancer"

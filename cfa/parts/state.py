@@ -10,6 +10,8 @@ from cfa.uptime.rows import DowntimeRow
 
 def part_state(evaluator: Evaluator, facts: ServiceFacts, part: str, *, has_requests: bool) -> StateName:
     """Return a part's state, without regard to maintenance. ``facts`` are those of its service."""
+    if facts.stopped_since:
+        return "unknown"
     state: StateName
     if facts.has_checks:
         state = _state_by_checks(evaluator, facts)

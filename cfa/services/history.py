@@ -17,6 +17,7 @@ from cfa.services.window_counts import GOOD_AND_BAD
 from cfa.statistics.matrix import BUCKETS, quantile
 from cfa.statistics.windows import Counts
 from cfa.uptime.timeline import Timeline, Uptime
+from fivenines_core.model.spans import Span, clip, length
 from fivenines_core.wire.api_history import Graph, IncidentSpan, LocationCounts
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 from fivenines_core.wire.latency_limit import latency_bounds
@@ -101,9 +102,13 @@ def build_fine_graph(starts: range, counts: Counts, histograms: Counts, slow_ms:
     return replace(graph, p50_ms=_quantiles(histograms, 0.5, slow_ms), p99_ms=_quantiles(histograms, 0.99, slow_ms))
 
 
-def uptime_by_step(timeline: Timeline, starts: range) -> list[Uptime]:
-    """Return the figures of each step. They are empty for a step of which nothing is known."""
+def uptime_by_step(timeline: Timeline, starts: range, stopped: Sequence[Span] = ()) -> list[Uptime]:
+    """Return the figures of each step. They are empty for a step of which nothing is known.
+
+    So they are if requests had ``stopped`` for at least half of a step that has no downtime.
+    """
     watched_from = min((start for start, _ in timeline.watched), default=starts.stop)
+    watched_until = max((end for _, end in timeline.watched), default=starts.stop)
     awaits_counts_from = timeline.awaits_counts_from()
     steps = []
     for start in starts:
@@ -115,14 +120,16 @@ def uptime_by_step(timeline: Timeline, starts: range) -> list[Uptime]:
             counted = timeline.uptime(start, awaits_counts_from, objective=1.0)
             if counted.uptime is not None:
                 step = dataclasses.replace(step, uptime=min(step.uptime, counted.uptime))
-        is_unknown = start >= awaits_counts_from and not step.downtime_seconds
+        measured_until = min(end, watched_until)
+        has_stopped = 2 * length(clip(stopped, start, measured_until)) >= measured_until - start > 0
+        is_unknown = (start >= awaits_counts_from or has_stopped) and not step.downtime_seconds
         steps.append(Uptime() if is_unknown else step)
     return steps
 
 
-def with_uptime(graph: Graph, timeline: Timeline, starts: range) -> Graph:
+def with_uptime(graph: Graph, timeline: Timeline, starts: range, stopped: Sequence[Span] = ()) -> Graph:
     """Add the uptime and downtime per step; None for unwatched steps."""
-    steps = uptime_by_step(timeline, starts)
+    steps = uptime_by_step(timeline, starts, stopped)
     return replace(
         graph,
         uptime=[step.uptime for step in steps],

@@ -9,6 +9,7 @@ from cfa.engine.evaluator import Evaluator
 from cfa.incidents.incident import SEVERITY_ORDER, Incident
 from cfa.incidents.source import DetectorKind
 from cfa.services.catalogue import ServiceCatalogue
+from fivenines_core.model.stops import is_mere_stop, still_counting
 
 
 class OpenIncident(NamedTuple):
@@ -16,6 +17,7 @@ class OpenIncident(NamedTuple):
 
     ``fails`` is false if the service has not yet been down for long enough to page, if it works again, or if the
     incident is only a *note*: one that does not keep the service from working, such as an expiring certificate.
+    Nor does a service fail in a ticket for requests that have stopped.
     """
 
     incident: Incident
@@ -37,7 +39,8 @@ def open_incidents(service: str, incidents: Iterable[Incident], jobs: Mapping[st
             continue
         is_pending = affected is not None and affected.state == "pending"
         back_at = affected.recovered_at if affected else recovered_at(incident, jobs)
-        fails = not is_pending and back_at is None and not is_note(incident)
+        is_only_silent = incident.severity != "page" and is_mere_stop(*incident.affected)
+        fails = not is_pending and back_at is None and not is_note(incident) and not is_only_silent
         found.append(OpenIncident(incident, fails, back_at))
     return sorted(found, key=lambda each: not each.fails)
 
@@ -45,13 +48,15 @@ def open_incidents(service: str, incidents: Iterable[Incident], jobs: Mapping[st
 def is_note(incident: Incident) -> bool:
     """Return whether the services work despite the incident.
 
-    It is then about a certificate, standing errors, few locations or a lone client.
+    It is then about a certificate, standing errors, few locations, a lone client, or one source that has fallen silent.
     """
     if incident.reason == CertificateExpiryDetector.reason or incident.is_about_standing_errors:
         return True
     if incident.source is not DetectorKind.CHECKS:
         return False
     for affected in incident.affected:
+        if affected.traffic and affected.traffic.has_stopped and still_counting(affected.traffic):
+            continue
         if affected.traffic and not affected.traffic.lone_client:
             return False
         if affected.traffic and not affected.checks:

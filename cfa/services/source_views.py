@@ -8,6 +8,7 @@ from math import ceil, inf
 
 from cfa.engine.evaluator import Evaluator
 from cfa.services.history import uptime_by_step
+from cfa.services.stops import stopped_times
 from cfa.services.unreadable import unreadable_sources
 from cfa.uptime.book import UptimeBook
 from cfa.uptime.sources import sources_of
@@ -33,6 +34,7 @@ def source_figures(evaluator: Evaluator, book: UptimeBook, service: str) -> list
         targets = _targets_of(evaluator, service, source.name)
         are_read = [is_read for target in targets for is_read in _are_servers_read(target)]
         statuses = [target.statuses for target in targets if target.statuses]
+        stopped = stopped_times(book, service, source.name)
         figures.append(
             SourceFigures(
                 name=source.name,
@@ -41,6 +43,7 @@ def source_figures(evaluator: Evaluator, book: UptimeBook, service: str) -> list
                 counts_for_uptime=source.counts_for_uptime,
                 watched_until=max((until for _, until in source.timeline.watched), default=None),
                 unreadable_since=unreadable.get(source.name),
+                stopped_since=next((since for since, until in stopped if until == inf), None),
                 targets=len(are_read),
                 unreadable_targets=are_read.count(False),
                 statuses=StatusCounts.summed(statuses) if statuses else None,
@@ -59,7 +62,8 @@ def source_lines(evaluator: Evaluator, book: UptimeBook, service: str, starts: r
     lines: dict[str, list[float | None]] = {}
     for source in sources_of(book, service):
         read_until = unreadable.get(source.name, inf)
-        steps = zip(starts, uptime_by_step(source.timeline, starts), strict=True)
+        stopped = stopped_times(book, service, source.name)
+        steps = zip(starts, uptime_by_step(source.timeline, starts, stopped), strict=True)
         lines[source.name] = [step.uptime if start < read_until else None for start, step in steps]
     return lines
 

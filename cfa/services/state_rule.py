@@ -62,6 +62,8 @@ class ServiceFacts:
     """True if its servers or clients have counted requests lately, and none has succeeded."""
     is_traffic_pending: bool
     """True if its requests have failed for half a minute, but not yet for long enough to raise an alert."""
+    stopped_since: float | None
+    """Set while its requests have stopped, and nothing shows that it is down. Passing checks then prove nothing."""
     counts: RecentCounts
 
 
@@ -86,6 +88,8 @@ def measured_state(facts: ServiceFacts) -> State:
     if facts.only_job:
         is_alive = facts.only_job.state in ("healthy", "running", "late")
         return State("ok" if is_alive else "unknown")
+    if facts.stopped_since:
+        return State("unknown", facts.stopped_since)
     if facts.is_traffic_pending:
         return State("degraded")
     if facts.has_checks:

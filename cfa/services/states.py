@@ -32,6 +32,7 @@ from cfa.services.state_rule import (
     measured_state,
     recovered_in_open_incident_at,
 )
+from cfa.services.stops import stopped_since
 from cfa.services.unreadable import uncounted_seconds
 from cfa.services.window_counts import LONGEST, SHORTEST, WINDOW_SECONDS, ServiceCounts, keys_and_values, probe_counts
 from cfa.statistics.windows import BAD, GOOD
@@ -106,6 +107,7 @@ class ServiceStates:
                     do_canaries_report=do_canaries_report,
                     do_all_requests_fail=has_recent_requests and requests[BAD] > 0 and requests[GOOD] == 0,
                     is_traffic_pending=evaluator.alerts.pending_traffic_seconds(name) >= TRAFFIC_WAIT_SECONDS,
+                    stopped_since=stopped_since(evaluator, name, own_open),
                     counts=recent_counts[number],
                 )
             )

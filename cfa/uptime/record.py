@@ -103,6 +103,14 @@ class FailingTime(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True,
     """The host, as the ledger names it, of a small client that failed alone. That client's failures are no downtime."""
 
 
+class StoppedTime(msgspec.Struct):
+    """A time in which a service's requests had stopped, except at the sources that are ``still_counting``."""
+
+    since: Timestamp
+    until: Timestamp | None = None
+    still_counting: tuple[EvidenceSource, ...] = ()
+
+
 class WatchedTime(msgspec.Struct):
     """The times in which each service was watched. Unwatched time counts neither as uptime nor as downtime.
 
@@ -134,6 +142,17 @@ class WatchedTime(msgspec.Struct):
     """The spans in which the lines of each service's log could not be counted."""
     refused_probes: dict[str, dict[str, list[Span]]] = {}
     """By service and route, the intervals in which probes failed with a status, such as 401, that is no server error."""
+    stops: dict[str, list[StoppedTime]] = {}
+    """When each service's requests had stopped. Graphs and status pages show that, but no figure depends on it."""
+
+    def follow_stops(self, service: str, current: Sequence[StoppedTime], now: float) -> None:
+        """Take in the stops that last or have just ended. One that has vanished, as when resolved by hand, ends now."""
+        starts = {stop.since for stop in current}
+        earlier = [stop for stop in self.stops.get(service, ()) if stop.since not in starts]
+        for stop in earlier:
+            stop.until = stop.until or now
+        if current:
+            self.stops[service] = [*earlier, *current]
 
     def of_service(self, service: str, since: float) -> list[Span]:
         """Return the times from ``since`` on in which a service was watched live, by any source."""
@@ -177,6 +196,10 @@ class WatchedTime(msgspec.Struct):
         self.unreadable = _clipped(self.unreadable, start, end)
         self.logged_until = {name: min(at, end) for name, at in self.logged_until.items() if at > start}
         self.redated = _clipped(self.redated, start, end)
+        self.stops = {
+            name: [stop for stop in stops if stop.since < end and start < (stop.until or inf)]
+            for name, stops in self.stops.items()
+        }
         self.late = _clipped(self.late, start, end)
         self.read_back = {name: _clipped(sources, start, end) for name, sources in self.read_back.items()}
         self.refused_probes = {name: _clipped(routes, start, end) for name, routes in self.refused_probes.items()}

@@ -234,6 +234,7 @@ class SourceFigures(msgspec.Struct, frozen=True, kw_only=True):
     address of a host name is one, and so is each instance behind a Prometheus.
     ``statuses`` says what counts as what, and ``warnings`` why the settings may be wrong.
     ``pending_since`` is the start of a failure of its requests that has not yet lasted long enough for an alert.
+    ``stopped_since`` is set while the requests that it used to count have stopped.
     ``is_failing`` is true while it sees an outage, whether or not that has raised an alert yet.
     ``part_label`` is its ``part`` setting, such as ``tenant``.
     """
@@ -244,6 +245,7 @@ class SourceFigures(msgspec.Struct, frozen=True, kw_only=True):
     counts_for_uptime: bool = True
     watched_until: float | None = None
     unreadable_since: float | None = None
+    stopped_since: float | None = None
     targets: int = 0
     unreadable_targets: int = 0
     statuses: StatusCounts | None = None

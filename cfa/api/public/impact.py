@@ -108,17 +108,23 @@ def impact_of(
     *,
     recovered_at: float | None = None,
     followed: Iterable[Span] = (),
+    known_failures: Sequence[Span] | None = None,
 ) -> Impact:
     """Return an incident's effect on the timeline's service. ``windows`` are those that have started.
 
     ``recovered_at`` is set if the whole incident, such as a job's, has recovered and stays open in case it flaps.
     ``followed`` are the times that windows on needed services explain.
+    ``known_failures`` is given if requests had stopped during the incident. Only these times of it are then an outage.
     """
     service = timeline.service
     affected = next((affected for affected in incident.affected if affected.service == service), None)
     recovered_at = (affected.recovered_at if affected else recovered_at) or inf
     outages = [(start, recovered_at if end is None else end) for start, end in incident.outages(service)]
     is_open = bool(outages) and outages[-1][1] == inf
+    has_only_stop_left = False
+    if known_failures is not None:
+        outages = intersect(outages, known_failures)
+        has_only_stop_left = is_open and all(end < inf for _, end in outages)
     if not (outages and affects_customers(incident)) or incident.folded_into:
         return impact_without_outage(incident, service, is_open=is_open)
     during = [window for window in windows if window.start < outages[-1][1] and outages[0][0] < window.end]
@@ -133,6 +139,7 @@ def impact_of(
         rows += recorded
     # ``was_due`` is false if this service was not down for long enough to page, although another one was.
     is_outage = incident.severity == "page" and (affected is None or affected.was_due)
+    is_open = is_open and not has_only_stop_left
     is_planned = is_open and all(failure.end < inf for failure in unplanned)
     if unplanned and unplanned[-1].end < outages[-1][0]:  # planned work does not reopen a disruption that was over
         is_open = False
@@ -141,7 +148,7 @@ def impact_of(
         is_outage=is_outage,
         is_open=is_open,
         has_open_alert=has_open_alert(incident, service),
-        is_unconfirmed=ended_unconfirmed(incident, service),
+        is_unconfirmed=has_only_stop_left or ended_unconfirmed(incident, service),
         is_planned=is_planned,
         is_of_traffic=is_of_traffic,
         has_exclusion=any(row.excluded_downtime_seconds for row in rows),

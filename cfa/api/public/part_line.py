@@ -51,6 +51,7 @@ class PartLineBuilder:
         book = situation.parts_of(self._service)
         facts = situation.board.facts_of(situation.numbers[self._service])
         detector = situation.evaluator.traffic
+        self._has_stopped = facts.stopped_since is not None
         self._has_own_failure = detector is not None and detector.has_own_failure(self._service, part)
         # The book's counts come from the collector's ledger. The detector knows of a new part before they are read.
         self._has_requests = book.has_requests(part) or bool(detector and detector.has_counted(self._service, part))
@@ -146,7 +147,7 @@ class PartLineBuilder:
 
     def _goes_on(self, incident: Incident, outage: DowntimeRow) -> bool:
         """Return whether ``outage``, the part's last in this incident, is still going on."""
-        if self._measured == "ok":
+        if self._measured == "ok" or self._has_stopped:
             return False
         if outage.is_ongoing:  # a silenced tenant's outage outlasts the incident of the others
             return True

@@ -7,7 +7,7 @@ route of a service.
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import replace
 from datetime import date, datetime
-from math import ceil
+from math import ceil, inf
 from typing import NamedTuple
 from zoneinfo import ZoneInfo
 
@@ -17,9 +17,13 @@ from cfa.api.public.impact import Impact, impact_of
 from cfa.api.public.situation import Situation
 from cfa.api.public.windows import PageWindows
 from cfa.config.policy import BLIND_SECONDS
+from cfa.incidents.incident import Incident
 from cfa.services.open_incidents import recovered_at
+from cfa.services.stops import stopped_times
+from cfa.uptime.record import FailingTime, RecordedOutage
 from cfa.uptime.timeline import Uptime
 from fivenines_core.model.inventory import BUDGET_SECONDS
+from fivenines_core.model.spans import Span, clip, union
 from fivenines_core.wire import public_status as public
 from fivenines_core.wire.api_services import Service
 from fivenines_core.wire.traffic import ALL_SOURCES
@@ -63,6 +67,7 @@ def service_line(
             situation.at,
             recovered_at=recovered_at(incident, jobs),
             followed=windows.follow(incident, name),
+            known_failures=_failures_beside_stop(situation, incident, name),
         )
         impacts[incident.id] = replace(impact, is_limited_to_parts=incident.id in limited)
 
@@ -107,6 +112,30 @@ def service_line(
     return Line(service, impacts)
 
 
+def _has_stopped(situation: Situation, name: str) -> bool:
+    return situation.board.facts_of(situation.numbers[name]).stopped_since is not None
+
+
+def _failures_beside_stop(situation: Situation, incident: Incident, name: str) -> list[Span] | None:
+    """Return when checks or requests really failed in an incident, or None if requests never stopped during it."""
+    affected = incident.affected_service(name)
+    if affected is None:
+        return None
+    is_stop = affected.traffic is not None and affected.traffic.has_stopped
+    stops = stopped_times(situation.book, name)
+    if not is_stop and not clip(stops, incident.episodes[0].first_failure_at, incident.closed_at or inf):
+        return None
+    evidence = situation.book.evidence(name, ALL_SOURCES)
+    failures: list[RecordedOutage | FailingTime] = [*evidence.outages, *evidence.failing_times]
+    # Only good requests end a failure, so one from before the stop is still open.
+    may_go_on = not _has_stopped(situation, name)
+    return union(
+        (each.started_at, inf if each.is_ongoing and may_go_on else each.ended_at)
+        for each in failures
+        if each.incident == incident.id
+    )
+
+
 def _state(situation: Situation, row: Service, impacts: Collection[Impact]) -> public.State:
     """Return a service's state on the board, unless that rests on old data or on failures that were planned."""
     state = PUBLIC_STATES[row.state]
@@ -117,7 +146,9 @@ def _state(situation: Situation, row: Service, impacts: Collection[Impact]) -> p
         return "no_data"
     if any(impact.is_ongoing for impact in impacts):
         return state if any(impact.is_ongoing and impact.is_outage for impact in impacts) else "degraded"
-    return "maintenance" if any(impact.is_planned for impact in impacts) else state
+    if any(impact.is_planned for impact in impacts):
+        return "maintenance"
+    return "no_data" if _has_stopped(situation, row.name) else state
 
 
 def _limited_to(situation: Situation, name: str, impacts: Mapping[str, Impact]) -> public.LimitedTo | None:
