@@ -56,9 +56,9 @@ class _CachedGraphs:
         return self.at is not None and time.monotonic() - self.at <= min(CACHE_SECONDS, self.starts.step / 4)
 
 
-def _has_failures(incident: Incident) -> bool:
-    # An outage that ends as a stop of the requests has downtime, but its evidence counts nothing.
-    return incident.evidence.failures > 0 or any(each.downtime_seconds for each in incident.affected)
+def _is_shaded(incident: Incident) -> bool:
+    # The evidence of requests that have stopped counts no failures.
+    return incident.evidence.failures > 0 or any(each.traffic for each in incident.affected)
 
 
 class HistoryApi:
@@ -159,7 +159,7 @@ class HistoryApi:
             for kind in kinds:
                 for point in await self._read_ledgers(kind, queried, starts, cached.missing):
                     points[kind, queried[point.service]].append(point)
-        for incident in await self._services.incidents(starts.start, _has_failures):
+        for incident in await self._services.incidents(starts.start, _is_shaded):
             for name in names.intersection(catalogue.services_of(incident)):
                 incidents[name].append(incident)
         await self._services.uptime.refresh()

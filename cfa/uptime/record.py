@@ -197,8 +197,9 @@ class WatchedTime(msgspec.Struct):
         self.logged_until = {name: min(at, end) for name, at in self.logged_until.items() if at > start}
         self.redated = _clipped(self.redated, start, end)
         self.stops = {
-            name: [stop for stop in stops if stop.since < end and start < (stop.until or inf)]
+            name: kept
             for name, stops in self.stops.items()
+            if (kept := [stop for stop in stops if stop.since < end and start < (stop.until or inf)])
         }
         self.late = _clipped(self.late, start, end)
         self.read_back = {name: _clipped(sources, start, end) for name, sources in self.read_back.items()}

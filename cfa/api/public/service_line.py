@@ -21,7 +21,7 @@ from cfa.incidents.incident import Incident
 from cfa.services.open_incidents import recovered_at
 from cfa.services.stops import stopped_times
 from cfa.uptime.record import FailingTime, RecordedOutage
-from cfa.uptime.timeline import Uptime
+from cfa.uptime.timeline import Timeline, Uptime
 from fivenines_core.model.inventory import BUDGET_SECONDS
 from fivenines_core.model.spans import Span, clip, union
 from fivenines_core.wire import public_status as public
@@ -67,7 +67,7 @@ def service_line(
             situation.at,
             recovered_at=recovered_at(incident, jobs),
             followed=windows.follow(incident, name),
-            known_failures=_failures_beside_stop(situation, incident, name),
+            known_failures=_failures_beside_stop(situation, incident, timeline),
         )
         impacts[incident.id] = replace(impact, is_limited_to_parts=incident.id in limited)
 
@@ -116,24 +116,29 @@ def _has_stopped(situation: Situation, name: str) -> bool:
     return situation.board.facts_of(situation.numbers[name]).stopped_since is not None
 
 
-def _failures_beside_stop(situation: Situation, incident: Incident, name: str) -> list[Span] | None:
+def _failures_beside_stop(situation: Situation, incident: Incident, timeline: Timeline) -> list[Span] | None:
     """Return when checks or requests really failed in an incident, or None if requests never stopped during it."""
+    name = timeline.service
+    began_at = incident.episodes[0].first_failure_at
     affected = incident.affected_service(name)
     if affected is None:
         return None
     is_stop = affected.traffic is not None and affected.traffic.has_stopped
     stops = stopped_times(situation.book, name)
-    if not is_stop and not clip(stops, incident.episodes[0].first_failure_at, incident.closed_at or inf):
+    if not is_stop and not clip(stops, began_at, incident.closed_at or inf):
         return None
     evidence = situation.book.evidence(name, ALL_SOURCES)
     failures: list[RecordedOutage | FailingTime] = [*evidence.outages, *evidence.failing_times]
     # Only good requests end a failure, so one from before the stop is still open.
     may_go_on = not _has_stopped(situation, name)
-    return union(
+    times = [
         (each.started_at, inf if each.is_ongoing and may_go_on else each.ended_at)
         for each in failures
         if each.incident == incident.id
-    )
+    ]
+    # The downtime of the last failed requests may reach a little way into the stop.
+    rows = timeline.outage_rows(began_at, incident.closed_at or situation.at)
+    return union([*times, *((row.began_at, row.ended_at) for row in rows if row.incident == incident.id)])
 
 
 def _state(situation: Situation, row: Service, impacts: Collection[Impact]) -> public.State:

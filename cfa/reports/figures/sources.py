@@ -5,6 +5,7 @@ from math import ceil
 
 from cfa.reports.model.sources import SourceHistory
 from cfa.services.history import uptime_by_step
+from cfa.services.stops import stopped_times
 from cfa.uptime.book import UptimeBook
 from cfa.uptime.sources import sources_of
 from fivenines_core.model.spans import clip
@@ -26,6 +27,7 @@ def source_histories(book: UptimeBook, service: str, start: int, end: int) -> It
     starts = range(first - (first - start) % step, last, step)
     for source in sources:
         whole = source.between(start, end)
+        stopped = stopped_times(book, service, source.name)
         yield SourceHistory(
             service=service,
             source=source.name,
@@ -34,5 +36,5 @@ def source_histories(book: UptimeBook, service: str, start: int, end: int) -> It
             counts_for_uptime=source.counts_for_uptime,
             start=starts.start,
             step_seconds=step,
-            steps=tuple(each.uptime for each in uptime_by_step(source.timeline, starts)),
+            steps=tuple(each.uptime for each in uptime_by_step(source.timeline, starts, stopped)),
         )

@@ -22,6 +22,7 @@ async def test_the_state_follows_what_is_known(tmp_path, setting, silent, state,
     story.silent = silent
     assert story.flow(340).public_states() == {in_public}
     async with readers_of(story.evaluator, tmp_path) as readers:
+        readers.engine.now = lambda: story.evaluator.at
         assert (await readers.fetch("/v1/services/api"))["state"] == state
         for text in (await readers.page("/"), await readers.status()):
             assert story.sent[-1].incident.affected[0].summary in text

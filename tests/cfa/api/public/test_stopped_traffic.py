@@ -43,8 +43,9 @@ def test_checks_that_fail_during_a_stop_are_an_outage_for_their_own_time(setting
 def test_requests_that_failed_before_a_stop_are_an_outage_for_their_own_time(share):
     story = ShownStop().flow(100, fault=failing(share)).stop(300)
     assert story.public_states() == {"no_data"}
-    _assert_one_outage(story, 40, 140, is_end_mailed=False)
-    _assert_one_outage(story.flow(100), 40, 140, is_end_mailed=True)
+    # They failed until second 140, and the rule for downtime charges 50 s of the silence after them.
+    _assert_one_outage(story, 40, 190, is_end_mailed=False)
+    _assert_one_outage(story.flow(100), 40, 190, is_end_mailed=True)
 
 
 @pytest.mark.parametrize("setting", ["page", "ticket"])

@@ -304,7 +304,7 @@ async def test_a_report_is_fetched_from_the_engine_and_written_to_files(tmp_path
 
 def test_an_open_page_counts_until_now() -> None:
     page = render(build_report(TERMS, WEEK, [], (), [ReportedIncident.of(incident(at=WEEK.end - 58.5))], now=WEEK.end))
-    assert "the outages that paged lasted 1 min in all" in page
+    assert "those that paged lasted 1 min in all" in page
 
 
 def test_overlapping_pages_are_counted_once() -> None:
@@ -314,7 +314,7 @@ def test_overlapping_pages_are_counted_once() -> None:
         ReportedIncident.of(incident(str(n), WEEK.end - 198.5 + began, state="closed", closed_at=WEEK.end - 200 + over))
         for n, (began, over) in enumerate(spans)
     ]
-    assert "4 incidents; the outages that paged lasted 1 min in all" in render(
+    assert "4 incidents; those that paged lasted 1 min in all" in render(
         build_report(TERMS, WEEK, [], (), pages, now=NOW)
     )
 
