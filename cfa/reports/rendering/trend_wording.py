@@ -182,10 +182,10 @@ def response_times(times: ResponseTimes) -> Iterator[tuple[str, str]]:
 def _recovery(times: ResponseTimes) -> str:
     if times.recover is None:
         return "Not resolved yet."
-    outages = f"{counted(times.pages, 'outage')} that paged"
+    pages = counted(times.pages, "page")
     if unresolved := times.pages - times.recover.count:
-        outages += f", {unresolved:,} of them not resolved yet"
-    return f"{_durations(times.recover)} ({outages})."
+        pages += f", {unresolved:,} of them not resolved yet"
+    return f"{_durations(times.recover)} ({pages})."
 
 
 def _durations(durations: Durations) -> str:

@@ -78,7 +78,7 @@ async def test_an_interval_that_has_just_begun_is_no_gap(newest: list[IntervalRo
 
 def test_an_outage_that_goes_on_is_among_those_that_paged() -> None:
     facts = dict(response_times(ResponseTimes(pages=2, acknowledge=None, recover=Durations(1, 32, 32))))
-    assert facts["Time to recover"] == "32 s (2 outages that paged, 1 of them not resolved yet)."
+    assert facts["Time to recover"] == "32 s (2 pages, 1 of them not resolved yet)."
 
 
 async def test_a_week_below_its_objective_has_a_short_bar_that_is_not_green() -> None:
