@@ -12,6 +12,7 @@ from cfa.detectors.traffic.report import KnownOfService, TrafficReport
 from cfa.engine.evaluator_state import EvaluatorState
 from cfa.engine.failing_times import follow_failing_times
 from cfa.incidents.incident import IncidentEvent
+from cfa.uptime.record import StoppedTime
 from fivenines_core.model.subject import owner_of
 from fivenines_core.wire.series import FeedEntry
 
@@ -80,6 +81,7 @@ def _tick_service(
     if not state.config.inventory.has_traffic_alert(service):
         alerts.forget_traffic(service, at)
         traffic.forget(service)
+        state.recorder.watched.follow_stops(service, (), at)
         return
 
     known = KnownOfService(
@@ -101,12 +103,23 @@ def _tick_service(
         state.faults.run(f"service {service}", _start_meters, state, traffic, service)
         traffic.mark_reported(service, report)
     alerts.follow_silent_traffic(service, traffic.stop_for_ticket(service), at)
+    state.faults.run(f"service {service}", _record_stops, state, traffic, service, at)
     # Standing errors spend the error budget without paging, and get a ticket. If a ticket that an older release opened
     # for this service is still open, it has reported them already, so the new one is postponed.
     if state.counters and state.counters.inherited.has_ticket_for(service):
         alerts.monitor(service).standing.postpone(at)
     elif standing := traffic.standing_errors(service, at):
         alerts.follow_standing_errors(service, standing, at)
+
+
+def _record_stops(state: EvaluatorState, traffic: "TrafficDetector", service: str, at: float) -> None:
+    stops = traffic.state().services[service].stops
+    current = [
+        StoppedTime(stop.since, stop.until if stop.end_reason else None, stop.other_sources)
+        for stop in (stops.stop, stops.silence)
+        if stop
+    ]
+    state.recorder.watched.follow_stops(service, current, at)
 
 
 def _absent_callers(state: EvaluatorState, traffic: "TrafficDetector", service: str, at: float) -> list[str]:

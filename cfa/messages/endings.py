@@ -10,6 +10,7 @@ from cfa.messages.description import Description, Situation, latest_start, went_
 from cfa.messages.gaps import end_of_gap_after_last_failure
 from fivenines_core.model.faults import healthy_seconds
 from fivenines_core.model.formatting import duration
+from fivenines_core.model.stops import is_mere_stop
 
 MIN_UNWATCHED_SECONDS = 5.0
 """A shorter gap in the results is not worth mentioning."""
@@ -73,6 +74,9 @@ def describe_ending(situation: Situation, description: Description) -> Ending:
         if resumed_at := end_of_gap_after_last_failure(incident):
             return _describe_recovery_in_gap(situation, description, resumed_at)
         return _describe_recovery(situation, description)
+    if incident.closed_reason == NO_RECENT_RESULTS and is_mere_stop(*incident.affected):
+        lead = f"They stopped at {began}, and are no longer expected."
+        return Ending(f"{subject}: requests have not come back", lead, ("check that this is intended",))
     by = _closed_by(incident)
     how = f"closed by {by}" if by else _UNMEASURED.get(incident.closed_reason or "", "closed")
     lead = f"It began at {began}. Recovery was not confirmed."

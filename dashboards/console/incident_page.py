@@ -139,8 +139,9 @@ def services_of(incident: Incident) -> list[str]:
 
 
 def graphed_services(incident: Incident) -> list[str]:
-    """Return the services to draw. An incident without failed or slow requests has no graph."""
-    return services_of(incident)[:GRAPHS_MAX] if incident.evidence.attempts else []
+    """Return the services to draw. An incident without failed, slow or missing requests has no graph."""
+    has_graph = incident.evidence.attempts or any(each.traffic for each in incident.affected)
+    return services_of(incident)[:GRAPHS_MAX] if has_graph else []
 
 
 def graph_span(incident: Incident, now: float) -> tuple[int, int | None]:

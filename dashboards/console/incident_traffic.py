@@ -73,6 +73,11 @@ def traffic_findings(incident: Incident) -> Iterator[tuple[str, str]]:
     """Yield a label and a text for each fact from the servers' and clients' counts. Callers drop the empty ones."""
     for service, traffic in _traffic_by_service(incident):
         whose = f" ({service})" if len(incident.affected) > 1 else ""
+        if traffic.has_stopped:
+            yield f"Requests stopped at{whose}", wording.listing([source.name for source in traffic.sources])
+            yield f"Expected{whose}", f"{traffic.stopped_per_minute:,.0f} a minute"
+            yield f"Not seen by{whose}", wording.listing(traffic.healthy_sources)
+            continue
         yield f"Commonest status{whose}", traffic.status
         yield f"Seen by{whose}", _shares(traffic.sources)
         yield f"Not seen by{whose}", wording.listing(traffic.healthy_sources)
