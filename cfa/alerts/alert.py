@@ -210,6 +210,8 @@ class Alert(msgspec.Struct, kw_only=True):
     """Set if it is a standing or a joint alert (:mod:`cfa.alerts.joint`). ``counts`` are still those of its probes."""
     traffic_failed_at: Timestamp = NEVER
     """A time after which a real request has certainly failed."""
+    traffic_late_seconds: float = 0.0
+    """By the clock of its log or replica, that request is so much older."""
     last_count: Span | None = None
     """Once it has ended, the time that its latest count with a failed request covers."""
     cost: dict[str, list[Stretch]] = {}

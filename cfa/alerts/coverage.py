@@ -69,8 +69,8 @@ class _Covered(msgspec.Struct):
     """True until ``share`` has been corrected by the counts of slow hosts."""
     per_second: float = 0.0
     """The highest rate of its subject's requests."""
-    judged_from: Timestamp = NEVER
-    """The start of its level in the previous tick."""
+    seen_rise_by: Timestamp = NEVER
+    """The latest ``rise_shown_by`` that a level has shown in full."""
     better: _Better | None = None
     of_other_hosts: Level | None = None
     """While a failing host is silent, the lowest level of the others. If they get worse, that is a further fault."""
@@ -205,8 +205,9 @@ class Coverage(msgspec.Struct):
             covered.is_provisional = False
         # Counts from around the page still show what it was about, so they raise the baseline and are not news.
         is_rise_known = failure.rose_at <= told_at - TICK_SECONDS
-        is_still_arriving = is_rise_known and covered.judged_from < failure.rise_shown_by
-        covered.judged_from = level.since
+        is_still_arriving = is_rise_known and covered.seen_rise_by < failure.rise_shown_by
+        if level.since >= failure.rise_shown_by:
+            covered.seen_rise_by = failure.rise_shown_by
         covered.per_second = max(covered.per_second, level.per_second)
         if is_still_arriving or level.since <= self._known_until(failure, told_at):
             covered.share = max(covered.share, level.at_least)

@@ -300,6 +300,8 @@ def _add_traffic(details: IncidentDetails, alerts: Sequence[Alert]) -> None:
         details["servers"] = ServerAssessment(verdict="bad", detail="they count failed requests")
     elif traffic and all("servers" in each.healthy_sources for each in traffic):
         details["servers"] = ServerAssessment(verdict="ok", detail="their own counts do not show it")
+    elif not traffic and not do_checks_fail:  # requests have stopped on their way to the servers
+        details["side"] = "client"
     if not do_checks_fail:
         # Real requests fail but no check does, so the checks do not cover what is broken.
         details["finding"] = "not_covered"

@@ -126,6 +126,7 @@ class JointRule(msgspec.Struct, omit_defaults=True):
         self.parts = listed_parts([each for each in failing if each.is_due], report.parts_failing_alike, routed_parts)
         if current:
             alert.traffic_failed_at = max(alert.traffic_failed_at, *(failure.failed_after for failure in current))
+            alert.traffic_late_seconds = min(failure.least_late_seconds for failure in current)
             self._add_signs(alert, report, is_due=any(failure.is_due for failure in current))
 
     def _raise_severity(self, alert: Alert) -> None:
@@ -234,7 +235,8 @@ class JointRule(msgspec.Struct, omit_defaults=True):
         """Add some of a subject's counts to the alert's cost."""
         self.meters[subject].add(counts, readable)
         if self.alert:
-            self.alert.cost = {name: meter.stretches() for name, meter in self.meters.items()}
+            others = {name: cost for name, cost in self.alert.cost.items() if name in self.meters}
+            self.alert.cost = others | {subject: self.meters[subject].stretches()}
 
     # --- The members ---
 

@@ -416,7 +416,10 @@ class ServiceAlerts:
     def is_failing(self, incident: Incident, service: str, since: float) -> bool:
         """Return whether a service's alert in an incident is failing, with a failed probe at ``since`` or later."""
         alert = self._alert_in(incident, service)
-        return alert is not None and alert.is_failing and alert.last_failure_at >= since
+        if alert is None or not alert.is_failing:
+            return False
+        # A slow shipper's lines may be from a mute that has ended meanwhile.
+        return max(alert.counts.last_failure_at, alert.traffic_failed_at - alert.traffic_late_seconds) >= since
 
     def fails_only_in_traffic(self, incident: Incident, service: str) -> bool:
         """Return whether real requests are part of a service's alert in an incident, and no check fails now."""
@@ -436,7 +439,8 @@ class ServiceAlerts:
         max_age = max((monitor.results.timing(check).unknown_seconds for check in checks), default=0.0)
         if monitor.joint.failures:
             max_age = max(max_age, TRAFFIC_UNKNOWN_SECONDS)
-        return self.is_failing(incident, service, since=at - max_age)
+        alert = self._alert_in(incident, service)
+        return alert is not None and alert.is_failing and alert.last_failure_at >= at - max_age
 
     def total_failures(self, incident: Incident, service: str) -> list[TotalFailure]:
         """Return the failures by which a service's alert in an incident may have become worse.

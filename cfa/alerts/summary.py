@@ -167,7 +167,7 @@ def summary(lead: str, subjects: Sequence[Alert], recovered: Sequence[Alert], ev
 
     locations = join_names(sorted({name for alert in everything for name in alert.counts.locations}))
     if all(alert.only_traffic and alert.only_traffic.has_stopped for alert in everything):
-        clauses.append("no request is known to have failed")
+        clauses.append("missing requests cost no downtime")
     elif any(alert.only_traffic for alert in everything):
         clauses.append(f"{evidence.failures:,} of {evidence.attempts:,} requests")
     else:

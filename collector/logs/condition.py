@@ -31,6 +31,7 @@ RECOVERED_SECONDS = 10
 WRITER_SECONDS = 600
 """A writer is forgotten after this long without a line."""
 KEPT_SPANS = 20
+LATE_LINES = "late_lines"
 UNREADABLE_FILE = "unreadable_file"
 
 
@@ -158,7 +159,7 @@ class Condition(msgspec.Struct):
         for writer, late in self.late_writers.items():
             if late.until - late.since >= LATE_SECONDS:
                 delay = f"{writer} is {duration(late.lag_seconds)} behind"
-                return Problem("late_lines", f"{delay}: a backlog, or a wrong clock or time zone")
+                return Problem(LATE_LINES, f"{delay}: a backlog, or a wrong clock or time zone")
         return None
 
     def silence(self, now: float) -> Problem | None:

@@ -11,6 +11,7 @@ from math import inf
 
 import numpy as np
 from msgspec import msgpack
+from numpy.typing import NDArray
 
 from collector.config.logs import LoggedRequests
 from collector.ingest.batch import FUTURE_SECONDS
@@ -115,9 +116,7 @@ class LineCounter:
         for conventions, columns in self._parser.parse(block):
             self._absent.add(conventions, columns)
             judged = self._judge.judge(conventions, columns, now + FUTURE_SECONDS, oldest)
-            # A line may have been written while the file was read. If it is later still, the server's clock is ahead.
-            is_ahead = judged.ended_at > now + STEP_SECONDS
-            requests = judged._replace(ended_at=np.where(is_ahead, now, judged.ended_at))
+            requests = judged._replace(ended_at=_not_from_the_future(judged.ended_at, now))
             self._requests.append((writer, requests))
             is_own = ~np.isin(requests.verdict, (Verdict.UNREADABLE, Verdict.OTHER_SERVICE))
             if is_own.any():
@@ -225,6 +224,17 @@ class LineCounter:
             yield "some of the latest lines are not counted, since they have no known format, or a wrong time"
         if self._judge.has_slow_pattern:
             yield "a pattern in the settings was too slow for some lines, and was skipped for them; simplify it"
+
+
+def _not_from_the_future(times: NDArray[np.float64], now: float) -> NDArray[np.float64]:
+    """Move the lines of a clock that is ahead back to the present. They keep their distances."""
+    # A line may have been written while the file was read. If it is later still, the server's clock is ahead.
+    if not (times > now + STEP_SECONDS).any():
+        return times
+    distinct = np.unique(times[np.isfinite(times)])
+    # Lines before a gap may be another server's, so they keep their times if those are possible.
+    after_gap = distinct[np.diff(distinct, prepend=-inf) > STEP_SECONDS][-1]
+    return np.where(times >= after_gap, times - (distinct[-1] - now), np.minimum(times, now))
 
 
 def _joined(several: Iterable[Requests]) -> Requests:

@@ -1,7 +1,7 @@
 """A story of requests that stop, with a ledger, the main status page and a tenant's."""
 
 from cfa.api.public.summary import page_content
-from tests.cfa.detectors.traffic.stops.story import API, StopStory
+from tests.cfa.detectors.traffic.stop_story import API, StopStory
 from tests.cfa.status_story import CountedStory
 
 

@@ -8,26 +8,23 @@ from collections import defaultdict
 from collections.abc import Iterator
 from dataclasses import replace
 from http import HTTPStatus
-from typing import Any, Literal, NamedTuple
+from typing import Any
 
 import msgspec
 
 from cfa.config import CfaConfig
+from cfa.detectors.traffic.counting import ReadTime, Sender, count_batch, covered_by
 from cfa.detectors.traffic.hosts import Hosts
 from cfa.detectors.traffic.paging_rule import Policy
 from cfa.detectors.traffic.part_state import PartFault, fault_of
-from cfa.detectors.traffic.places import SERVICE_ANSWERED, Dimension
 from cfa.detectors.traffic.report import WHOLE, KnownOfService, Samples, StandingReport, StopReport, TrafficReport
-from cfa.detectors.traffic.sample_counts import SampleCounts
 from cfa.detectors.traffic.service import ServiceTraffic
 from cfa.detectors.traffic.subjects import Subjects
-from cfa.detectors.traffic.tally import Tally
 from cfa.detectors.traffic.usual import UsualShares
-from cfa.detectors.traffic.writer import Writer
+from cfa.detectors.traffic.writer import MAX_RHYTHM_SECONDS
 from cfa.statistics.count_policy import TICK_SECONDS
 from fivenines_core.model.fault_barrier import FaultBarrier
-from fivenines_core.model.late_counts import FRESH_SECONDS, GAP_SECONDS
-from fivenines_core.model.spans import Span
+from fivenines_core.model.late_counts import GAP_SECONDS
 from fivenines_core.model.subject import counted_name, owner_of, part_of, service_of, subject_of
 from fivenines_core.wire.marks import NEVER, ServiceName, Timestamp
 from fivenines_core.wire.observation import Level, Outcome, Vantage
@@ -39,8 +36,6 @@ OVERFLOW_SECONDS = 120.0
 
 Every count says so until the collector starts afresh, as it does when the limit is changed.
 """
-MAX_LATE_SECONDS = 360.0
-"""A failure is taken to be at most so much older than it was dated. More is a wrong time zone, and must excuse nothing."""
 STOPPING_SECONDS = 100.0
 """A service's stop must show before that of a service which it calls, even if it is sampled a minute later."""
 _SOURCE_OF_ROLE: dict[str, TrafficSource] = {"server": "servers", "client": "clients"}
@@ -49,29 +44,6 @@ _SOURCE_OF_ROLE: dict[str, TrafficSource] = {"server": "servers", "client": "cli
 class _StoredState(msgspec.Struct):
     services: dict[ServiceName, ServiceTraffic] = {}
     ticked_at: Timestamp = NEVER
-
-
-class ReadTime(NamedTuple):
-    """A time for which a service's servers or clients could be read."""
-
-    service: str
-    since: float
-    until: float
-    has_late_failures: bool = False
-    """True if samples were missed, so that the failed requests of this time were counted only at its end."""
-    is_redated: bool = False
-    """True if only the alerts have counts for this time, because their writer gives them another."""
-
-
-class _Sender(NamedTuple):
-    """The host that has counted some requests, and the ``way`` by which they have come."""
-
-    service: str
-    source: TrafficSource
-    host: str
-    way: Literal["scrape", "log", "push"]
-    client: str
-    """The host without the number of its replica."""
 
 
 class TrafficDetector:
@@ -111,14 +83,15 @@ class TrafficDetector:
                 self._record_probes(reading)
             elif service := service_of(reading.series.table, reading.series.operation):
                 by_part.append(_as_single_part(service, reading))
-        batches: dict[_Sender, list[PartReadings]] = defaultdict(list)
+        batches: dict[Sender, list[PartReadings]] = defaultdict(list)
         for parts in by_part:
             service = parts.series.table
             if self._inventory.has_traffic_alert(service) and not self._repeats_attempts(service, parts, at):
-                read_times.append(ReadTime(service, *_covered_by(parts, at), self._has_late_failures(service, parts)))
+                read_times.append(ReadTime(service, *covered_by(parts, at), self._has_late_failures(service, parts)))
                 batches[self._sender_of(parts, entry)].append(parts)
         for sender, batch in batches.items():
-            read_times += self._faults.run(f"service {sender.service}", self._count_batch, sender, batch, at)
+            traffic = self._traffic(sender.service)
+            read_times += self._faults.run(f"service {sender.service}", count_batch, traffic, sender, batch, at)
         return read_times
 
     def _record_past(self, times: TrafficTimes, at: float) -> None:
@@ -126,14 +99,14 @@ class TrafficDetector:
         if traffic and (flow := traffic.stops.flows.get(times.source)):
             flow.volume.note_read_back(times.read_back, at)
 
-    def _sender_of(self, parts: PartReadings, entry: FeedEntry) -> _Sender:
+    def _sender_of(self, parts: PartReadings, entry: FeedEntry) -> Sender:
         service = parts.series.table
         name = self._host_name(parts.series.host, service)
         if entry.host != COLLECTOR:
-            return _Sender(service, _source_of(parts), parts.writer or name, "push", client=name)
+            return Sender(service, _source_of(parts), parts.writer or name, "push", client=name)
         if parts.writer:
-            return _Sender(service, _source_of(parts), parts.writer, "log", client=parts.writer)
-        return _Sender(service, _source_of(parts), name, "scrape", client=name)
+            return Sender(service, _source_of(parts), parts.writer, "log", client=parts.writer)
+        return Sender(service, _source_of(parts), name, "scrape", client=name)
 
     def _has_late_failures(self, service: str, parts: PartReadings) -> bool:
         if parts.covered_seconds <= GAP_SECONDS or not any(outcome.is_bad for outcome in parts.counts):
@@ -213,8 +186,9 @@ class TrafficDetector:
     def _record_state(self, hosts: Hosts, target: ScrapeState, at: float) -> None:
         service = owner_of(target.target)
         servers = {self._host_name(name, service): is_read for name, is_read in target.is_read_by_host.items()}
+        has_wrong_clock = target.is_only_late and at - hosts.backlog_at > MAX_RHYTHM_SECONDS
         for host, is_read in servers.items():
-            hosts.record_scrape(host, at, is_read=is_read)
+            hosts.record_scrape(host, at, is_read=is_read or has_wrong_clock)
         hosts.doubtful_since = (hosts.doubtful_since or at) if target.may_lack_failures else None
         for writer in target.left_writers:  # like a server that has left, it is known to get no more requests
             hosts.record_report(writer, at)
@@ -237,67 +211,6 @@ class TrafficDetector:
         bad = sum(status >= HTTPStatus.INTERNAL_SERVER_ERROR for status in statuses)
         good = reading.counts.get(Outcome.SUCCESS, 0) + len(statuses) - bad
         traffic.record_probes(service.probed_parts[subject.check], reading.at, good, bad)
-
-    def _count_batch(self, sender: _Sender, batch: list[PartReadings], at: float) -> list[ReadTime]:
-        """Take in one host's counts, and return the times that a writer's counts were taken to stand for."""
-        source = self._traffic(sender.service).source(sender.source)
-        own_times = [_covered_by(parts, at) for parts in batch]
-        if sender.way == "scrape":
-            times = [(since, until) if at - until <= FRESH_SECONDS else None for since, until in own_times]
-        else:
-            times = source.hosts.writers.setdefault(sender.host, Writer()).date(own_times, float(int(at) + 1))
-        if sender.way == "log" and any(times):  # the log's state calls it unreadable if only one of its files is
-            source.hosts.record_reading(at)
-
-        late_seconds = []
-        totals: dict[Span, Tally] = defaultdict(Tally)
-        for parts, own_time, time in zip(batch, own_times, times, strict=True):
-            counts = self._real_counts(sender, parts, time or own_time)
-            if not counts.requests:
-                continue
-            if parts.has_overflowed:
-                source.overflowed_at = at
-            if time is None:
-                source.counts.add(counts.total())
-                continue
-            self._count(sender, parts, counts)
-            totals[time] += counts.total()
-            if counts.failures:
-                late_seconds.append(time[1] - own_time[1])
-        if writer := source.hosts.writers.get(sender.host):
-            for time in sorted(totals):
-                writer.pace.add(totals[time], writer.shift)
-        if late_seconds:
-            source.hosts.late_seconds[sender.host] = min(max(late_seconds), MAX_LATE_SECONDS)
-        is_punctual = sender.way == "scrape" or (times == own_times and at - min(own_times)[0] <= FRESH_SECONDS)
-        return [] if is_punctual else [ReadTime(sender.service, *time, is_redated=True) for time in times if time]
-
-    def _real_counts(self, sender: _Sender, parts: PartReadings, covered: Span) -> SampleCounts:
-        """Return a sample without our own probes."""
-        counts = SampleCounts.of(parts, covered)
-        if sender.source == "servers":
-            probes = self._traffic(sender.service).probes
-            for part in probes.keys() & counts.requests.keys():
-                counts.take_off(part, probes[part])
-        return counts
-
-    def _count(self, sender: _Sender, parts: PartReadings, counts: SampleCounts) -> None:
-        traffic = self._traffic(sender.service)
-        source = traffic.source(sender.source)
-        places: dict[Dimension, str] = {
-            "zone": parts.series.zone,
-            "version": parts.series.software_version or "",
-            "host": sender.host,
-        }
-        if sender.source == "clients":
-            is_answered = 2 * _answered_failures(sender, parts) > counts.failures.total()
-            places["client"] = sender.client
-            places["answer"] = SERVICE_ANSWERED if is_answered else ""
-            if counts.failures:
-                source.hosts.ledger_names[sender.client] = parts.series.host
-            counts = traffic.lone_client.take_own(places, counts)
-        if counts.requests:
-            source.add(places, counts)
 
     def _host_name(self, target: str, service: str) -> str:
         """Return a scraped host's name without that of its service, so that it stays the same after a rename."""
@@ -383,20 +296,6 @@ class TrafficDetector:
 
 def _source_of(parts: PartReadings) -> TrafficSource:
     return "servers" if parts.series.vantage is Vantage.SERVER else "clients"
-
-
-def _answered_failures(sender: _Sender, parts: PartReadings) -> int:
-    """Return the failed requests that are known to have reached the service: those with a 5xx status, or in its log."""
-    if sender.way == "scrape":
-        return sum(sum(by_part.values()) for status, by_part in parts.statuses.items() if status.startswith("HTTP 5"))
-    return sum(parts.counts.get(Outcome.SERVER_FAULT, {}).values())
-
-
-def _covered_by(parts: PartReadings, at: float) -> Span:
-    """Return the time that a count covers."""
-    # The reporter's clock may be ahead, so a count from the future ends with the current second.
-    until = float(min(parts.at, int(at)) + 1)
-    return until - parts.covered_seconds, until
 
 
 def _as_single_part(service: str, reading: Reading) -> PartReadings:

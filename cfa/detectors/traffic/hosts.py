@@ -39,6 +39,8 @@ class Hosts(msgspec.Struct, kw_only=True):
     counted_until: dict[str, Timestamp] = {}
     """The end of each host's latest count."""
     writers: dict[str, Writer] = {}
+    backlog_at: Timestamp = NEVER
+    """When a batch last had nothing about the present."""
     doubtful_since: Timestamp | None = None
     """Since when the failures of their log may be among lines that are not understood."""
     late_seconds: dict[str, float] = {}
@@ -94,7 +96,7 @@ class Hosts(msgspec.Struct, kw_only=True):
         self.record_report(host, until)
         self.counted_until[host] = max(until, self.counted_until.get(host, NEVER))
 
-    def complete_until(self, sample_seconds: float) -> float:
+    def complete_until(self, sample_seconds: float, without: Collection[str] = ()) -> float:
         """Return the time up to which all hosts have counted, apart from those whose next count is overdue.
 
         Prometheus samples replicas in turn, and a buffered log may be written only once a minute.
@@ -103,28 +105,31 @@ class Hosts(msgspec.Struct, kw_only=True):
         complete_until = latest
         for host, until in self.counted_until.items():
             pause = self.writers[host].rhythm_seconds + TICK_SECONDS if host in self.writers else sample_seconds
-            if until > latest - pause:
+            if until > latest - pause and host not in without:
                 complete_until = min(complete_until, until)
         return complete_until
+
+    def slow_writers(self, until: float) -> set[str]:
+        """Return the writers whose counts up to a time are :meth:`awaited`."""
+        return {host for host, writer in self.writers.items() if writer.is_awaited(until)}
 
     def awaited(self, until: float) -> CountTable:
         """Return what the slow writers will have counted up to a time, if they go on as in their latest delivery."""
         rows = []
         for writer in self.writers.values():
-            seconds = until - writer.dated_until
-            if writer.rhythm_seconds > TICK_SECONDS and 0 < seconds < writer.rhythm_seconds + 2 * TICK_SECONDS:
-                requests = seconds * writer.pace.usual.per_second
+            if writer.is_awaited(until):
+                requests = (until - writer.dated_until) * writer.pace.usual.per_second
                 rows.append((writer.dated_until, until, requests, requests * writer.pace.usual.share))
         return CountTable(*np.array(rows).reshape(-1, len(CountTable._fields)).T)
 
     def silent_per_second(self, since: float, until: float) -> float:
         """Return the former rate of requests of the writers that have fallen silent in a time."""
         silent = (writer for writer in self.writers.values() if since <= writer.dated_until < until)
-        return sum(writer.pace.usual.per_second for writer in silent)
+        return sum(writer.pace.usual.per_second for writer in silent if not writer.is_awaited(until))
 
     def latest_rise(self) -> Span:
         """Return when the failed share last rose at any writer, and by when all that rose with it have shown that."""
-        return latest_rise([rise for writer in self.writers.values() for rise in writer.pace.rises])
+        return latest_rise([writer.pace for writer in self.writers.values()])
 
     def delivered_until(self, hosts: Collection[str]) -> float:
         """Return the time up to which all writers among these hosts have delivered, unless they are out of service."""

@@ -4,7 +4,7 @@ A *writer* is a log's file, a shipper, or a program that pushes metrics. Its cou
 """
 
 from collections.abc import Sequence
-from typing import NamedTuple
+from typing import Literal, NamedTuple
 
 import msgspec
 
@@ -15,10 +15,10 @@ from fivenines_core.model.spans import Span
 from fivenines_core.wire.marks import NEVER, Timestamp
 
 KEPT_SECONDS = 60.0
-RISE_FACTOR = 1.4
-RISE_POINTS = 0.005
-RISE_EVIDENCE = 10.0
-"""A share has risen if it is above the usual one by this factor and these points, with this log likelihood ratio."""
+CHANGE_FACTOR = 1.4
+CHANGE_POINTS = 0.005
+CHANGE_EVIDENCE = 10.0
+"""A share has changed if it differs from the usual one by this factor and these points, with this log likelihood ratio."""
 SHARP_FACTOR = 1.5
 SAME_MOMENT_SECONDS = 5.0
 
@@ -41,32 +41,47 @@ class Rise(NamedTuple):
 
 
 class Pace(msgspec.Struct):
-    """One writer's ``usual`` counts of about a minute, and the ``worse`` ones since then, which may be a rise."""
+    """One writer's ``usual`` counts of about a minute, and the ``different`` ones since then, which may be chance."""
 
     usual: Tally = Tally()
-    worse: Tally = Tally()
+    different: Tally = Tally()
     rises: list[Rise] = []
     """The latest two."""
 
     def add(self, count: Tally, shift: float) -> None:
         """Take in the sum of all parts for one time."""
-        usual = self.usual
-        worse = self.worse + count
-        self.worse = Tally()
-        if worse.share < RISE_FACTOR * usual.share + RISE_POINTS:
-            self.usual = _latest(usual + worse)
+        # A lucky moment just before must not hide the start of a rise.
+        if (_direction(self.different, self.usual), _direction(count, self.usual)) == ("better", "worse"):
+            self._accept_different()
+        self.different += count
+        usual, different = self.usual, self.different
+        direction = _direction(different, usual)
+        if direction == "same":
+            self._accept_different()
             return
-        evidence = evidence_of_difference(worse.share, worse.requests, usual.share, usual.requests)
-        if usual.requests and evidence < RISE_EVIDENCE:
-            self.worse = worse
-        else:
-            self._add_rise(Rise(*_first_of(worse, count), shift))
-            self.usual = worse
+        evidence = evidence_of_difference(different.share, different.requests, usual.share, usual.requests)
+        if evidence >= CHANGE_EVIDENCE or not usual.requests:
+            if direction == "worse":
+                self._add_rise(Rise(*_first_of(different, count), shift))
+            self.usual = different
+            self.different = Tally()
+        elif different.until - different.since > KEPT_SECONDS:
+            self._accept_different()
+
+    def _accept_different(self) -> None:
+        self.usual = _latest(self.usual + self.different)
+        self.different = Tally()
 
     def _add_rise(self, rise: Rise) -> None:
         # The count in which a failure begins is partly healthy, so the next one is worse again.
         if not self.rises or rise.since >= self.rises[-1].until + TICK_SECONDS:
             self.rises = [*self.rises[-1:], rise]
+
+
+def _direction(tally: Tally, usual: Tally) -> Literal["better", "same", "worse"]:
+    if tally.share > CHANGE_FACTOR * usual.share + CHANGE_POINTS:
+        return "worse"
+    return "better" if usual.share > CHANGE_FACTOR * tally.share + CHANGE_POINTS else "same"
 
 
 def _first_of(worse: Tally, latest: Tally) -> Span:
@@ -86,10 +101,16 @@ def _latest(tally: Tally) -> Tally:
     return Tally.of_count(round(fraction * tally.good), round(fraction * tally.bad), kept)
 
 
-def latest_rise(rises: Sequence[Rise]) -> Span:
+def latest_rise(paces: Sequence[Pace]) -> Span:
     """Return the earliest time at which the latest rise can have happened, and when the last writer has shown it."""
-    happened_at = []
-    for rise in rises:
-        repeated = [each.since for each in rises if rise.repeats(each)] if rise.shift else []
-        happened_at.append(min([rise.since, *repeated]))
-    return max(happened_at, default=NEVER), max((rise.until for rise in rises), default=NEVER)
+    happened_at = NEVER
+    shown_by = NEVER
+    for pace in paces:
+        for rise in pace.rises[-1:]:
+            starts = [rise.since]
+            if rise.shift:
+                of_others = (each for other in paces if other is not pace for each in other.rises)
+                starts += [each.since for each in of_others if rise.repeats(each)]
+            happened_at = max(happened_at, min(starts))
+            shown_by = max(shown_by, rise.until)
+    return happened_at, shown_by

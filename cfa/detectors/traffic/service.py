@@ -7,23 +7,20 @@ import msgspec
 
 from cfa.config.policy import TRAFFIC_WAIT_SECONDS
 from cfa.detectors.traffic.count_table import CountTable
-from cfa.detectors.traffic.dating import onset_seconds
 from cfa.detectors.traffic.describe import describe
 from cfa.detectors.traffic.echo import Echo, follow_echo
-from cfa.detectors.traffic.level import level_of, shown_time
 from cfa.detectors.traffic.lone_client import LoneClient
+from cfa.detectors.traffic.measuring import measure_failures
 from cfa.detectors.traffic.own_probes import OwnProbes
 from cfa.detectors.traffic.paging_rule import Policy
 from cfa.detectors.traffic.report import WHOLE, KnownOfService, Level, TrafficFailure, TrafficReport
 from cfa.detectors.traffic.source import SourceTraffic
 from cfa.detectors.traffic.standing import StandingErrors, moves_to_ticket
-from cfa.detectors.traffic.stops.watch import Stops
-from cfa.detectors.traffic.writer import MAX_RHYTHM_SECONDS
+from cfa.detectors.traffic.stops import Stops
 from cfa.incidents.actions import RESOLVED
 from cfa.incidents.recovery_reasons import STANDING_ERRORS
 from cfa.incidents.removal import NO_LONGER_WATCHED
 from cfa.statistics.count_policy import TICK_SECONDS
-from cfa.statistics.shares import share_of
 from fivenines_core.model.inventory import MonitoredService
 from fivenines_core.model.page_after import page_after
 from fivenines_core.model.spans import clip
@@ -149,54 +146,16 @@ class ServiceTraffic(msgspec.Struct):
         self, name: TrafficSource, source: SourceTraffic, table: CountTable, service: MonitoredService, now: float
     ) -> Iterator[TrafficFailure]:
         severity: Severity = "ticket" if source is self.lone_client.traffic else "page"
-        late_seconds = source.late_seconds
-        subjects = source.subjects
-        everything = table.together()
-        in_whole = subjects.in_whole(table)
-        unmuted = table.together(~subjects.history.mask(subjects.muted))
-        awaited = source.hosts.awaited(subjects.history.until)
-        rose_at, rise_shown_by = source.hosts.latest_rise()
-        complete_until = source.hosts.complete_until(source.sample_seconds)
-        reasons = self._end_reasons(name, source, everything, service, now)
+        reasons = self._end_reasons(name, source, table.together(), service, now)
         muted = {part for each in self.sources.values() for part in each.subjects.muted}
-        for subject, failure in source.failures.items():
-            counts = subjects.counts_of(subject, table, in_whole)
-            level = level_of(failure, counts, complete_until)
-            echo_of = self._follow_echo(name, level) if subject == WHOLE and severity == "page" else ()
-            shown = shown_time(failure, counts, complete_until)
-            sums = (counts.joined_with(awaited) if subject == WHOLE else counts).between(*shown)
-            # The whole lacks the failed requests of muted parts, so their other requests must not dilute it.
-            compared = (unmuted if subject == WHOLE else everything).joined_with(awaited)
-            yield TrafficFailure(
-                source=name,
-                part=subject,
-                severity=severity if failure.is_due else "watch",
-                first_count=failure.counted.first_failing,
-                last_count=failure.counted.last_failing,
-                traced_to=failure.traced_to,
-                onset_seconds=0.0 if subject == WHOLE else onset_seconds(failure, counts),
-                worked_at=failure.worked_at,
-                sample_seconds=failure.sample_seconds,
-                limit=failure.limit,
-                level=level,
-                is_provisional=complete_until < level.until,
-                lacks_failing_host=source.failing_hosts_counted_until <= level.since,
-                silent_per_second=source.hosts.silent_per_second(
-                    failure.traced_to - MAX_RHYTHM_SECONDS, level.until - TICK_SECONDS
-                ),
-                rose_at=rose_at,
-                rise_shown_by=rise_shown_by,
-                shown_time=shown,
-                share=float(sums.share) or failure.counted.share,
-                share_of_all=float(share_of(sums.failed, compared.between(*shown).requests)),
+        for failure in measure_failures(name, source, table, severity, now):
+            subject = failure.part
+            echo_of = self._follow_echo(name, failure.level) if subject == WHOLE and severity == "page" else ()
+            yield msgspec.structs.replace(
+                failure,
                 echo_of=echo_of,
                 lone_host=self._lone_host(name, source, subject),
-                least_late_seconds=min(late_seconds),
-                most_late_seconds=max(late_seconds),
                 is_muted=muted.issuperset(echo_of or [subject]),
-                has_failed_in_tick=failure.failed_at == now,
-                is_failing=source.goes_on(failure),
-                is_stale=source.is_stale(now),
                 end_reason=reasons.get(subject, ""),
             )
 

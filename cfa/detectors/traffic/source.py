@@ -242,12 +242,11 @@ class SourceTraffic(msgspec.Struct, kw_only=True):
 
     def _as_delivered(self, failure: Failure) -> Failure:
         """Return a failure as far as its own writers have delivered. The others' later successes say nothing of it."""
+        writers = [self.hosts.writers.get(host) for host in self.places.failing_hosts]
+        if writers and all(writers):  # the end need not wait for a healthy one that pushes rarely
+            own_seconds = max(writer.sample_seconds for writer in writers if writer)
+            failure = msgspec.structs.replace(failure, sample_seconds=min(own_seconds, failure.sample_seconds))
         return failure.as_of(self.hosts.delivered_until(self.places.failing_hosts))
-
-    @property
-    def failing_hosts_counted_until(self) -> float:
-        """The time up to which every failing host has counted requests."""
-        return min((self.hosts.counted_until.get(host, NEVER) for host in self.places.failing_hosts), default=inf)
 
     @property
     def late_seconds(self) -> list[float]:

@@ -40,6 +40,8 @@ class Writer(msgspec.Struct):
     dated_until: Timestamp = NEVER
     """The arrival of its latest batch, and the end of its newest count by the collector's clock."""
     delivery: _Delivery = msgspec.field(default_factory=_Delivery)
+    sample_seconds: float = 0.0
+    """The time that the longest count of its latest batch covers."""
     pace: Pace = msgspec.field(default_factory=Pace)
 
     @property
@@ -51,6 +53,11 @@ class Writer(msgspec.Struct):
     def rhythm_seconds(self) -> float:
         """The time that its latest delivery covers. A buffered log has a long one, but a quiet log does not."""
         return max(0.0, min(self.dated_until - self.delivery.covers_from, MAX_RHYTHM_SECONDS))
+
+    def is_awaited(self, until: float) -> bool:
+        """Return whether it delivers rarely, and its counts up to a time are still to come, but not overdue."""
+        seconds = until - self.dated_until
+        return self.rhythm_seconds > TICK_SECONDS and 0 < seconds < self.rhythm_seconds + 2 * TICK_SECONDS
 
     def date(self, own_times: Sequence[Span], now: float) -> list[Span | None]:
         """Take in a batch. Return the time that each count stands for, or None if it says nothing about the present."""
@@ -74,6 +81,7 @@ class Writer(msgspec.Struct):
             else:
                 dated.append((since, until) if now - until <= MAX_RHYTHM_SECONDS else None)
                 self.delivery.covers_from = min(self.delivery.covers_from, since)
+        self.sample_seconds = max(until - since for since, until in own_times)
         self.arrived_at = now
         self.dated_until = max(self.dated_until, newest)
         return dated

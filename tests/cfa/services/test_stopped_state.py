@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.cfa.detectors.traffic.stops.story import API, StopStory
+from tests.cfa.detectors.traffic.stop_story import API, StopStory
 from tests.cfa.detectors.traffic.story import ALL_THREE
 from tests.cfa.stop_story import ShownStop
 from tests.dashboards.real_engine import readers_of

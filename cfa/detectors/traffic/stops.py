@@ -2,17 +2,19 @@
 
 Traffic that was *expected* and stops at all sources pages. A source that was merely *busy* and falls silent is a ticket.
 Only a *polled* source shows either, because counts that are pushed may stop with their sender.
+
+Each source has a ``flow``, which keeps a week of its ``volume``. From that, ``expectation`` says what is due now.
 """
 
 from collections.abc import Mapping
 
 import msgspec
 
+from cfa.detectors.traffic.flow import SILENT_SECONDS, Flow
 from cfa.detectors.traffic.report import WHOLE, KnownOfService
 from cfa.detectors.traffic.source import SourceTraffic
-from cfa.detectors.traffic.stops.flow import SILENT_SECONDS, Flow
-from cfa.detectors.traffic.stops.stop import Stop
-from cfa.detectors.traffic.stops.volume import Volume
+from cfa.detectors.traffic.stop import Stop
+from cfa.detectors.traffic.volume import Volume
 from cfa.incidents.removal import NO_LONGER_WATCHED
 from fivenines_core.model.inventory import MonitoredService
 from fivenines_core.wire.interval import interval_of

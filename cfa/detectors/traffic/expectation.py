@@ -7,7 +7,7 @@ from itertools import takewhile
 from statistics import fmean
 
 from cfa.detectors.traffic.history import DAY_SECONDS
-from cfa.detectors.traffic.stops.volume import MINUTE_SECONDS, WEEK_SECONDS, Volume
+from cfa.detectors.traffic.volume import MINUTE_SECONDS, WEEK_SECONDS, Volume
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 
 LEAST_REQUESTS = 30

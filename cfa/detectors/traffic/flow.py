@@ -4,11 +4,11 @@ from math import inf
 
 import msgspec
 
+from cfa.detectors.traffic import expectation
+from cfa.detectors.traffic.expectation import STOPPED_FRACTION
 from cfa.detectors.traffic.hosts import UNREAD_SECONDS
 from cfa.detectors.traffic.source import SourceTraffic
-from cfa.detectors.traffic.stops import expectation
-from cfa.detectors.traffic.stops.expectation import STOPPED_FRACTION
-from cfa.detectors.traffic.stops.volume import Volume
+from cfa.detectors.traffic.volume import Volume
 from cfa.detectors.traffic.writer import MAX_RHYTHM_SECONDS
 from cfa.statistics.count_policy import TICK_SECONDS
 from fivenines_core.wire.interval import INTERVAL_SECONDS
@@ -87,7 +87,7 @@ class Flow(msgspec.Struct, kw_only=True):
         # The missing requests may be those of a server that cannot be read, unless the volume has long been without it.
         lost_at = max([*hosts.unread_since.values(), *hosts.unscraped_since.values()], default=NEVER)
         return (
-            self.watched_since <= now - seconds
+            max(self.watched_since, hosts.backlog_at) <= now - seconds
             and lost_at < self.volume.until - INTERVAL_SECONDS
             and self.misled_at < now - DISTRUST_SECONDS
             and len(source.sample_lengths) >= MIN_DELIVERIES

@@ -66,6 +66,9 @@ class Stop(msgspec.Struct, kw_only=True):
         start = source.subjects.history.until
         while start - STEP_SECONDS > self.since and _good(source, start - STEP_SECONDS, start) > rate * STEP_SECONDS:
             start -= STEP_SECONDS
+        # The first step may begin with the last of a trickle.
+        ticks = (start, start + TICK_SECONDS, start + 2 * TICK_SECONDS)
+        start = next((at for at in ticks if _good(source, at, at + TICK_SECONDS) > rate * TICK_SECONDS), start)
         return min((max(start, count.since) for count in source.counts.counts if count.until > start), default=inf)
 
     def describe(self) -> FailingTraffic:

@@ -5,8 +5,8 @@ from zoneinfo import ZoneInfo
 
 import pytest
 
-from cfa.detectors.traffic.stops.expectation import expected_rate, may_begin_day_off
-from cfa.detectors.traffic.stops.volume import Volume
+from cfa.detectors.traffic.expectation import expected_rate, may_begin_day_off
+from cfa.detectors.traffic.volume import Volume
 
 BERLIN = ZoneInfo("Europe/Berlin")
 HOLIDAYS = (date(2026, 3, 18), date(2026, 4, 3), date(2026, 10, 28))

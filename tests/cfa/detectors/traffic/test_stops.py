@@ -3,7 +3,7 @@
 import pytest
 
 from tests.cfa.detectors.checks.story import down
-from tests.cfa.detectors.traffic.stops.story import API, SLOW_CHECK, StopStory
+from tests.cfa.detectors.traffic.stop_story import API, SLOW_CHECK, StopStory
 from tests.cfa.detectors.traffic.story import failing
 
 

@@ -1,0 +1,81 @@
+"""Measure the open failures of one source, for the report to the alert (pure).
+
+A *slow* writer delivers less often than once a tick. Until its next delivery, its latest counts stand in for it.
+"""
+
+from math import inf
+
+from cfa.detectors.traffic.count_table import CountTable
+from cfa.detectors.traffic.dating import onset_seconds
+from cfa.detectors.traffic.level import level_of, shown_time
+from cfa.detectors.traffic.report import WHOLE, TrafficFailure
+from cfa.detectors.traffic.source import SourceTraffic
+from cfa.detectors.traffic.writer import MAX_RHYTHM_SECONDS
+from cfa.statistics.count_policy import TICK_SECONDS
+from cfa.statistics.shares import share_of
+from fivenines_core.wire.incident import Severity
+from fivenines_core.wire.marks import NEVER
+from fivenines_core.wire.traffic import TrafficSource
+
+
+def measure_failures(
+    name: TrafficSource, source: SourceTraffic, table: CountTable, severity: Severity, now: float
+) -> list[TrafficFailure]:
+    """Return what a source knows of its failures by itself. Those that are due get the ``severity``."""
+    subjects = source.subjects
+    hosts = source.hosts
+    in_whole = subjects.in_whole(table)
+    awaited = hosts.awaited(subjects.history.until)
+    everything = table.together().joined_with(awaited)
+    # The whole lacks the failed requests of muted parts, so their other requests must not dilute it.
+    unmuted = table.together(~subjects.history.mask(subjects.muted)).joined_with(awaited)
+    complete_until = hosts.complete_until(source.sample_seconds)
+    rose_at, rise_shown_by = hosts.latest_rise()
+    late_seconds = source.late_seconds
+
+    failures = []
+    for subject, failure in source.failures.items():
+        counts = subjects.counts_of(subject, table, in_whole)
+        stood_in: set[str] = set()
+        level_until = complete_until
+        # The awaited counts are not known by part.
+        if subject == WHOLE and in_whole.all():
+            counts = counts.joined_with(awaited)
+            stood_in = hosts.slow_writers(subjects.history.until)
+            level_until = hosts.complete_until(source.sample_seconds, without=stood_in)
+        level = level_of(failure, counts, level_until)
+        shown = shown_time(failure, counts, level_until)
+        sums = counts.between(*shown)
+        compared = unmuted if subject == WHOLE else everything
+        counted_until = [
+            hosts.counted_until.get(host, NEVER) for host in source.places.failing_hosts if host not in stood_in
+        ]
+        silences = (failure.traced_to - MAX_RHYTHM_SECONDS, level.until - TICK_SECONDS)
+        measured = TrafficFailure(
+            source=name,
+            part=subject,
+            severity=severity if failure.is_due else "watch",
+            first_count=failure.counted.first_failing,
+            last_count=failure.counted.last_failing,
+            traced_to=failure.traced_to,
+            onset_seconds=0.0 if subject == WHOLE else onset_seconds(failure, counts),
+            worked_at=failure.worked_at,
+            sample_seconds=failure.sample_seconds,
+            limit=failure.limit,
+            level=level,
+            is_provisional=level_until < level.until,
+            lacks_failing_host=min(counted_until, default=inf) <= level.since,
+            silent_per_second=hosts.silent_per_second(*silences),
+            rose_at=rose_at,
+            rise_shown_by=rise_shown_by,
+            shown_time=shown,
+            share=float(sums.share) or failure.counted.share,
+            share_of_all=float(share_of(sums.failed, compared.between(*shown).requests)),
+            least_late_seconds=min(late_seconds),
+            most_late_seconds=max(late_seconds),
+            has_failed_in_tick=failure.failed_at == now,
+            is_failing=source.goes_on(failure),
+            is_stale=source.is_stale(now),
+        )
+        failures.append(measured)
+    return failures
