@@ -78,6 +78,7 @@ class Routes:
         with_hours = {self.aliases[name] for route in routes if route.ticket_hours for name in route.to}
         self._only_for_escalations = named_by_escalations - named_by_routes
         self._of_teams_without_route = of_teams - named_by_routes - {LOG_NAME}
+        self._of_teams = of_teams
         self._with_ticket_hours = with_hours - {LOG_NAME}
 
     @classmethod
@@ -129,8 +130,7 @@ class Routes:
         """
         if incident.finding == "monitoring_blind" and incident.trouble and "service" in incident.scope:
             # Whoever would be paged for this service must know that no page can come.
-            outage = replace(incident, category="availability", scope={"service": incident.scope["service"]})
-            told = {*self._routed(incident, "ticket", affected), *self._routed(outage, "page", affected)}
+            told = {*self._routed(incident, "ticket", affected), *self._routed(_as_outage(incident), "page", affected)}
             names = [name for name in self._configured if name in told]
         elif incident.finding == "monitoring_blind":
             names = self._without_idle_teams(list(self._configured), severity)
@@ -143,7 +143,13 @@ class Routes:
 
     def _routed(self, incident: Incident, severity: NotifiedSeverity, affected: AffectedService | None) -> list[str]:
         names = self._without_idle_teams(self.accepting(severity), severity)
-        return self._chosen_by_routes(names, incident, severity, affected)
+        routed = self._chosen_by_routes(names, incident, severity, affected)
+        if incident.trouble and "service" in incident.scope:
+            # Every team has a route for the monitoring, but this trouble concerns only the service's own, if it has one.
+            own = self._chosen_by_routes(names, _as_outage(incident), severity, affected)
+            if set(own) - {LOG_NAME}:
+                return [name for name in routed if name in own or name not in self._of_teams]
+        return routed
 
     def _without_aliases(self, names: list[str]) -> tuple[str, ...]:
         """Return each destination once, under the first name of its address."""
@@ -222,6 +228,11 @@ class Routes:
     def accepting(self, severity: NotifiedSeverity) -> list[str]:
         """Return all names of the destinations that accept a severity."""
         return [name for name, settings in self._configured.items() if severity in settings.accepted_severities]
+
+
+def _as_outage(trouble: Incident) -> Incident:
+    """Return a trouble with one service's counters in the form in which that service's outages are routed."""
+    return replace(trouble, category="availability", scope={"service": trouble.scope["service"]})
 
 
 def _can_wait(incident: Incident) -> bool:

@@ -152,9 +152,7 @@ def _update(
 ) -> list[IncidentEvent]:
     """Add a further component, event or unwatched service to an open incident."""
     named = {example.endpoint: example.at for example in incident.examples}
-    are_all_named = all(
-        t.component in named and not (t.kind.notifies_each_report and t.since > named[t.component]) for t in troubles
-    )
+    are_all_named = all(t.component in named and not _is_further_report(t, named[t.component]) for t in troubles)
     called_unwatched = incident.blast_radius.tables if incident.finding == "monitoring_blind" else ()
     if are_all_named and _left_unwatched(troubles, unwatched) <= set(called_unwatched):
         return []
@@ -164,6 +162,12 @@ def _update(
     details["scope"] = incident.scope
     details["first_failure_at"] = incident.first_failure_at
     return apply_detection(incident, AlarmState.ALARM, Detection(AlarmSignal.NEWS, "scope_changed", now, details))[1]
+
+
+def _is_further_report(trouble: Trouble, named_since: float) -> bool:
+    # A restarted collector dates its unreadable counters anew, which is no news.
+    is_news = trouble.kind.notifies_each_report and trouble.kind is not TroubleKind.COUNTERS_UNREADABLE
+    return is_news and trouble.since > named_since
 
 
 def _end_reason(

@@ -4,7 +4,7 @@ A failure's ``limit`` is that of the window which found it. A longer window has 
 recovery and yet page some minutes later.
 """
 
-from math import inf
+from math import inf, sqrt
 
 import numpy as np
 
@@ -19,6 +19,9 @@ from cfa.statistics.shares import evidence_against
 
 HEALTHY_FRACTION = 0.75
 """A remainder just above its limit has better moments by chance, so it must also fall to this fraction."""
+MIN_FAILURES = 2
+DOUBT_SECONDS = 60.0
+DOUBT_DEVIATIONS = 2
 _HOUR_SECONDS = WINDOWS[HOUR].seconds
 
 
@@ -37,28 +40,38 @@ def _follow_remainder(subject: str, failure: Failure, subjects: Subjects, tick: 
     since = failed_until + tick.sample_seconds  # the next count may still have the failure's last moments
     counts = subjects.counts_of(subject, tick.table, subjects.in_whole(tick.table))
     remainder = counts.between(since, inf)
-    if remainder.failed <= MAX_STRAY_FAILURES:
+    if remainder.failed < MIN_FAILURES:
         return
 
-    everything = _kept_up(tick.table.together(), since)
-    rule = PagingRule(tick.policy, everything, subjects.usual_share(WHOLE), end=_HOUR_SECONDS)
-    if subject == WHOLE:
-        verdicts = rule.judge_whole(_kept_up(counts, since))
-    else:
-        verdicts = rule.judge_parts(_kept_up(counts, since).as_column(), np.array([subjects.usual_share(subject)]))
-    if not verdicts.is_met.any():
+    limit = _limit_met(subject, _kept_up(counts, since), subjects, tick, since)
+    if limit is None or remainder.failed <= MAX_STRAY_FAILURES:
+        # A few failed requests may be too few by chance, so at first the all-clear waits for more.
+        if counts.until[-1] - since < DOUBT_SECONDS:
+            at_worst = _kept_up(counts, since, further_failures=DOUBT_DEVIATIONS * sqrt(remainder.failed))
+            failure.has_remainder = _limit_met(subject, at_worst, subjects, tick, since) is not None
         return
 
     # Until chance is ruled out, the remainder only holds back the all-clear.
     failure.has_remainder = True
-    limit = float(verdicts.limit[verdicts.is_met].max())
     if evidence_against(limit / 2, remainder.share, remainder.requests) >= RECOVERY_EVIDENCE:
         healthy_share = min(limit, HEALTHY_FRACTION * float(remainder.share))
         failure.go_on_above(healthy_share, tick.at)
 
 
-def _kept_up(counts: CountTable, since: float) -> CountTable:
+def _limit_met(subject: str, hour: CountTable, subjects: Subjects, tick: Tick, since: float) -> float | None:
+    """Return the highest limit by which a subject would page after such an hour, or None if it would not."""
+    everything = _kept_up(tick.table.together(), since)
+    rule = PagingRule(tick.policy, everything, subjects.usual_share(WHOLE), end=_HOUR_SECONDS)
+    if subject == WHOLE:
+        verdicts = rule.judge_whole(hour)
+    else:
+        verdicts = rule.judge_parts(hour.as_column(), np.array([subjects.usual_share(subject)]))
+    return float(verdicts.limit[verdicts.is_met].max()) if verdicts.is_met.any() else None
+
+
+def _kept_up(counts: CountTable, since: float, further_failures: float = 0.0) -> CountTable:
     """Return an hour in which requests come and fail as they have since a time."""
     sums = counts.between(since, inf)
+    failed = min(sums.requests, sums.failed + further_failures)
     factor = _HOUR_SECONDS / (counts.until[-1] - since)
-    return CountTable(*np.array([[0], [_HOUR_SECONDS], [factor * sums.requests], [factor * sums.failed]]))
+    return CountTable(*np.array([[0], [_HOUR_SECONDS], [factor * sums.requests], [factor * failed]]))
