@@ -17,6 +17,8 @@ from tests.cfa.detectors.traffic.story import ALL_THREE, TrafficStory, failing
 from tests.cfa.status_story import CountedStory
 from tests.cfa.world import START
 
+pytestmark = pytest.mark.slow
+
 
 def incident_of(story):
     (incident,) = (each for each in story.evaluator.incidents() if each.severity == "page")

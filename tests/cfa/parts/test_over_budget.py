@@ -11,6 +11,8 @@ from cfa.parts.over_budget import OverBudgetReader
 from tests.cfa.detectors.traffic.story import ALL_THREE, TrafficStory, failing
 from tests.cfa.status_story import CountedStory
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.mark.parametrize(("part", "words"), [("birch", "s, and over its 30-day budget of"), ("acme", "s of its")])
 def test_the_first_page_knows_of_earlier_outages(part, words):

@@ -67,3 +67,17 @@ async def test_standing_errors_change_no_banner_and_are_no_outage(tmp_path):
         assert "1 incident" not in await readers.status()
     assert ReportedIncident.of(ticket).outages_of("api") == []
     assert incident_spans([ticket], "api", range(2**32)) == []
+
+
+@pytest.mark.slow
+async def test_the_page_and_the_terminal_list_each_fault(tmp_path):
+    story = TrafficStory()
+    story.play(60)
+    story.play(200, failing(1, part="elm"))
+    story.play(60, lambda stream: stream.part != "acme")
+    story.play(60, failing(1, part="elm"))
+    async with readers_of(story.evaluator, tmp_path) as readers:
+        page, shown = await readers.incident(story.sent[-1].incident.id)
+    for text in (text_of(page), shown):
+        assert "tenant elm is down; no recovery seen, paged after 39 s" in text
+        assert "tenant birch is down; lasted 58 s, paged after 39 s" in text
