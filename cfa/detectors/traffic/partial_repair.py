@@ -16,12 +16,14 @@ from cfa.detectors.traffic.search import Tick
 from cfa.detectors.traffic.subjects import Subjects
 from cfa.statistics.paging_limits import HOUR, WINDOWS
 from cfa.statistics.shares import evidence_against
+from fivenines_core.wire.marks import NEVER
 
 HEALTHY_FRACTION = 0.75
 """A remainder just above its limit has better moments by chance, so it must also fall to this fraction."""
-MIN_FAILURES = 2
-DOUBT_SECONDS = 60.0
+REPAIRED_FRACTION = 0.1
+DOUBT_SECONDS = 180.0
 DOUBT_DEVIATIONS = 2
+"""For so long after the share has fallen to ``REPAIRED_FRACTION``, it is taken to be so many standard deviations higher."""
 _HOUR_SECONDS = WINDOWS[HOUR].seconds
 
 
@@ -31,24 +33,31 @@ def follow_remainders(subjects: Subjects, tick: Tick) -> None:
         failure.has_remainder = False
         # What is left of a part's failure belongs to that of the whole, if there is one.
         rejoins_whole = subject != WHOLE and WHOLE in subjects.failures
-        if failure.is_due and failure.quiet.bad > MAX_STRAY_FAILURES and not rejoins_whole:
-            _follow_remainder(subject, failure, subjects, tick)
+        if failure.is_due and failure.quiet.bad and not rejoins_whole:
+            counts = subjects.counts_of(subject, tick.table, subjects.in_whole(tick.table))
+            failure.has_remainder = _may_remain(subject, failure, counts, subjects, tick)
+            _follow_remainder(subject, failure, counts, subjects, tick)
 
 
-def _follow_remainder(subject: str, failure: Failure, subjects: Subjects, tick: Tick) -> None:
+def _may_remain(subject: str, failure: Failure, counts: CountTable, subjects: Subjects, tick: Tick) -> bool:
+    """Return whether the failed requests just after a repair may be too few for a page only by chance."""
+    is_unrepaired = counts.failed > REPAIRED_FRACTION * failure.counted.share * counts.requests
+    since = counts.until[is_unrepaired].max(initial=NEVER) + tick.sample_seconds
+    failed = counts.between(since, inf).failed
+    if counts.until[-1] - since > DOUBT_SECONDS or failed <= MAX_STRAY_FAILURES:
+        return False
+    at_worst = _kept_up(counts, since, further_failures=DOUBT_DEVIATIONS * sqrt(failed))
+    return _limit_met(subject, at_worst, subjects, tick, since) is not None
+
+
+def _follow_remainder(subject: str, failure: Failure, counts: CountTable, subjects: Subjects, tick: Tick) -> None:
     _, failed_until = failure.counted.last_failing
     since = failed_until + tick.sample_seconds  # the next count may still have the failure's last moments
-    counts = subjects.counts_of(subject, tick.table, subjects.in_whole(tick.table))
     remainder = counts.between(since, inf)
-    if remainder.failed < MIN_FAILURES:
+    if min(remainder.failed, failure.quiet.bad) <= MAX_STRAY_FAILURES:
         return
-
     limit = _limit_met(subject, _kept_up(counts, since), subjects, tick, since)
-    if limit is None or remainder.failed <= MAX_STRAY_FAILURES:
-        # A few failed requests may be too few by chance, so at first the all-clear waits for more.
-        if counts.until[-1] - since < DOUBT_SECONDS:
-            at_worst = _kept_up(counts, since, further_failures=DOUBT_DEVIATIONS * sqrt(remainder.failed))
-            failure.has_remainder = _limit_met(subject, at_worst, subjects, tick, since) is not None
+    if limit is None:
         return
 
     # Until chance is ruled out, the remainder only holds back the all-clear.

@@ -24,6 +24,8 @@ class PastVolumes:
 
     def add(self, totals: Totals) -> None:
         """Add totals from which our own probes have been taken off."""
+        if not totals.keys:
+            return
         requests = np.add(*good_and_bad(totals))
         for key, rows in zip(totals.keys, totals.rows_by_key(), strict=True):
             if key.vantage is not Vantage.CANARY and is_counted(key):

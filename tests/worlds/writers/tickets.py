@@ -17,6 +17,7 @@ def wrong_tickets(truth: WritersTruth) -> Iterator[Violation]:
     """Yield the missing and the needless tickets. Those for standing errors are left to the worlds with traffic."""
     standing = standing_tickets(truth.record)
     tickets = [each for each in truth.chat if each.kind == "ticket" and each.incident not in standing]
+    tickets = [each for each in tickets if "monitoring was down" not in each.text]  # it was, if it has been stopped
     owed = {each: known_to_last(truth, each, truth.seconds_to_page(each)) for each in truth.lone_failures}
     for loss in truth.events("file_is_lost"):
         restarts = [act.end for act in truth.record.acts if act.kind in ("kill", "restart")]

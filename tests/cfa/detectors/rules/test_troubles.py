@@ -166,16 +166,24 @@ def test_the_ticket_for_a_wrong_clock_names_the_service_and_the_file():
 
 def test_each_further_unreadable_service_is_announced_once():
     site = Site()
-    for count, number in enumerate([*range(25), 0], 1):
-        site.board.clear(TroubleKind.COUNTERS_UNREADABLE, service_component(f"s{number}"))
+    for count, number in enumerate(range(25), 1):
         site.board.report(TroubleKind.COUNTERS_UNREADABLE, service_component(f"s{number}"), "timeout")
         site.wait(REST_OF_TEN_MINUTES)
         assert site.wait(60) == ["TICKET"] * count
         assert site.messages[-1].facts[0].label == f"Service s{number}"
     for report in site.board.reports():
         site.board.clear(report.kind, report.component)
-    assert len(site.wait(60)) == 26 + 25
+    assert len(site.wait(60)) == 25 + 25
     assert site.messages[-1].is_all_clear
+
+
+def test_a_restarted_collector_does_not_repeat_an_open_ticket():
+    site = site_with_unreadable("api")
+    site.wait(REST_OF_TEN_MINUTES)
+    site.board.reset()
+    site.wait(120)
+    site.board.report(TroubleKind.COUNTERS_UNREADABLE, service_component("api"), "timeout")
+    assert site.wait(REST_OF_TEN_MINUTES) == ["TICKET"]
 
 
 def test_each_team_hears_only_of_its_own_unreadable_service():
