@@ -35,14 +35,16 @@ class Tally(msgspec.Struct, frozen=True, array_like=True, gc=False):
         if not other.good and not other.bad:
             return self
         has_failed_first = not other.bad or (self.bad and self.first_failing <= other.first_failing)
-        has_failed_last = not other.bad or self.last_failing >= other.last_failing
+        # A writer's count of a minute may begin before another's of ten seconds, and yet end after it.
+        failed_after = max(self.last_failing[0], other.last_failing[0])
+        failed_by = max(self.last_failing[1], other.last_failing[1])
         return Tally(
             good=self.good + other.good,
             bad=self.bad + other.bad,
             since=min(self.since, other.since),
             until=max(self.until, other.until),
             first_failing=self.first_failing if has_failed_first else other.first_failing,
-            last_failing=self.last_failing if has_failed_last else other.last_failing,
+            last_failing=(failed_after, failed_by),
         )
 
     @property
