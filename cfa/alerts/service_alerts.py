@@ -65,6 +65,7 @@ class _StoredState(msgspec.Struct):
     pruned_at: Timestamp = NEVER
     watched: WatchedTime = msgspec.field(default_factory=WatchedTime)
     open_times: dict[ServiceName, list[OpenTime]] = {}
+    parts_over_budget: dict[ServiceName, set[str]] = {}
     open_outages: list[RecordedOutage] = []
     """The downtime of the open alerts. ``load`` ignores it; :mod:`cfa.services.reading` reads it from the snapshot."""
 
@@ -487,6 +488,7 @@ class ServiceAlerts:
             pruned_at=self._pruned_at,
             watched=self._recorder.watched,
             open_times=self._recorder.open_times,
+            parts_over_budget=self._recorder.parts_over_budget,
             open_outages=self.open_outages(),
         )
 
@@ -499,6 +501,7 @@ class ServiceAlerts:
         self._pruned_at = stored.pruned_at
         self._recorder.watched = stored.watched
         self._recorder.open_times = stored.open_times
+        self._recorder.parts_over_budget = stored.parts_over_budget
         self._monitors = {}
         self._active = {}
         for name, monitor_state in stored.monitors.items():

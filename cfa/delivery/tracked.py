@@ -53,6 +53,8 @@ class TrackedIncident:
         late_from = (affected.since or NEVER) + CATCHING_UP_SECONDS
         if affected.traffic and (not affected.checks or affected.traffic.since > late_from):
             places += [*affected.traffic_sources, affected.scope.get("table", "")]
+            if affected.traffic.has_stopped:  # it is news if requests come back and fail
+                places.append("stopped")
         places += affected.further_parts
         return " ".join(places)
 

@@ -18,7 +18,7 @@ from typing import Any
 
 from cfa.alerts.older_releases import upgrade_monitor
 from cfa.detectors.rules import archive, no_canaries
-from cfa.detectors.traffic.older_releases import upgrade_service
+from cfa.detectors.traffic.older_releases import name_clients, upgrade_service
 from cfa.engine.check_upgrade import move_check_incidents
 from cfa.engine.evaluator_state import EvaluatorState
 from cfa.statistics.cube import AttemptPath
@@ -37,9 +37,11 @@ def upgrade(state: dict[str, Any], inventory: Inventory) -> dict[str, Any]:
     Sections that were added later start empty. Mutes stored by version 8 or earlier lack ``repeat`` and get its
     default.
     """
+    for service in state.get("traffic", {}).get("services", {}).values():
+        name_clients(service)
     if state["version"] == 14:
         return _upgrade_traffic(state, inventory)
-    # Versions 13 and 15 lack only fields whose defaults are right for them, such as an alert's ``known_failures``.
+    # Otherwise, 13 and 15 lack only fields whose defaults are right for them, such as an alert's ``known_failures``.
     if state["version"] in (13, 15):
         return state
     for name in ("refused", "expiring", "stale", "versions", "checks", "jobs", "fleet"):

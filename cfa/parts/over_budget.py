@@ -41,5 +41,5 @@ class OverBudgetReader:
             self._read_at[service] = now
             parts = self._parts_of(service)
             await parts.renew()
-            lines = parts.latest.lines if parts.latest else []
-            known[service] = {line.part for line in lines if (line.downtime_budget_remaining or 0.0) < 0}
+            if parts.latest:
+                known[service] = {each.part for each in parts.latest.lines if (each.downtime_budget_remaining or 0) < 0}

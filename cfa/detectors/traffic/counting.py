@@ -53,6 +53,9 @@ def count_batch(traffic: ServiceTraffic, sender: Sender, batch: list[PartReading
         source.hosts.backlog_at = at
     elif sender.way == "log":  # the log's state calls it unreadable if only one of its files is
         source.hosts.record_reading(at)
+    # A failure that 0.4.0 has found names the caller, and not its replicas. Any of those shows that it is still there.
+    if sender.client != sender.host and sender.client in source.places.failing_hosts:
+        source.hosts.record_report(sender.client, at)
 
     late_seconds = []
     totals: dict[Span, Tally] = defaultdict(Tally)

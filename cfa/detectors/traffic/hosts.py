@@ -131,6 +131,14 @@ class Hosts(msgspec.Struct, kw_only=True):
         """Return when the failed share last rose at any writer, and by when all that rose with it have shown that."""
         return latest_rise([writer.pace for writer in self.writers.values()])
 
+    def lateness(self, failing: Collection[str]) -> tuple[float, float]:
+        """Return how much earlier the failure of some hosts ends by their own times, and how much earlier it may begin."""
+        late = [self.late_seconds.get(host, 0.0) for host in failing]
+        dated = [self.writers[host].pace.failed_until if host in self.writers else NEVER for host in failing]
+        if not failing or NEVER in dated:
+            return min(late, default=0.0), max(late, default=0.0)
+        return max(dated) - max(until - seconds for until, seconds in zip(dated, late, strict=True)), max(late)
+
     def delivered_until(self, hosts: Collection[str]) -> float:
         """Return the time up to which all writers among these hosts have delivered, unless they are out of service."""
         delivered = [self.reported_at.get(host, inf) for host in hosts if host in self.writers]

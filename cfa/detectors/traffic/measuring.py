@@ -31,7 +31,7 @@ def measure_failures(
     unmuted = table.together(~subjects.history.mask(subjects.muted)).joined_with(awaited)
     complete_until = hosts.complete_until(source.sample_seconds)
     rose_at, rise_shown_by = hosts.latest_rise()
-    late_seconds = source.late_seconds
+    least_late_seconds, most_late_seconds = hosts.lateness(source.places.failing_hosts)
 
     failures = []
     for subject, failure in source.failures.items():
@@ -71,8 +71,8 @@ def measure_failures(
             shown_time=shown,
             share=float(sums.share) or failure.counted.share,
             share_of_all=float(share_of(sums.failed, compared.between(*shown).requests)),
-            least_late_seconds=min(late_seconds),
-            most_late_seconds=max(late_seconds),
+            least_late_seconds=least_late_seconds,
+            most_late_seconds=most_late_seconds,
             has_failed_in_tick=failure.failed_at == now,
             is_failing=source.goes_on(failure),
             is_stale=source.is_stale(now),

@@ -1,6 +1,7 @@
-"""Convert the traffic of a snapshot of version 14, which had a sequential test for each part (pure).
+"""Convert the traffic of a snapshot of version 14 or 15 (pure).
 
-The failures that had paged go on, and those that had a ticket become standing errors. Everything else is found anew.
+Version 14 had a sequential test for each part. The failures that had paged go on, and those that had a ticket become
+standing errors. Everything else is found anew.
 """
 
 from collections.abc import Collection
@@ -53,6 +54,17 @@ def upgrade_service(service: Stored, main: Collection[tuple[str, str]], allowed:
         "probes": service["probes"],
         "lone_client": service["lone_client"],
     }
+
+
+def name_clients(service: Stored) -> None:
+    """Make each host of the clients a client too, so that a lone one stays a ticket. Up to version 15, they were one."""
+    if clients := service["sources"].get("clients"):
+        clients["hosts"]["clients_at"] = clients["hosts"]["reported_at"]
+        places = clients["places"]
+        for _at, requests, failures, _failing in (*places["ticks"], places["arriving"]):
+            for by_dimension in (requests, failures):
+                if "host" in by_dimension:
+                    by_dimension["client"] = by_dimension["host"]
 
 
 def _severity(subject: str, source: Stored) -> str:

@@ -47,9 +47,13 @@ class Pace(msgspec.Struct):
     different: Tally = Tally()
     rises: list[Rise] = []
     """The latest two."""
+    failed_until: Timestamp = NEVER
+    """The end of its latest count with more than background errors."""
 
     def add(self, count: Tally, shift: float) -> None:
         """Take in the sum of all parts for one time."""
+        if count.bad and self.usual.share > CHANGE_POINTS:
+            self.failed_until = max(self.failed_until, count.until)
         # A lucky moment just before must not hide the start of a rise.
         if (_direction(self.different, self.usual), _direction(count, self.usual)) == ("better", "worse"):
             self._accept_different()

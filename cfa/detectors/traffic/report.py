@@ -81,7 +81,7 @@ class TrafficFailure(msgspec.Struct, frozen=True, kw_only=True):
     """The ledger's name for the small client that alone has this failure, if one does."""
     least_late_seconds: float = 0.0
     most_late_seconds: float = 0.0
-    """Its writers' own times, which the figures use, are between so many seconds earlier than the times here."""
+    """By its writers' own times, which the figures use, its end and its start are so many seconds earlier."""
     is_muted: bool = False
     """True if a mute for its part covers it. Mutes for more than a part apply to the alert."""
     has_failed_in_tick: bool

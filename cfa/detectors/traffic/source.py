@@ -248,11 +248,6 @@ class SourceTraffic(msgspec.Struct, kw_only=True):
             failure = msgspec.structs.replace(failure, sample_seconds=min(own_seconds, failure.sample_seconds))
         return failure.as_of(self.hosts.delivered_until(self.places.failing_hosts))
 
-    @property
-    def late_seconds(self) -> list[float]:
-        """For each failing host, how much later than by its own times its failed requests were dated."""
-        return [self.hosts.late_seconds.get(host, 0.0) for host in self.places.failing_hosts] or [0.0]
-
     def _misses_failing_host(self, failure: Failure) -> bool:
         """Return whether a failing host has not been heard from since. The others' good counts do not speak for it."""
         lost_at = self._lost_instance_at(failure)

@@ -46,7 +46,7 @@ class Writer(msgspec.Struct):
 
     @property
     def shift(self) -> float:
-        """What is added to its times. Reading a file takes a few seconds, which must not move a punctual writer's."""
+        """The seconds to add to its times. Reading a file takes a few seconds, which must not move a punctual writer's."""
         return self.offset if self.offset > TICK_SECONDS else 0.0
 
     @property

@@ -38,6 +38,7 @@ def test_a_burst_of_requests_is_no_all_clear():
 
 def test_requests_that_come_back_and_fail_keep_the_one_page_open():
     story = StopStory().stop(400).flow(200, fault=failing(0.5))
+    assert "50 % of requests fail" in story.text(story.to()[-1])
     assert story.headings() == ["PAGE"]
     assert story.flow(60).headings() == ["PAGE", "RESOLVED"]
 

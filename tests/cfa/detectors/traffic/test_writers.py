@@ -161,3 +161,11 @@ def test_a_small_pushing_client_with_a_slow_clock_pages_if_the_service_has_answe
         story.push("batch", outcome, 50, behind=120)
         story.play(10)
     assert story.headings() == [heading]
+
+
+def test_a_callers_page_from_before_its_replicas_were_told_apart_ends_with_its_recovery():
+    story = WritersStory()
+    for outcome, replica in [(Outcome.SERVER_FAULT, None)] * 7 + [(Outcome.SUCCESS, 7)] * 5:
+        story.push("web", outcome, 100, replica=replica)
+        story.play(10)
+    assert story.headings() == ["PAGE", "RESOLVED"]

@@ -78,12 +78,14 @@ class WritersStory(Story):
             self.second += 1
         return self
 
-    def push(self, client: str, outcome: Outcome, count: int, behind: int = 0) -> None:
+    def push(self, client: str, outcome: Outcome, count: int, behind: int = 0, replica: int | None = None) -> None:
         """Let a client push its metrics of the last ten seconds."""
         now = START + self.second
         sender = {"host": client, "zone": ""}
         series = Series(vantage=Vantage.CUSTOMER, operation=OperationClass.CHECK, table="api/requests", **sender)
-        reading = Reading(series=series, at=int(now) - behind, counts={outcome: count}, covered_seconds=10)
+        reading = Reading(
+            series=series, at=int(now) - behind, counts={outcome: count}, covered_seconds=10, replica=replica
+        )
         self._submit(Batch(boot="", sequence=1, sent_at=now, readings=(reading,), **sender), now)
 
     def _serve(self, server: Server, share: float) -> None:
