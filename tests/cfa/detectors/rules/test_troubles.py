@@ -178,7 +178,8 @@ def test_each_further_unreadable_service_is_announced_once():
 
 
 def test_a_restarted_collector_does_not_repeat_an_open_ticket():
-    site = site_with_unreadable("api")
+    site = Site()
+    site.board.report(TroubleKind.COUNTERS_UNREADABLE, service_component("api"), "timeout")
     assert site.wait(REST_OF_TEN_MINUTES + 60) == ["TICKET"]
     site.board.reset()
     site.wait(120)
