@@ -9,7 +9,7 @@ from math import inf, sqrt
 import numpy as np
 
 from cfa.detectors.traffic.count_table import CountTable
-from cfa.detectors.traffic.failure import MAX_STRAY_FAILURES, RECOVERY_EVIDENCE, Failure
+from cfa.detectors.traffic.failure import MAX_STRAY_FAILURES, RECENT_FAILURES, RECOVERY_EVIDENCE, Failure
 from cfa.detectors.traffic.paging_rule import PagingRule
 from cfa.detectors.traffic.report import WHOLE
 from cfa.detectors.traffic.search import Tick
@@ -44,7 +44,7 @@ def _may_remain(subject: str, failure: Failure, counts: CountTable, subjects: Su
     is_unrepaired = counts.failed > REPAIRED_FRACTION * failure.counted.share * counts.requests
     since = counts.until[is_unrepaired].max(initial=NEVER) + tick.sample_seconds
     failed = counts.between(since, inf).failed
-    if counts.until[-1] - since > DOUBT_SECONDS or failed <= MAX_STRAY_FAILURES:
+    if counts.until[-1] - since > DOUBT_SECONDS or not MAX_STRAY_FAILURES < failed < RECENT_FAILURES:
         return False
     at_worst = _kept_up(counts, since, further_failures=DOUBT_DEVIATIONS * sqrt(failed))
     return _limit_met(subject, at_worst, subjects, tick, since) is not None

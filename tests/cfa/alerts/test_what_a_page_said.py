@@ -35,6 +35,14 @@ def test_a_swinging_share_pages_once():
     assert len(story.pages()) == 1
 
 
+def test_better_minutes_do_not_add_up_across_a_swing():
+    story = acknowledged(failing(0.16))
+    for _ in range(2):
+        story.play(330, failing(0.04))
+        story.play(120, failing(0.16))
+    assert len(story.pages()) == 1
+
+
 def test_a_rise_just_after_a_second_page_is_a_third():
     story = acknowledged(failing(0.03))
     story.play(20, failing(0.03))

@@ -2,11 +2,11 @@
 
 import pytest
 
-from tests.worlds.planted import covering, delivery, downtime, evidence, follow_ups, traffic, words
+from tests.worlds.planted import covering, delivery, downtime, evidence, follow_ups, traffic, words, writers
 from tests.worlds.planted.fault import Fault, planted
 from tests.worlds.playing.play import play
 from tests.worlds.saving import load
-from tests.worlds.search import TRIALS
+from tests.worlds.search import TRIALS, WRITERS
 
 ALL_FAULTS = delivery.FAULTS | evidence.FAULTS | downtime.FAULTS | follow_ups.FAULTS
 ALL_FAULTS |= covering.FAULTS | words.FAULTS | traffic.FAULTS
@@ -21,6 +21,14 @@ def test_a_planted_fault_is_found(name):
         violations = TRIALS[saved.trial].judge(play(saved.world))
     # A fault that only raises an exception would say nothing about the rules.
     assert {each.rule for each in violations} - {"no_exception", *saved.breaks}
+
+
+@pytest.mark.proof(part="sharpness")
+@pytest.mark.parametrize(("fault", "seed"), writers.SEEDS_BY_FAULT.items())
+def test_the_worlds_with_writers_find_a_planted_fault(fault, seed):
+    with planted(fault):
+        violations = WRITERS.judge(play(WRITERS.generate(seed)))
+    assert {each.rule for each in violations} - {"no_exception"}
 
 
 def test_a_fault_whose_text_is_gone_is_refused():
