@@ -105,6 +105,8 @@ def _open_stretches(alert: Alert, monitor: ServiceMonitor | None, now: float) ->
 
 def _unwatched_seconds(alert: Alert, recorder: UptimeRecorder, end: float) -> float:
     """Return for how much of an alert's latest outage there are no results, in whole seconds."""
+    if alert.only_traffic and alert.only_traffic.has_stopped:  # a log without lines is the very thing that was seen
+        return 0.0
     start = alert.returns.since if alert.returns else alert.started_at
     watched = recorder.watched.of_service(alert.service, since=start)
     unwatched = end - start - length(clip(watched, start, end))

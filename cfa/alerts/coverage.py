@@ -252,9 +252,6 @@ class Coverage(msgspec.Struct):
         """
         if failure.is_stop:
             return self._explains_stop(failure, known, told_at, dark_at)
-        # Whoever knows that no request gets through has nothing to learn from those that fail.
-        if failure.is_general and any(each.is_stop for each in known):
-            return True
         worked_at = max(failure.worked_at, self.passed_over_at.get(failure.key, NEVER))
         if worked_at > told_at:
             return False

@@ -96,7 +96,7 @@ class Flow(msgspec.Struct, kw_only=True):
 
     def missing_since(self, source: SourceTraffic, seconds: float, now: float) -> float:
         """Return the start of a stop that the latest seconds show. A trickle of requests may have gone on."""
-        return max(self.watched_since, min(source.subjects.history.until, now - seconds + TICK_SECONDS))
+        return max(source.hosts.read_since, min(source.subjects.history.until, now - seconds + TICK_SECONDS))
 
     def expect_nothing(self) -> None:
         """Take the lack of requests for normal, until they have come again for a while."""

@@ -36,11 +36,11 @@ def test_a_burst_of_requests_is_no_all_clear():
     assert StopStory().stop(300).flow(10, 5).stop(100).headings() == ["PAGE"]
 
 
-def test_requests_that_come_back_and_fail_keep_the_one_page_open():
-    story = StopStory().stop(400).flow(200, fault=failing(0.5))
-    assert "50 % of requests fail" in story.text(story.to()[-1])
-    assert story.headings() == ["PAGE"]
-    assert story.flow(60).headings() == ["PAGE", "RESOLVED"]
+def test_requests_that_come_back_and_fail_are_news_and_no_recovery():
+    story = StopStory().stop(400)
+    story.acknowledge()
+    assert story.flow(60, fault=failing(1.0)).titles()[1:] == ["PAGE api: 100 % of requests fail"]
+    assert story.flow(60).headings() == ["PAGE", "PAGE", "RESOLVED"]
 
 
 def test_a_tenants_acknowledged_page_does_not_cover_a_stop():
@@ -86,6 +86,7 @@ def test_a_caller_that_is_away_explains_a_stop(caller):
     assert not any("api" in title for title in story.titles())
     if caller != "stopped":
         assert story.stop(240).titles()[-1] == "PAGE api: requests have stopped"
+        assert story.evaluator.at - story.to()[-1].incident.first_failure_at == pytest.approx(640, abs=10)
 
 
 @pytest.mark.parametrize(("setting", "headings"), [("ticket", ["TICKET", "RESOLVED"]), ("ignore", [])])
