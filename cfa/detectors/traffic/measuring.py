@@ -7,7 +7,7 @@ from math import inf
 
 from cfa.detectors.traffic.count_table import CountTable
 from cfa.detectors.traffic.dating import onset_seconds
-from cfa.detectors.traffic.level import level_of, shown_time
+from cfa.detectors.traffic.level import SHOWN_SECONDS, level_of, shown_time
 from cfa.detectors.traffic.report import WHOLE, TrafficFailure
 from cfa.detectors.traffic.source import SourceTraffic
 from cfa.detectors.traffic.writer import MAX_RHYTHM_SECONDS
@@ -30,6 +30,8 @@ def measure_failures(
     # The whole lacks the failed requests of muted parts, so their other requests must not dilute it.
     unmuted = table.together(~subjects.history.mask(subjects.muted)).joined_with(awaited)
     complete_until = hosts.complete_until(source.sample_seconds)
+    slow_writers = hosts.slow_writers(subjects.history.until)
+    without_slow_until = hosts.complete_until(source.sample_seconds, without=slow_writers)
     rose_at, rise_shown_by = hosts.latest_rise()
     least_late_seconds, most_late_seconds = hosts.lateness(source.places.failing_hosts)
 
@@ -41,10 +43,12 @@ def measure_failures(
         # The awaited counts are not known by part.
         if subject == WHOLE and in_whole.all():
             counts = counts.joined_with(awaited)
-            stood_in = hosts.slow_writers(subjects.history.until)
-            level_until = hosts.complete_until(source.sample_seconds, without=stood_in)
+            stood_in = slow_writers
+            level_until = without_slow_until
         level = level_of(failure, counts, level_until)
-        shown = shown_time(failure, counts, level_until)
+        # Until a slow writer has delivered, only a part's first few requests would be shown.
+        is_too_short = level_until - failure.counted.since < SHOWN_SECONDS
+        shown = shown_time(failure, counts, without_slow_until if is_too_short else level_until)
         sums = counts.between(*shown)
         compared = unmuted if subject == WHOLE else everything
         counted_until = [
@@ -63,7 +67,7 @@ def measure_failures(
             sample_seconds=failure.sample_seconds,
             limit=failure.limit,
             level=level,
-            is_provisional=level_until < level.until,
+            is_provisional=level_until < max(level.until, *shown),
             lacks_failing_host=min(counted_until, default=inf) <= level.since,
             silent_per_second=hosts.silent_per_second(*silences),
             rose_at=rose_at,

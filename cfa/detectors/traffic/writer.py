@@ -39,6 +39,7 @@ class Writer(msgspec.Struct):
     arrived_at: Timestamp = NEVER
     dated_until: Timestamp = NEVER
     """The arrival of its latest batch, and the end of its newest count by the collector's clock."""
+    is_in_backlog: bool = False
     delivery: _Delivery = msgspec.field(default_factory=_Delivery)
     sample_seconds: float = 0.0
     """The time that the longest count of its latest batch covers."""
@@ -67,13 +68,14 @@ class Writer(msgspec.Struct):
         newest = own_newest + shift
 
         of_batch = self._time_of_batch(newest, now)
-        _, written_at = of_batch
-        is_backlog = now - written_at > FRESH_SECONDS
+        # A batch that is no newer than the one before it cannot show that a backlog is over.
+        if newest > self.dated_until:
+            self.is_in_backlog = now - newest > FRESH_SECONDS
 
         dated: list[Span | None] = []
         for since, until in ((since + shift, until + shift) for since, until in own_times):
             behind_seconds = self.dated_until - until
-            if is_backlog or behind_seconds > MAX_REQUEST_SECONDS:
+            if self.is_in_backlog or behind_seconds > MAX_REQUEST_SECONDS:
                 dated.append(None)
             elif behind_seconds > TICK_SECONDS:
                 # Apache logs a timeout minutes after the time that it gives. Such lines are as new as their batch.
@@ -98,7 +100,9 @@ class Writer(msgspec.Struct):
         seconds = now - previous.began_at
         if seconds >= TICK_SECONDS:
             is_catching_up = previous.first_lag - lag > (CATCHING_UP_SPEED - 1) * seconds
-            if not is_catching_up:
+            # A backlog's times jump back when it reaches timeouts that are dated by their start.
+            has_jumped_back = self.is_in_backlog and lag - previous.first_lag > seconds
+            if not is_catching_up and not has_jumped_back:
                 self.offset = previous.least_lag
             elif lag > FRESH_SECONDS:  # a backlog that had stood still may have passed for an offset
                 self.offset = 0.0
