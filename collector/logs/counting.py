@@ -180,8 +180,9 @@ class LineCounter:
     def _submission(self, by_writer: Mapping[str, Requests], now: float, *, is_doubtful: bool) -> ScrapeSubmission:
         requests = _joined(by_writer.values())
         self._statuses = StatusCounts.summed([*filter(None, [self._statuses]), status_counts(requests)])
+        timeouts = {writer: _timeout_seconds(own) for writer, own in by_writer.items()}
         by_part = [
-            replace(parts, has_overflowed=self._places.has_overflowed, writer=writer)
+            replace(parts, has_overflowed=self._places.has_overflowed, writer=writer, timeout_seconds=timeouts[writer])
             for writer, own in by_writer.items()
             for parts in readings(own, list(self._judge.parts), series_of(self._log), now)
         ]
@@ -235,6 +236,15 @@ def _not_from_the_future(times: NDArray[np.float64], now: float) -> NDArray[np.f
     # Lines before a gap may be another server's, so they keep their times if those are possible.
     after_gap = distinct[np.diff(distinct, prepend=-inf) > STEP_SECONDS][-1]
     return np.where(times >= after_gap, times - (distinct[-1] - now), np.minimum(times, now))
+
+
+def _timeout_seconds(requests: Requests) -> int:
+    """Return how much older one writer's failed lines usually are than the newest line before them."""
+    has_failed = np.isin(requests.verdict, FAILURES)
+    if not has_failed.any():
+        return 0
+    behind = np.maximum.accumulate(requests.ended_at) - requests.ended_at
+    return int(np.median(behind[has_failed]))
 
 
 def _joined(several: Iterable[Requests]) -> Requests:

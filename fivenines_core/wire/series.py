@@ -92,6 +92,8 @@ class PartReadings:
     latency: dict[str, tuple[int, ...]] = field(default_factory=dict)
     statuses: dict[str, dict[str, int]] = field(default_factory=dict)
     has_overflowed: bool = False
+    timeout_seconds: int = 0
+    """How much older a log's failed lines were than those before them, because it dates a request by its start."""
     writer: str = ""
     """For a log, the file or the shipper from which these lines have come."""
     covered_seconds: int = 1

@@ -73,6 +73,8 @@ def count_batch(traffic: ServiceTraffic, sender: Sender, batch: list[PartReading
         if counts.failures:
             late_seconds.append(time[1] - own_time[1])
     if writer := source.hosts.writers.get(sender.host):
+        if late_seconds:
+            writer.timeout_seconds = batch[0].timeout_seconds
         for time in sorted(totals):
             writer.pace.add(totals[time], writer.shift)
     if late_seconds:

@@ -11,6 +11,7 @@ import numpy as np
 
 from cfa.detectors.traffic.count_table import CountTable
 from cfa.detectors.traffic.pace import latest_rise
+from cfa.detectors.traffic.tally import Tally
 from cfa.detectors.traffic.writer import Writer
 from cfa.statistics.count_policy import TICK_SECONDS, VANISHED_SECONDS
 from fivenines_core.model.spans import Span
@@ -122,10 +123,22 @@ class Hosts(msgspec.Struct, kw_only=True):
                 rows.append((writer.dated_until, until, requests, requests * writer.pace.usual.share))
         return CountTable(*np.array(rows).reshape(-1, len(CountTable._fields)).T)
 
-    def silent_per_second(self, since: float, until: float) -> float:
+    def silent_per_second(self, since: float, until: float, without: Collection[str]) -> float:
         """Return the former rate of requests of the writers that have fallen silent in a time."""
-        silent = (writer for writer in self.writers.values() if since <= writer.dated_until < until)
-        return sum(writer.pace.usual.per_second for writer in silent if not writer.is_awaited(until))
+        writers = (writer for host, writer in self.writers.items() if host not in without)
+        return sum(writer.pace.usual.per_second for writer in writers if since <= writer.dated_until < until)
+
+    def repeat_one_blip(self, counted: Tally) -> bool:
+        """Return whether some failed requests are from one moment, which a slow shipper has shown again later."""
+        began_after, began_by = counted.first_failing
+        failed_after, _ = counted.last_failing
+        paces = [
+            each.pace for each in self.writers.values() if each.pace.rises and each.pace.rises[-1].until > began_after
+        ]
+        happened_at, shown_by = latest_rise(paces)
+        are_brief = all(pace.failed_after <= pace.rises[-1].until for pace in paces)
+        is_repeated = len(paces) > 1 and happened_at <= began_by and any(pace.rises[-1].shift for pace in paces)
+        return is_repeated and are_brief and failed_after <= shown_by
 
     def latest_rise(self) -> Span:
         """Return when the failed share last rose at any writer, and by when all that rose with it have shown that."""
@@ -134,15 +147,18 @@ class Hosts(msgspec.Struct, kw_only=True):
     def lateness(self, failing: Collection[str]) -> tuple[float, float]:
         """Return how much earlier the failure of some hosts ends by their own times, and how much earlier it may begin."""
         late = [self.late_seconds.get(host, 0.0) for host in failing]
-        dated = [self.writers[host].pace.failed_until if host in self.writers else NEVER for host in failing]
+        dated = [self.writers[host].pace.failed_after if host in self.writers else NEVER for host in failing]
         if not failing or NEVER in dated:
             return min(late, default=0.0), max(late, default=0.0)
-        return max(dated) - max(until - seconds for until, seconds in zip(dated, late, strict=True)), max(late)
+        return max(dated) - max(at - seconds for at, seconds in zip(dated, late, strict=True)), max(late)
 
     def delivered_until(self, hosts: Collection[str]) -> float:
         """Return the time up to which all writers among these hosts have delivered, unless they are out of service."""
-        delivered = [self.reported_at.get(host, inf) for host in hosts if host in self.writers]
+        delivered = [self._proven_until(host) for host in hosts if host in self.writers]
         return min([*delivered, self.doubtful_since or inf])
+
+    def _proven_until(self, writer: str) -> float:
+        return self.reported_at.get(writer, inf) - self.writers[writer].unproven_seconds
 
     def ends_of_counts(self, since: float) -> list[float]:
         """Return the end of the latest count, and before it that of a host which has just reported, but lags behind.

@@ -69,7 +69,7 @@ def measure_failures(
             level=level,
             is_provisional=level_until < max(level.until, *shown),
             lacks_failing_host=min(counted_until, default=inf) <= level.since,
-            silent_per_second=hosts.silent_per_second(*silences),
+            silent_per_second=hosts.silent_per_second(*silences, without=stood_in),
             rose_at=rose_at,
             rise_shown_by=rise_shown_by,
             shown_time=shown,

@@ -47,13 +47,13 @@ class Pace(msgspec.Struct):
     different: Tally = Tally()
     rises: list[Rise] = []
     """The latest two."""
-    failed_until: Timestamp = NEVER
-    """The end of its latest count with more than background errors."""
+    failed_after: Timestamp = NEVER
+    """The start of its latest count with more than background errors."""
 
     def add(self, count: Tally, shift: float) -> None:
         """Take in the sum of all parts for one time."""
         if count.bad and self.usual.share > CHANGE_POINTS:
-            self.failed_until = max(self.failed_until, count.until)
+            self.failed_after = max(self.failed_after, count.since)
         # A lucky moment just before must not hide the start of a rise.
         if (_direction(self.different, self.usual), _direction(count, self.usual)) == ("better", "worse"):
             self._accept_different()
@@ -71,6 +71,10 @@ class Pace(msgspec.Struct):
             self.different = Tally()
         elif different.until - different.since > KEPT_SECONDS:
             self._accept_different()
+
+    def had_risen_with(self, other: Rise) -> bool:
+        """Return whether its previous rise was at once with another writer's. Its clock is then slow, not its shipper."""
+        return any(rise._replace(shift=0.0).repeats(other) for rise in self.rises[:-1])
 
     def _accept_different(self) -> None:
         self.usual = _latest(self.usual + self.different)
@@ -114,7 +118,7 @@ def latest_rise(paces: Sequence[Pace]) -> Span:
             starts = [rise.since]
             if rise.shift:
                 of_others = (each for other in paces if other is not pace for each in other.rises)
-                starts += [each.since for each in of_others if rise.repeats(each)]
+                starts += [each.since for each in of_others if rise.repeats(each) and not pace.had_risen_with(each)]
             happened_at = max(happened_at, min(starts))
             shown_by = max(shown_by, rise.until)
     return happened_at, shown_by

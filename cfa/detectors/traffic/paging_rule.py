@@ -99,11 +99,14 @@ class PagingRule:
     def judge_whole(self, whole: CountTable) -> Verdicts:
         """Judge the service as a whole. A fault that hits everybody must not need more while a large part is left out."""
         thirds = self._thirds(whole.as_column())
-        dilution = 1 + share_of(self._awaited_good, self._all_requests - self._awaited_good)
-        serious = dilution * self._serious_shares(self._usual_of_service)
+        serious = self._serious_shares(self._usual_of_service)
         verdicts = self._judge(thirds, self._limits_of_service(thirds, serious))
-        # The failure's end is judged by the counts of all writers.
-        return verdicts._replace(limit=verdicts.limit / dilution)
+        if not self._awaited_good.any():
+            return verdicts
+        # It stays suspected meanwhile, or its parts would page one by one.
+        dilution = 1 + share_of(self._awaited_good, self._all_requests - self._awaited_good)
+        diluted = self._judge(thirds, self._limits_of_service(thirds, dilution * serious))
+        return verdicts._replace(is_met=diluted.is_met)
 
     def judge_parts(self, parts: CountTable, usual: Array) -> Verdicts:
         """Judge some parts. One whose failed requests alone are enough for the service fails too."""

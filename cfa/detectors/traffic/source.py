@@ -194,7 +194,8 @@ class SourceTraffic(msgspec.Struct, kw_only=True):
             for end in self.hosts.ends_of_counts(since=arrived.until[0]):
                 Search(subjects, tick, end).run()
             for failure in subjects.failures.values():
-                failure.is_due |= failure.seconds >= policy.wait_seconds
+                if not failure.is_due and failure.seconds >= policy.wait_seconds:
+                    failure.is_due = not self.hosts.repeat_one_blip(failure.counted)
             self._count_statuses(now)
         self.statuses = {}
 

@@ -43,6 +43,8 @@ class Writer(msgspec.Struct):
     delivery: _Delivery = msgspec.field(default_factory=_Delivery)
     sample_seconds: float = 0.0
     """The time that the longest count of its latest batch covers."""
+    timeout_seconds: float = 0.0
+    """How much too early it has dated its latest failed requests."""
     pace: Pace = msgspec.field(default_factory=Pace)
 
     @property
@@ -54,6 +56,11 @@ class Writer(msgspec.Struct):
     def rhythm_seconds(self) -> float:
         """The time that its latest delivery covers. A buffered log has a long one, but a quiet log does not."""
         return max(0.0, min(self.dated_until - self.delivery.covers_from, MAX_RHYTHM_SECONDS))
+
+    @property
+    def unproven_seconds(self) -> float:
+        """The end of its latest delivery that may look healthy only because its timeouts are dated earlier."""
+        return min(self.timeout_seconds, self.rhythm_seconds)
 
     def is_awaited(self, until: float) -> bool:
         """Return whether it delivers rarely, and its counts up to a time are still to come, but not overdue."""

@@ -53,8 +53,12 @@ def _is_dealt_with(truth: WritersTruth, paged_at: float, by: float) -> bool:
 
 def _may_report(truth: WritersTruth, page: Message, cause: Cause) -> bool:
     failure = cause.first
-    shown_at = min(each.delivery_of(failure.at + MIN_WAIT - TICK).at for each in truth.timetables_of(failure))
-    return shown_at <= page.at and failure.part in page.text
+    # Only a further cause must have lasted, so that the page for an earlier one is not taken for its own.
+    seconds = 1 if failure.at == truth.causes[0].first.at else MIN_WAIT - TICK
+    shown_at = min(each.delivery_of(failure.at + seconds).at for each in truth.timetables_of(failure))
+    # Of tenants that fail at the same moment, one may be late to show.
+    parts = [each.first.part for each in truth.causes if each.first.at == failure.at]
+    return shown_at <= page.at and any(part in page.text for part in parts)
 
 
 def lost_pages(truth: WritersTruth) -> Iterator[Violation]:
