@@ -36,7 +36,7 @@ def test_the_chosen_worlds_keep_the_promises_and_test_every_rule():
 
 @pytest.mark.proof(part="worlds")
 def test_two_hundred_worlds_keep_the_promises_and_test_every_rule():
-    assert_promises_hold(range(200), worlds_for_each_rule=1)
+    assert_promises_hold([*range(200), 2388], worlds_for_each_rule=1)
 
 
 @pytest.mark.proof(part="twins")

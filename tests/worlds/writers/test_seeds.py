@@ -25,3 +25,8 @@ def test_the_chosen_worlds_with_writers_keep_the_promises():
 @pytest.mark.proof(part="worlds")
 def test_a_hundred_worlds_with_writers_keep_the_promises():
     assert_promises_hold(range(100))
+
+
+@pytest.mark.proof(part="worlds")
+def test_the_worlds_with_rare_coincidences_keep_the_promises():
+    assert_promises_hold([145, 1032, 1069, 1104, 1172, 1216, 1273, 1316, 1347, 1402])

@@ -142,6 +142,16 @@ def test_a_later_outage_of_a_server_with_a_slow_clock_is_a_worsening():
     assert story.play(120, lambda _: 1.0).headings() == ["PAGE", "PAGE"]
 
 
+def test_a_blip_that_a_slow_shipper_repeats_does_not_page():
+    story = WritersStory(Server(per_second=20), Server(per_second=20, lag=45), Server(per_second=20, lag=90))
+    assert "PAGE" not in story.play(120).play(4, lambda _: 1.0).play(130).headings()
+
+
+def test_a_buffered_log_does_not_look_recovered_because_its_timeouts_are_dated_earlier():
+    story = WritersStory(Server(every=120, timeout=60, per_second=20), Server()).play(300)
+    assert story.play(200, lambda number: first_fails(number) / 2).headings() == ["PAGE"]
+
+
 def test_a_healthy_writers_silence_is_no_worsening():
     story = WritersStory(Server(), Server(stall=range(100, 999))).play(30)
     assert story.play(450, first_fails).headings() == ["PAGE"]
