@@ -59,9 +59,10 @@ def may_begin_day_off(volume: Volume, now: float) -> bool:
     return False
 
 
-def busy_rate(volume: Volume, now: float) -> float | None:
+def busy_rate(volume: Volume, probe_rate: float, now: float) -> float | None:
     """Return the rate of a source that has been busy up to now, unless it was idle at about this time a week ago."""
     unbroken = list(takewhile(bool, reversed(volume.minutes)))
-    if len(unbroken) < BUSY_MINUTES or sum(unbroken) < BUSY_REQUESTS or 0 in _week_ago(volume, now):
+    if len(unbroken) < BUSY_MINUTES or sum(unbroken) < BUSY_REQUESTS:
         return None
-    return fmean(unbroken) / MINUTE_SECONDS
+    was_idle = any(requests <= probe_rate * INTERVAL_SECONDS for requests in _week_ago(volume, now))
+    return None if was_idle else fmean(unbroken) / MINUTE_SECONDS

@@ -68,7 +68,7 @@ class Flow(msgspec.Struct, kw_only=True):
 
     def silenced_rate(self, source: SourceTraffic, now: float) -> float | None:
         """Return the rate of a busy source that has had no request for five minutes, and otherwise None."""
-        rate = expectation.busy_rate(self.volume, now)
+        rate = expectation.busy_rate(self.volume, self.probe_rate, now)
         if rate is None or now - self.ordinary_since < SILENT_SECONDS:
             return None
         return rate if self.is_silent(source, now) and self._would_show(source, rate, SILENT_SECONDS, now) else None

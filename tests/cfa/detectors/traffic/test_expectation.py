@@ -5,7 +5,7 @@ from zoneinfo import ZoneInfo
 
 import pytest
 
-from cfa.detectors.traffic.expectation import expected_rate, may_begin_day_off
+from cfa.detectors.traffic.expectation import busy_rate, expected_rate, may_begin_day_off
 from cfa.detectors.traffic.volume import Volume
 
 BERLIN = ZoneInfo("Europe/Berlin")
@@ -43,3 +43,9 @@ def test_traffic_is_expected_in_most_working_hours_and_in_no_idle_time(habit, mo
 def test_a_night_that_paged_last_week_is_not_expected_to_be_busy():
     assert is_expected(Volume(began_at=0, until=10**9, intervals=[600] * 2_040))
     assert not is_expected(Volume(began_at=0, until=10**9, intervals=[600] * 24 + [None] * 144 + [600] * 1_872))
+
+
+def test_a_night_with_only_our_own_probes_was_idle_and_gets_no_ticket_a_week_later():
+    volume = Volume(began_at=0, until=10**9, intervals=[600] * 24 + [5] * 144 + [600] * 1_872, minutes=[120] * 60)
+    assert busy_rate(volume, 0.0, volume.until) == 2
+    assert busy_rate(volume, 1.5 / 60, volume.until) is None
