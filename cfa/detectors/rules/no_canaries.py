@@ -7,15 +7,11 @@ from when the silence was noticed, so a replay gives the same incident.
 
 from cfa.config.policy import BLIND_SECONDS
 from cfa.incidents.lifecycle import AlarmSignal, Detection, IncidentDetails
-from cfa.incidents.open_incidents import OpenIncidents
 from cfa.incidents.source import DetectorKind
 from fivenines_core.model.formatting import time_of_day
 from fivenines_core.wire.incident import RecoveryEvidence, ServerAssessment
 
 KEY, REASON, OVER = "monitoring", "no_canary_heard", "canaries_heard_again"
-REPEATED = "monitoring_keeps_stopping"
-"""The key and the reason of the one ticket for all the gaps of a process that keeps restarting."""
-STEADY_SECONDS = 600.0
 TIMER_GRACE_SECONDS = 5.0
 """The extra wait when a timer rather than a feed entry triggers the check, so that in-flight results arrive first."""
 COLLECTOR_LEAD_SECONDS = 5.0
@@ -42,46 +38,18 @@ def detect_silence(
     if at - canary_at <= BLIND_SECONDS:
         return Detection(AlarmSignal.CLEAR, OVER, at, key=KEY)
     since = time_of_day(canary_at)
-    of_servers = f"servers {servers.verdict}{': ' + servers.detail if servers.detail else ''}"
-    details = _details(region, canary_at, f"monitoring down: no canary has reported since {since} UTC; {of_servers}")
-    details["servers"] = servers
-    if ends_now:
-        details["recovery"] = RecoveryEvidence(last_failure_at=at, quiet_seconds=0.0, successes=0)
-    return Detection(AlarmSignal.TICKET, REASON, canary_at + BLIND_SECONDS, details, KEY)
-
-
-def detect_repeated_gap(region: str, at: float, canary_at: float, tickets: OpenIncidents) -> Detection | None:
-    """Open or extend the ticket about repeated gaps, if the gap that ends now is short and soon after another."""
-    if KEY in tickets.open or at - canary_at > STEADY_SECONDS:
-        return None
-    ticket = tickets.open.get(REPEATED)
-    gaps = (each for each in tickets.closed if each.reason == REASON)
-    first = ticket or next((each for each in gaps if canary_at - (each.closed_at or 0.0) < STEADY_SECONDS), None)
-    if first is None:
-        return None
-    details = _details(region, first.first_failure_at, "monitoring keeps stopping")
-    details["recovery"] = RecoveryEvidence(last_failure_at=at, quiet_seconds=0.0, successes=1)
-    return Detection(AlarmSignal.NEWS if ticket else AlarmSignal.TICKET, REPEATED, at, details, REPEATED)
-
-
-def detect_steadiness(at: float, tickets: OpenIncidents) -> Detection | None:
-    """End the ticket about repeated gaps, if there has been none for ten minutes."""
-    ticket = tickets.open.get(REPEATED)
-    if ticket is None or ticket.recovery is None:
-        return None
-    ends = [each.closed_at or 0.0 for each in tickets.closed if each.reason == REASON]
-    is_steady = at - max([ticket.recovery.last_failure_at, *ends]) >= STEADY_SECONDS
-    return Detection(AlarmSignal.CLEAR, OVER, at, key=REPEATED) if is_steady else None
-
-
-def _details(region: str, since: float, problem: str) -> IncidentDetails:
-    return IncidentDetails(
+    details = IncidentDetails(
         source=DetectorKind.RULE,
         scope={"region": region},
         category="monitoring",
         finding="monitoring_blind",
         operations=(),
         side="client",
-        first_failure_at=since,
-        summary=f"region {region}: {problem}",
+        first_failure_at=canary_at,
+        summary=f"region {region}: monitoring down: no canary has reported since {since} UTC; "
+        f"servers {servers.verdict}{': ' + servers.detail if servers.detail else ''}",
+        servers=servers,
     )
+    if ends_now:
+        details["recovery"] = RecoveryEvidence(last_failure_at=at, quiet_seconds=0.0, successes=0)
+    return Detection(AlarmSignal.TICKET, REASON, canary_at + BLIND_SECONDS, details, KEY)

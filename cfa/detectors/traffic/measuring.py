@@ -3,12 +3,13 @@
 A *slow* writer delivers less often than once a tick. Until its next delivery, its latest counts stand in for it.
 """
 
+from collections.abc import Callable
 from math import inf
 
 from cfa.detectors.traffic.count_table import CountTable
 from cfa.detectors.traffic.dating import onset_seconds
 from cfa.detectors.traffic.level import SHOWN_SECONDS, level_of, shown_time
-from cfa.detectors.traffic.report import WHOLE, TrafficFailure
+from cfa.detectors.traffic.report import WHOLE, Level, TrafficFailure
 from cfa.detectors.traffic.source import SourceTraffic
 from cfa.detectors.traffic.writer import MAX_RHYTHM_SECONDS
 from cfa.statistics.count_policy import TICK_SECONDS
@@ -19,7 +20,12 @@ from fivenines_core.wire.traffic import TrafficSource
 
 
 def measure_failures(
-    name: TrafficSource, source: SourceTraffic, table: CountTable, severity: Severity, now: float
+    name: TrafficSource,
+    source: SourceTraffic,
+    table: CountTable,
+    severity: Severity,
+    follow_echo: Callable[[Level], tuple[str, ...]],
+    now: float,
 ) -> list[TrafficFailure]:
     """Return what a source knows of its failures by itself. Those that are due get the ``severity``."""
     subjects = source.subjects
@@ -46,6 +52,8 @@ def measure_failures(
             stood_in = slow_writers
             level_until = without_slow_until
         level = level_of(failure, counts, level_until)
+        # The end of an echo gives the failure a new start, so this comes before the rest is measured.
+        echo_of = follow_echo(level) if subject == WHOLE and severity == "page" else ()
         # Until a slow writer has delivered, only a part's first few requests would be shown.
         is_too_short = level_until - failure.counted.since < SHOWN_SECONDS
         shown = shown_time(failure, counts, without_slow_until if is_too_short else level_until)
@@ -72,6 +80,7 @@ def measure_failures(
             silent_per_second=hosts.silent_per_second(*silences, without=stood_in),
             rose_at=rose_at,
             rise_shown_by=rise_shown_by,
+            echo_of=echo_of,
             shown_time=shown,
             share=float(sums.share) or failure.counted.share,
             share_of_all=float(share_of(sums.failed, compared.between(*shown).requests)),

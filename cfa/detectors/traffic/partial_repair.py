@@ -22,7 +22,7 @@ HEALTHY_FRACTION = 0.75
 """A remainder just above its limit has better moments by chance, so it must also fall to this fraction."""
 REPAIRED_FRACTION = 0.1
 DOUBT_SECONDS = 180.0
-DOUBT_DEVIATIONS = 2
+DOUBT_DEVIATIONS = 1
 """For so long after the share has fallen to ``REPAIRED_FRACTION``, it is taken to be so many standard deviations higher."""
 _HOUR_SECONDS = WINDOWS[HOUR].seconds
 

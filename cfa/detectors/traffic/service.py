@@ -1,6 +1,7 @@
 """Judge one service's traffic at each tick, and report its failures (pure)."""
 
 from collections.abc import Iterator
+from functools import partial
 from math import inf
 
 import msgspec
@@ -148,14 +149,12 @@ class ServiceTraffic(msgspec.Struct):
         severity: Severity = "ticket" if source is self.lone_client.traffic else "page"
         reasons = self._end_reasons(name, source, table.together(), service, now)
         muted = {part for each in self.sources.values() for part in each.subjects.muted}
-        for failure in measure_failures(name, source, table, severity, now):
+        for failure in measure_failures(name, source, table, severity, partial(self._follow_echo, name), now):
             subject = failure.part
-            echo_of = self._follow_echo(name, failure.level) if subject == WHOLE and severity == "page" else ()
             yield msgspec.structs.replace(
                 failure,
-                echo_of=echo_of,
                 lone_host=self._lone_host(name, source, subject),
-                is_muted=muted.issuperset(echo_of or [subject]),
+                is_muted=muted.issuperset(failure.echo_of or [subject]),
                 end_reason=reasons.get(subject, ""),
             )
 
