@@ -24,8 +24,9 @@ def measure_failures(
     source: SourceTraffic,
     table: CountTable,
     severity: Severity,
-    follow_echo: Callable[[Level], tuple[str, ...]],
     now: float,
+    *,
+    follow_echo: Callable[[Level], tuple[str, ...]],
 ) -> list[TrafficFailure]:
     """Return what a source knows of its failures by itself. Those that are due get the ``severity``."""
     subjects = source.subjects

@@ -149,7 +149,9 @@ class ServiceTraffic(msgspec.Struct):
         severity: Severity = "ticket" if source is self.lone_client.traffic else "page"
         reasons = self._end_reasons(name, source, table.together(), service, now)
         muted = {part for each in self.sources.values() for part in each.subjects.muted}
-        for failure in measure_failures(name, source, table, severity, partial(self._follow_echo, name), now):
+        for failure in measure_failures(
+            name, source, table, severity, now, follow_echo=partial(self._follow_echo, name)
+        ):
             subject = failure.part
             yield msgspec.structs.replace(
                 failure,
