@@ -38,8 +38,7 @@ def test_only_the_lifecycle_module_creates_incidents():
 @pytest.mark.slow
 def test_only_the_lifecycle_module_changes_an_incidents_state():
     changed = {path for path, node in calls("replace") if STATE & {keyword.arg for keyword in node.keywords}}
-    report_rows = "cfa/reports/model/incidents.py"  # a row has its own ``paged_at``, and is no incident
-    assert changed - {DESK, report_rows} == {LIFECYCLE, VIEW}
+    assert changed - {DESK} == {LIFECYCLE, VIEW}
 
 
 @pytest.mark.slow

@@ -356,8 +356,10 @@ def _by_fault(outage: Outage, incident: Incident, inventory: Inventory) -> Itera
         has_joined_page = fault is inside[0] and (outage.paged_at or inf) <= fault.found_at
         page = outage.paged_at if has_joined_page else page_time(fault, faults, timeline)
         acknowledgements = (each.at for each in timeline if each.event == "acknowledged" and each.at >= (page or inf))
-        yield replace(
-            outage,
+        yield Outage(
+            incident=outage.incident,
+            episode=outage.episode,
+            service=outage.service,
             title=f"{inventory.title_of(outage.service)}: {fault.summary}",
             began_at=fault.since,
             ended_at=ended_at,
@@ -366,8 +368,9 @@ def _by_fault(outage: Outage, incident: Incident, inventory: Inventory) -> Itera
             acknowledged_at=next(acknowledgements, None),
             recovered=outage.recovered or (ended_at or inf) < (outage.ended_at or inf),
             budget_burned=outage.budget_burned if fault is inside[-1] else None,
-            failure_ratio=None,
             scope={"service": outage.service},
+            checks=outage.checks,
+            locations=outage.locations,
             cost=_cost_of_fault(fault, faults, outage.cost),
         )
 
