@@ -223,17 +223,23 @@ class Evaluator(EvaluatorState):
         if self.canary_at is None:
             return []
         are_silent = at - self.canary_at > BLIND_SECONDS + grace_seconds
-        has_ticket = no_canaries.KEY in self.rules.tickets.open
-        if not are_silent and not has_ticket:
-            return []
+        tickets = self.rules.tickets
+        if not are_silent and no_canaries.KEY not in tickets.open:
+            all_clear = no_canaries.detect_steadiness(at, self.gap_ended_at, tickets)
+            return tickets.record(all_clear) if all_clear else []
         if are_silent and not is_reporting and no_canaries.awaits_first_report(at, self.started_at):
             return []
         region = self.config.region
+        if are_silent and is_reporting:
+            repeated = no_canaries.detect_repeated_gap(region, (self.canary_at, at), self.gap_ended_at, tickets)
+            self.gap_ended_at = at
+            if repeated:
+                return tickets.record(repeated)
         server_status = self.servers.assess({"region": region}, since=self.canary_at, client_failures=0)
         ticket_or_all_clear = no_canaries.detect_silence(
             region, at, self.canary_at, server_status, ends_now=is_reporting
         )
-        return self.rules.tickets.record(ticket_or_all_clear)
+        return tickets.record(ticket_or_all_clear)
 
     def _update_blindness(self, at: float) -> list[IncidentEvent]:
         """Track whether any canary is reporting, and update the open incidents about tables when that changes."""

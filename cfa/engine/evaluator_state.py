@@ -92,6 +92,7 @@ class EvaluatorState:
     * ``at``: the current time.
     * ``feed_at``: the time of the latest feed entry. Timers and operator actions may have moved ``at`` beyond it.
     * ``canary_at``: the last report from any canary. ``is_blind`` is true while that is too long ago.
+    * ``gap_ended_at``: when the canaries last began to report again.
     """
 
     def __init__(self, config: CfaConfig) -> None:
@@ -139,6 +140,7 @@ class EvaluatorState:
         self.feed_at = NEVER
         self.canary_at: float | None = None
         self.is_blind = False
+        self.gap_ended_at = NEVER
         self.started_at = NEVER
         """When this process started. The engine sets it, and no snapshot saves it.
 

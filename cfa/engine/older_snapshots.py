@@ -39,6 +39,7 @@ def upgrade(state: dict[str, Any], inventory: Inventory) -> dict[str, Any]:
     """
     for service in state.get("traffic", {}).get("services", {}).values():
         name_clients(service)
+    state["scalars"]["gap_ended_at"] = NEVER
     if state["version"] == 14:
         return _upgrade_traffic(state, inventory)
     # Otherwise, 13 and 15 lack only fields whose defaults are right for them, such as an alert's ``known_failures``.

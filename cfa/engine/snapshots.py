@@ -43,6 +43,7 @@ class _Progress(TypedDict):
     feed_at: Timestamp
     canary_at: Timestamp | None
     is_blind: bool
+    gap_ended_at: Timestamp
 
 
 class _OwnState(TypedDict):
@@ -87,7 +88,11 @@ def dump(evaluator: EvaluatorState) -> bytes:
         {
             "version": VERSION,
             "scalars": _Progress(
-                at=evaluator.at, feed_at=evaluator.feed_at, canary_at=evaluator.canary_at, is_blind=evaluator.is_blind
+                at=evaluator.at,
+                feed_at=evaluator.feed_at,
+                canary_at=evaluator.canary_at,
+                is_blind=evaluator.is_blind,
+                gap_ended_at=evaluator.gap_ended_at,
             ),
             "cube": statistics.cube.state(),
             **{name: section.state() for name, section in _sections(evaluator).items()},
@@ -174,6 +179,7 @@ def _load_state(evaluator: EvaluatorState, state: dict[str, Any]) -> None:
     evaluator.feed_at = progress["feed_at"]
     evaluator.canary_at = progress["canary_at"]
     evaluator.is_blind = progress["is_blind"]
+    evaluator.gap_ended_at = progress["gap_ended_at"]
     evaluator.probed_tables.update(state["probed"])
 
     statistics = evaluator.statistics

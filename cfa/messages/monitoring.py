@@ -37,6 +37,18 @@ def _describe_past_silence(situation: Situation, ended_at: float) -> Description
     )
 
 
+def describe_repeated_gaps(situation: Situation) -> Description:
+    """Describe the gaps of a process that keeps restarting."""
+    return Description(
+        subject="monitoring",
+        title="monitoring keeps stopping",
+        lead=f"Results have had repeated gaps {situation.since}, in which an outage could go unnoticed. "
+        "This ticket stands for further short gaps, and ends after ten minutes without one.",
+        steps=("unless fivenines was restarted on purpose, look for the cause in its log",),
+        recovery="steady again",
+    )
+
+
 def describe_rejection(situation: Situation) -> Description:
     """Describe endpoints that the canaries cannot probe. Each example names an endpoint and the reason.
 

@@ -28,6 +28,7 @@ _KINDS: tuple[tuple[Callable[[Incident], object], Callable[[Situation], Descript
     (lambda incident: incident.is_internal and "trouble" in incident.scope, describe_trouble),
     (lambda incident: incident.is_internal, monitoring.describe_task),
     (lambda incident: incident.reason == "canaries_refused", monitoring.describe_rejection),
+    (lambda incident: incident.reason == "monitoring_keeps_stopping", monitoring.describe_repeated_gaps),
     (lambda incident: incident.source is DetectorKind.LOCATIONS, describe_locations),
     (lambda incident: incident.category == "monitoring", monitoring.describe_silence),
     (lambda incident: incident.category == "durability", risks.describe_archive),

@@ -1,7 +1,6 @@
 """Find the sources of traffic that cannot be read, and the services that nothing else watches (pure)."""
 
 from cfa.engine.evaluator import Evaluator
-from cfa.incidents.silence import ids_covering
 from fivenines_core.wire.troubles import UNREADABLE_SECONDS
 
 SILENT_SECONDS = 30.0
@@ -40,9 +39,7 @@ def _is_unchecked(evaluator: Evaluator, service: str) -> bool:
     if settings is None or settings.checks:
         return False
     # A server that was stopped for maintenance must not notify everybody.
-    triage = evaluator.triage
-    mutes = triage.active_mutes(evaluator.at)
-    return not ids_covering(mutes, {"service": service}, "page", ("read",), triage.expand_scope)
+    return not evaluator.alerts.is_muted(service, evaluator.at)
 
 
 def unchecked_services(evaluator: Evaluator) -> list[str]:

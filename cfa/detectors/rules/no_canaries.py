@@ -7,11 +7,16 @@ from when the silence was noticed, so a replay gives the same incident.
 
 from cfa.config.policy import BLIND_SECONDS
 from cfa.incidents.lifecycle import AlarmSignal, Detection, IncidentDetails
+from cfa.incidents.open_incidents import OpenIncidents
 from cfa.incidents.source import DetectorKind
 from fivenines_core.model.formatting import time_of_day
+from fivenines_core.model.spans import Span
 from fivenines_core.wire.incident import RecoveryEvidence, ServerAssessment
 
 KEY, REASON, OVER = "monitoring", "no_canary_heard", "canaries_heard_again"
+REPEATED = "monitoring_keeps_stopping"
+"""The key and the reason of the one ticket for all the gaps of a process that keeps restarting."""
+STEADY_SECONDS = 600.0
 TIMER_GRACE_SECONDS = 5.0
 """The extra wait when a timer rather than a feed entry triggers the check, so that in-flight results arrive first."""
 COLLECTOR_LEAD_SECONDS = 5.0
@@ -38,18 +43,40 @@ def detect_silence(
     if at - canary_at <= BLIND_SECONDS:
         return Detection(AlarmSignal.CLEAR, OVER, at, key=KEY)
     since = time_of_day(canary_at)
-    details = IncidentDetails(
+    of_servers = f"servers {servers.verdict}{': ' + servers.detail if servers.detail else ''}"
+    details = _details(region, canary_at, f"monitoring down: no canary has reported since {since} UTC; {of_servers}")
+    details["servers"] = servers
+    if ends_now:
+        details["recovery"] = RecoveryEvidence(last_failure_at=at, quiet_seconds=0.0, successes=0)
+    return Detection(AlarmSignal.TICKET, REASON, canary_at + BLIND_SECONDS, details, KEY)
+
+
+def detect_repeated_gap(region: str, gap: Span, previous_end: float, tickets: OpenIncidents) -> Detection | None:
+    """Open or extend the ticket about repeated gaps, if the gap that ends now is short and soon after another."""
+    since, until = gap
+    if KEY in tickets.open or until - since > STEADY_SECONDS or since - previous_end >= STEADY_SECONDS:
+        return None
+    ticket = tickets.open.get(REPEATED)
+    details = _details(region, ticket.first_failure_at if ticket else since, "monitoring keeps stopping")
+    details["recovery"] = RecoveryEvidence(last_failure_at=until, quiet_seconds=0.0, successes=1)
+    return Detection(AlarmSignal.NEWS if ticket else AlarmSignal.TICKET, REPEATED, until, details, REPEATED)
+
+
+def detect_steadiness(at: float, gap_ended_at: float, tickets: OpenIncidents) -> Detection | None:
+    """End the ticket about repeated gaps, if there has been none for ten minutes."""
+    if REPEATED in tickets.open and at - gap_ended_at >= STEADY_SECONDS:
+        return Detection(AlarmSignal.CLEAR, OVER, at, key=REPEATED)
+    return None
+
+
+def _details(region: str, since: float, problem: str) -> IncidentDetails:
+    return IncidentDetails(
         source=DetectorKind.RULE,
         scope={"region": region},
         category="monitoring",
         finding="monitoring_blind",
         operations=(),
         side="client",
-        first_failure_at=canary_at,
-        summary=f"region {region}: monitoring down: no canary has reported since {since} UTC; "
-        f"servers {servers.verdict}{': ' + servers.detail if servers.detail else ''}",
-        servers=servers,
+        first_failure_at=since,
+        summary=f"region {region}: {problem}",
     )
-    if ends_now:
-        details["recovery"] = RecoveryEvidence(last_failure_at=at, quiet_seconds=0.0, successes=0)
-    return Detection(AlarmSignal.TICKET, REASON, canary_at + BLIND_SECONDS, details, KEY)

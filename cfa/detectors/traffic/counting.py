@@ -6,6 +6,7 @@ from typing import Literal, NamedTuple
 from cfa.detectors.traffic.places import SERVICE_ANSWERED, Dimension
 from cfa.detectors.traffic.sample_counts import SampleCounts
 from cfa.detectors.traffic.service import ServiceTraffic
+from cfa.detectors.traffic.source import SourceTraffic
 from cfa.detectors.traffic.tally import Tally
 from cfa.detectors.traffic.writer import Writer
 from fivenines_core.model.late_counts import FRESH_SECONDS
@@ -45,17 +46,7 @@ def count_batch(traffic: ServiceTraffic, sender: Sender, batch: list[PartReading
     """Take in one host's counts, and return the times that a writer's counts were taken to stand for."""
     source = traffic.source(sender.source)
     own_times = [covered_by(parts, at) for parts in batch]
-    if sender.way == "scrape":
-        times = [(since, until) if at - until <= FRESH_SECONDS else None for since, until in own_times]
-    else:
-        times = source.hosts.writers.setdefault(sender.host, Writer()).date(own_times, float(int(at) + 1))
-    if not any(times):
-        source.hosts.backlog_at = at
-    elif sender.way == "log":  # the log's state calls it unreadable if only one of its files is
-        source.hosts.record_reading(at)
-    # A failure that 0.4.0 has found names the caller, and not its replicas. Any of those shows that it is still there.
-    if sender.client != sender.host and sender.client in source.places.failing_hosts:
-        source.hosts.record_report(sender.client, at)
+    times = _date_batch(source, sender, own_times, at)
 
     late_seconds = []
     totals: dict[Span, Tally] = defaultdict(Tally)
@@ -81,6 +72,22 @@ def count_batch(traffic: ServiceTraffic, sender: Sender, batch: list[PartReading
         source.hosts.late_seconds[sender.host] = min(max(late_seconds), MAX_LATE_SECONDS)
     is_punctual = sender.way == "scrape" or (times == own_times and at - min(own_times)[0] <= FRESH_SECONDS)
     return [] if is_punctual else [ReadTime(sender.service, *time, is_redated=True) for time in times if time]
+
+
+def _date_batch(source: SourceTraffic, sender: Sender, own_times: list[Span], at: float) -> list[Span | None]:
+    """Note that a host was heard from. Return the time that each count stands for, or None if it is too old to page."""
+    if sender.way == "scrape":
+        times = [(since, until) if at - until <= FRESH_SECONDS else None for since, until in own_times]
+    else:
+        times = source.hosts.writers.setdefault(sender.host, Writer()).date(own_times, float(int(at) + 1))
+    if not any(times):
+        source.hosts.backlog_at = at
+    elif sender.way == "log":  # the log's state calls it unreadable if only one of its files is
+        source.hosts.record_reading(at)
+    # A failure that 0.4.0 has found names the caller, and not its replicas. Any of those shows that it is still there.
+    if sender.client != sender.host and sender.client in source.places.failing_hosts:
+        source.hosts.record_report(sender.client, at)
+    return times
 
 
 def _real_counts(traffic: ServiceTraffic, sender: Sender, parts: PartReadings, covered: Span) -> SampleCounts:

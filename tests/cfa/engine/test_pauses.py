@@ -88,3 +88,38 @@ def test_canaries_that_do_not_come_back_are_reported_15_seconds_after_the_start(
     assert (event.event, event.incident.finding) == ("opened", "monitoring_blind")
     assert event.incident.first_failure_at == last_report_at
     assert not event.incident.recovery
+
+
+def restarting():
+    story = StatusStory({"shop": {}})
+    story.run(20)
+    for _ in range(26):
+        pause(story, 20)
+        story.run(2)
+    return story
+
+
+def test_restarts_that_go_on_share_one_ticket_until_ten_minutes_pass_without_one():
+    story = restarting()
+    story.run(590)
+    assert len(story.sent) == 3
+    story.run(20)
+    assert [story.text(sent).splitlines()[0] for sent in story.sent] == [
+        "TICKET monitoring was down for 21 s",
+        "RESOLVED monitoring: back after 21 s",
+        "TICKET monitoring keeps stopping",
+        "RESOLVED monitoring: steady again after 9 min 9 s",
+    ]
+
+
+def test_the_ticket_about_restarts_hides_no_long_gap():
+    story = restarting()
+    pause(story, 3599)
+    story.run(2)
+    assert story.text(story.sent[3]).startswith("TICKET monitoring was down for 1 h")
+
+
+def test_the_ticket_about_restarts_hides_no_silence_that_goes_on():
+    story = restarting()
+    (event,) = story.evaluator.tick(START + story.second + 30)
+    assert (event.event, event.reason) == ("opened", "no_canary_heard")

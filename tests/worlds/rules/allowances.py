@@ -75,7 +75,7 @@ class Allowance(Enum):
     TICKET_WAITS = "The ticket for standing errors waits to see whether they become an outage.", 180.0
     BLIP_IN_ONE_COUNT = "A long count in which only some requests have failed does not show that this has lasted."
     FAILOVER_IN_TWO_COUNTS = "Two counts in a row that have lost under ten seconds may be one failover."
-    LATE_TO_SHOW = "A page covers a further failure unless a count has shown its subject healthy since."
+    LATE_TO_SHOW = "A page covers a further part or check, unless a count has shown it healthy since."
     BURST_NEARBY = "A burst of background errors just before or after a failure looks like a part of it."
     COUNTING_STARTS_AGAIN = "After a gap in the counts, the first sample may be only a baseline for the next."
     COUNT_ACROSS_A_GAP = "A count that follows missed scrapes does not say when in that time its requests failed."

@@ -115,7 +115,9 @@ def _woken_again(
 ) -> Iterator[Violation]:
     rule = _rule_for_news(failure, truth.ongoing_faults(failure))
     seen_healthy_at = paged_at + TICK + 2 * truth.sample_seconds(failure.service)
-    if not rule or truth.allows(Allowance.LATE_TO_SHOW, rule != "paged_when_worse" and failure.at < seen_healthy_at):
+    follows_only_parts = rule == "paged_for_the_rest" and all(each.part for each in truth.ongoing_faults(failure))
+    may_be_covered = rule != "paged_when_worse" and not follows_only_parts
+    if not rule or truth.allows(Allowance.LATE_TO_SHOW, may_be_covered and failure.at < seen_healthy_at):
         return
     seconds = failure.seconds_to_page
     if rule == "paged_when_worse":
