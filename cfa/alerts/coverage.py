@@ -281,7 +281,7 @@ class Coverage(msgspec.Struct):
         for paged in known:
             if failure.is_general and not paged.is_general:  # a page about some tenants says nothing of the rest
                 continue
-            is_older = failure.began_by < paged.traced_to - SAME_START_SECONDS
+            is_older = (failure.down_by or failure.began_by) < paged.traced_to - SAME_START_SECONDS
             is_newer = failure.traced_to > (self.covered[paged.key].told_at or inf) + CATCHING_UP_SECONDS
             if not is_older and not is_newer:
                 return True

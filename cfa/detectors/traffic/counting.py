@@ -47,6 +47,7 @@ def count_batch(traffic: ServiceTraffic, sender: Sender, batch: list[PartReading
     source = traffic.source(sender.source)
     own_times = [covered_by(parts, at) for parts in batch]
     times = _date_batch(source, sender, own_times, at)
+    writer = source.hosts.writers.get(sender.host)
 
     late_seconds = []
     totals: dict[Span, Tally] = defaultdict(Tally)
@@ -59,13 +60,12 @@ def count_batch(traffic: ServiceTraffic, sender: Sender, batch: list[PartReading
         if time is None:
             source.counts.add(counts.total())
             continue
-        _count(traffic, sender, parts, counts)
-        totals[time] += counts.total()
-        if counts.failures:
-            late_seconds.append(time[1] - own_time[1])
-    if writer := source.hosts.writers.get(sender.host):
-        if late_seconds:
-            writer.timeout_seconds = batch[0].timeout_seconds
+        for piece in _with_timeouts_apart(counts, writer, own_time, parts.timeout_seconds):
+            _count(traffic, sender, parts, piece)
+            totals[piece.covered] += piece.total()
+            if piece.failures:
+                late_seconds.append(piece.covered[1] - own_time[1])
+    if writer:
         for time in sorted(totals):
             writer.pace.add(totals[time], writer.shift)
     if late_seconds:
@@ -88,6 +88,16 @@ def _date_batch(source: SourceTraffic, sender: Sender, own_times: list[Span], at
     if sender.client != sender.host and sender.client in source.places.failing_hosts:
         source.hosts.record_report(sender.client, at)
     return times
+
+
+def _with_timeouts_apart(
+    counts: SampleCounts, writer: Writer | None, own_time: Span, timeout_seconds: float
+) -> list[SampleCounts]:
+    """Divide a sample whose failures were logged long after its successes, because both are dated by their start."""
+    logged = writer.date_timeouts(own_time, timeout_seconds) if writer and counts.failures else None
+    if logged is None:
+        return [counts]
+    return [piece for piece in (counts.successes(), counts.failures_at(logged)) if piece.requests]
 
 
 def _real_counts(traffic: ServiceTraffic, sender: Sender, parts: PartReadings, covered: Span) -> SampleCounts:

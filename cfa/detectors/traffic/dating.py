@@ -16,6 +16,7 @@ from cfa.detectors.traffic.count_table import CountTable
 from cfa.detectors.traffic.failure import STRAY_FRACTION, Failure
 from cfa.detectors.traffic.tally import Tally, total
 from cfa.statistics.change_point import change_point
+from cfa.statistics.paging_limits import DOWN_SHARE
 from cfa.statistics.shares import evidence_of_difference, is_clearly_worse
 
 MIN_FAILURES_FOR_SHARE = 5
@@ -115,7 +116,7 @@ def onset_seconds(failure: Failure, counts: CountTable) -> float:
 
 
 def trace_back(failure: Failure, counts: Sequence[Tally]) -> None:
-    """Set ``traced_to`` and ``worked_at`` from all of the subject's counts.
+    """Set ``traced_to``, ``down_by`` and ``worked_at`` from all of the subject's counts.
 
     This goes back from the failure's start. ``traced_to`` moves back over the rounds that look about as bad. ``better``
     sums the rounds before those, and ``worked_at`` is set once they prove that the subject did better.
@@ -126,12 +127,16 @@ def trace_back(failure: Failure, counts: Sequence[Tally]) -> None:
     earlier = [count for count in counts if count.until < began_by]
     for count in map(total, reversed(_rounds(earlier, failure.sample_seconds))):
         better += count
+        is_near = failure.traced_to - count.until <= MAX_PAUSE_SECONDS
+        # Old counts are joined, so a quiet tenant's first failure may share one with its last success.
+        if is_near and better.share >= DOWN_SHARE:
+            failure.down_by = count.until
         if is_clearly_worse(counted.share, better.share):
             # Where every request fails, a single success shows that this was not so before.
             evidence = evidence_of_difference(counted.share, counted.requests, better.share, better.requests)
             if evidence >= WORKED_EVIDENCE or not counted.good:
                 failure.worked_at = count.since
                 return
-        elif failure.traced_to - count.until <= MAX_PAUSE_SECONDS:
+        elif is_near:
             failure.traced_to = min(failure.traced_to, count.since)
             better = Tally()

@@ -63,6 +63,8 @@ class Failure(msgspec.Struct, kw_only=True):
     """The time since which its subject has done about this badly. That may be long before it met the paging rule."""
     worked_at: Timestamp = NEVER
     """The latest time from which its subject was seen to do clearly better."""
+    down_by: Timestamp | None = None
+    """The end of the earliest count that mostly failed before it met the paging rule, as a quiet tenant's may."""
     usual_per_second: float = 0.0
     """The rate of the requests just before it, or zero if there were none."""
     is_due: bool = False

@@ -154,11 +154,8 @@ class Hosts(msgspec.Struct, kw_only=True):
 
     def delivered_until(self, hosts: Collection[str]) -> float:
         """Return the time up to which all writers among these hosts have delivered, unless they are out of service."""
-        delivered = [self._proven_until(host) for host in hosts if host in self.writers]
+        delivered = [self.reported_at.get(host, inf) for host in hosts if host in self.writers]
         return min([*delivered, self.doubtful_since or inf])
-
-    def _proven_until(self, writer: str) -> float:
-        return self.reported_at.get(writer, inf) - self.writers[writer].unproven_seconds
 
     def ends_of_counts(self, since: float) -> list[float]:
         """Return the end of the latest count, and before it that of a host which has just reported, but lags behind.

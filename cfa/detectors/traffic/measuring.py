@@ -73,6 +73,7 @@ def measure_failures(
             traced_to=failure.traced_to,
             onset_seconds=0.0 if subject == WHOLE else onset_seconds(failure, counts),
             worked_at=failure.worked_at,
+            down_by=failure.down_by,
             sample_seconds=failure.sample_seconds,
             limit=failure.limit,
             level=level,

@@ -58,6 +58,8 @@ class TrafficFailure(msgspec.Struct, frozen=True, kw_only=True):
     """A quiet part's first failures may lie so long before that. They are too few to date it, but belong to it."""
     worked_at: Timestamp
     """The latest time from which its subject was seen to do clearly better."""
+    down_by: Timestamp | None = None
+    """The end of the earliest count that mostly failed before it met the paging rule, as a quiet tenant's may."""
     sample_seconds: float
     limit: float
     """The lowest share at which its subject fails."""

@@ -41,6 +41,10 @@ class SampleCounts(NamedTuple):
         """Return the sample without its failed requests."""
         return SampleCounts(self.requests - self.failures, Counter(), self.covered)
 
+    def failures_at(self, covered: Span) -> "SampleCounts":
+        """Return the sample's failed requests alone, with another time."""
+        return SampleCounts(self.failures.copy(), self.failures, covered, self.statuses)
+
     def as_successes(self) -> "SampleCounts":
         """Return the sample as if all of its requests had succeeded."""
         return SampleCounts(self.requests, Counter(), self.covered)

@@ -43,8 +43,6 @@ class Writer(msgspec.Struct):
     delivery: _Delivery = msgspec.field(default_factory=_Delivery)
     sample_seconds: float = 0.0
     """The time that the longest count of its latest batch covers."""
-    timeout_seconds: float = 0.0
-    """How much too early it has dated its latest failed requests."""
     pace: Pace = msgspec.field(default_factory=Pace)
 
     @property
@@ -56,11 +54,6 @@ class Writer(msgspec.Struct):
     def rhythm_seconds(self) -> float:
         """The time that its latest delivery covers. A buffered log has a long one, but a quiet log does not."""
         return max(0.0, min(self.dated_until - self.delivery.covers_from, MAX_RHYTHM_SECONDS))
-
-    @property
-    def unproven_seconds(self) -> float:
-        """The end of its latest delivery that may look healthy only because its timeouts are dated earlier."""
-        return min(self.timeout_seconds, self.rhythm_seconds)
 
     def is_awaited(self, until: float) -> bool:
         """Return whether it delivers rarely, and its counts up to a time are still to come, but not overdue."""
@@ -94,6 +87,15 @@ class Writer(msgspec.Struct):
         self.arrived_at = now
         self.dated_until = max(self.dated_until, newest)
         return dated
+
+    def date_timeouts(self, own_time: Span, timeout_seconds: float) -> Span | None:
+        """Return when some failures of its latest batch were logged, if the order of its lines shows that.
+
+        Without this, a minute's delivery would not say when its timeouts began or ended.
+        """
+        since, until = (at + self.shift + timeout_seconds for at in own_time)
+        is_in_delivery = self.delivery.covers_from < until and since < self.arrived_at
+        return (since, min(until, self.arrived_at)) if timeout_seconds > TICK_SECONDS and is_in_delivery else None
 
     def _time_of_batch(self, newest: float, now: float) -> Span:
         """Return the time in which a batch was written. If it has only late lines, nothing but its arrival shows that."""

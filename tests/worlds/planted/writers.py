@@ -40,8 +40,8 @@ SEEDS_BY_FAULT = {
     ): 52,
     Fault(
         "cfa.detectors.traffic.counting:count_batch",
-        "time[1] - own_time[1]",
-        "own_time[1] - time[1]",
+        "piece.covered[1] - own_time[1]",
+        "own_time[1] - piece.covered[1]",
     ): 15,
     Fault(
         "cfa.alerts.coverage:Coverage._began_with",

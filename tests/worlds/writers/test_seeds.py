@@ -30,3 +30,13 @@ def test_a_hundred_worlds_with_writers_keep_the_promises():
 @pytest.mark.proof(part="worlds")
 def test_the_worlds_with_rare_coincidences_keep_the_promises():
     assert_promises_hold([145, 1032, 1069, 1104, 1172, 1216, 1273, 1316, 1347, 1402])
+
+
+@pytest.mark.proof(part="worlds")
+def test_a_quiet_tenant_that_failed_first_pages_although_its_first_failure_was_not_found():
+    assert_promises_hold([1320, 3054])
+
+
+@pytest.mark.proof(part="worlds")
+def test_the_timeouts_of_a_buffered_log_page_once_for_each_fault():
+    assert_promises_hold([1498, 3000, 3086, 3188])
