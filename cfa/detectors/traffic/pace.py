@@ -52,7 +52,7 @@ class Pace(msgspec.Struct):
 
     def add(self, count: Tally, shift: float) -> None:
         """Take in the sum of all parts for one time."""
-        if count.bad and self.usual.share > CHANGE_POINTS:
+        if min(count.share, self.usual.share) > CHANGE_POINTS:
             self.failed_after = max(self.failed_after, count.since)
         # A lucky moment just before must not hide the start of a rise.
         if (_direction(self.different, self.usual), _direction(count, self.usual)) == ("better", "worse"):

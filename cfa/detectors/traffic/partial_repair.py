@@ -41,13 +41,21 @@ def follow_remainders(subjects: Subjects, tick: Tick) -> None:
 
 def _may_remain(subject: str, failure: Failure, counts: CountTable, subjects: Subjects, tick: Tick) -> bool:
     """Return whether the failed requests just after a repair may be too few for a page only by chance."""
-    is_unrepaired = counts.failed > REPAIRED_FRACTION * failure.counted.share * counts.requests
-    since = counts.until[is_unrepaired].max(initial=NEVER) + tick.sample_seconds
+    since = _last_above(REPAIRED_FRACTION * failure.counted.share, counts) + tick.sample_seconds
     failed = counts.between(since, inf).failed
     if counts.until[-1] - since > DOUBT_SECONDS or not MAX_STRAY_FAILURES < failed < RECENT_FAILURES:
         return False
     at_worst = _kept_up(counts, since, further_failures=DOUBT_DEVIATIONS * sqrt(failed))
     return _limit_met(subject, at_worst, subjects, tick, since) is not None
+
+
+def _last_above(share: float, counts: CountTable) -> float:
+    """Return the end of the latest time in which more than a share of the requests failed."""
+    for row in reversed(np.flatnonzero(counts.failed > share * counts.requests)):
+        # A log's timeouts have counts of their own, so the other counts of the same time belong to them.
+        if counts.between(counts.since[row], counts.until[row]).share > share:
+            return float(counts.until[row])
+    return NEVER
 
 
 def _follow_remainder(subject: str, failure: Failure, counts: CountTable, subjects: Subjects, tick: Tick) -> None:

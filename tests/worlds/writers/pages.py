@@ -53,8 +53,10 @@ def _is_dealt_with(truth: WritersTruth, paged_at: float, by: float) -> bool:
 
 def _may_report(truth: WritersTruth, page: Message, cause: Cause) -> bool:
     failure = cause.first
-    # Only a further cause must have lasted, so that the page for an earlier one is not taken for its own.
-    seconds = 1 if failure.at == truth.causes[0].first.at else MIN_WAIT - TICK
+    # Until each earlier cause has had its page, this one must have lasted, so that theirs is not taken for its own.
+    earlier_causes = sum(each.first.at < failure.at for each in truth.causes)
+    earlier_pages = sum(each.at < page.at for each in truth.pages)
+    seconds = 1 if earlier_pages >= earlier_causes else MIN_WAIT - TICK
     shown_at = min(each.delivery_of(failure.at + seconds).at for each in truth.timetables_of(failure))
     # Of tenants that fail at the same moment, one may be late to show.
     parts = [each.first.part for each in truth.causes if each.first.at == failure.at]

@@ -40,3 +40,13 @@ def test_a_quiet_tenant_that_failed_first_pages_although_its_first_failure_was_n
 @pytest.mark.proof(part="worlds")
 def test_the_timeouts_of_a_buffered_log_page_once_for_each_fault():
     assert_promises_hold([1498, 3000, 3086, 3188])
+
+
+@pytest.mark.proof(part="worlds", ci=True)
+def test_the_timeouts_that_a_partial_repair_leaves_hold_back_the_all_clear():
+    assert_promises_hold([4156])
+
+
+@pytest.mark.proof(part="worlds", ci=True)
+def test_a_background_error_does_not_carry_a_late_writers_outage_out_of_its_mute():
+    assert_promises_hold([4129])
