@@ -18,8 +18,8 @@ from cfa.reports.generating.stored_incidents import load_incidents
 from cfa.reports.model.period import Period
 from cfa.services.live import LiveUptime
 from cfa.state.database import EngineDatabase
+from cfa.uptime.requests.runs import SURROUNDING_SECONDS
 from cfa.uptime.terms import TermsHistory
-from fivenines_core.model.late_counts import MAX_UNREAD_SECONDS
 from fivenines_core.model.subject import owner_of
 from fivenines_core.wire.exclusion import LedgerExclusion
 
@@ -122,7 +122,7 @@ class Drafts:
             if not contracts:
                 return Computed(now, [], now)
             reading_past = self._reading_past()
-            since = min(contract.period.start for contract in contracts) - MAX_UNREAD_SECONDS
+            since = min(contract.period.start for contract in contracts) - SURROUNDING_SECONDS
             incidents = await load_incidents(self._database, config.inventory, since, now, titled_from=inf)
             figures = CustomerFigures(config, await self._uptime.record(since), now, incidents)
             output = await run_in_child("drafts", figures, contracts, program="cfa.customers.jobs")

@@ -34,12 +34,12 @@ def credit_differs(row: CustomerRow) -> bool:
     """Return whether the present figures give another credit than the latest sent version."""
     if not row.sent:
         return False
-    return [line.credit_percent for line in row.lines] != [line.credit_percent for line in row.sent[-1].lines]
+    return [line.credit for line in row.lines] != [line.credit for line in row.sent[-1].lines]
 
 
 def stated(lines: Iterable[CustomerLine]) -> Stated:
     """Return what a report says of each line. A new name or a fraction of a second is worth no correction."""
-    return [(round(line.downtime_seconds or 0.0), line.uptime_verdict, line.credit_percent) for line in lines]
+    return [(round(line.downtime_seconds or 0.0), line.uptime_verdict, line.credit) for line in lines]
 
 
 def digest_of(rows: Iterable[CustomerRow]) -> str:

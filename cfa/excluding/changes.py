@@ -16,8 +16,8 @@ def changes_of_customer(
 ) -> Iterator[Change]:
     """Yield the changes of a customer's lines, judged by the contract."""
     for name in names:
-        old = judge_line(name, before.timeline(name), contract, before)
-        new = judge_line(name, after.timeline(name), contract, after)
+        old = judge_line(name, before.figure(name, contract), contract, before)
+        new = judge_line(name, after.figure(name, contract), contract, after)
         if old.downtime_seconds != new.downtime_seconds:
             yield Change(
                 service=name,

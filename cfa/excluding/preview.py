@@ -11,6 +11,7 @@ from cfa.excluding.changes import changes_of_customer, changes_of_services, weig
 from cfa.parts.reading import read_part_counts
 from cfa.reports.contracts.lines import Lines
 from cfa.reports.contracts.periods import ContractPeriod, period_at
+from cfa.reports.generating.customers import read_volumes
 from cfa.reports.generating.selection import SelectedLedger
 from cfa.reports.model.period import Period
 from cfa.services.ledgers import LedgerSource
@@ -59,13 +60,14 @@ async def changes_by(
         counts = await read_part_counts(selected, book, divided, period.start, counted_until)
         proposed = UptimeBook(inventory, proposed_record, now, proposal.of_ledger, book.shares)
         await add_excused_places(proposed, selected, period.start, counted_until)
-        before = Lines(book, counts, period)
-        after = Lines(proposed, counts, period)
+        of_period = [contract for contract in contracts if contract.period == period]
+        volumes = await read_volumes(book, selected, period, of_period)
+        before = Lines(book, counts, volumes, period)
+        after = Lines(proposed, counts, volumes, period)
 
-        for contract in contracts:
-            if contract.period == period:
-                names = [name for name in contract.customer.services if owner_of(name) in services]
-                changes += changes_of_customer(contract, names, before, after)
+        for contract in of_period:
+            names = [name for name in contract.customer.services if owner_of(name) in services]
+            changes += changes_of_customer(contract, names, before, after)
         if period in months:
             other_parts = [name for name in before.parts() if name not in of_customers]
             changes += changes_of_services(period, [*services, *other_parts], before, after)

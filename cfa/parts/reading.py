@@ -11,9 +11,10 @@ from collections.abc import Collection, Mapping, Sequence
 from itertools import groupby, islice
 from math import ceil
 
+from cfa.contracts.volumes import Volumes
 from cfa.services.chunks import chunk_seconds, split
 from cfa.services.ledgers import LedgerSource
-from cfa.services.request_reading import read_failing_parts
+from cfa.services.request_reading import read_all_requests, read_failing_parts
 from cfa.uptime.book import UptimeBook
 from cfa.uptime.ledger.part_counts import PartCounts
 from cfa.uptime.requests.counts import Requests
@@ -54,6 +55,13 @@ async def add_part_counts(counts: PartCounts, ledger: LedgerSource, book: Uptime
     await _read_silences(counts, ledger)
     for service in counts.services:
         await _find_total_outages(counts, ledger, book, service, (start, end))
+
+
+async def add_volumes(volumes: Volumes, ledger: LedgerSource, book: UptimeBook, start: float, end: float) -> None:
+    """Add all requests of the intervals that a period touches, if any contract needs them."""
+    if volumes.names:
+        for chunk in split(*whole_intervals(start, end), DETAILED_CHUNK_SECONDS):
+            volumes.add(await read_all_requests(book, ledger, *chunk))
 
 
 def _chunks(book: UptimeBook, start: float, end: float) -> list[tuple[int, int]]:

@@ -59,6 +59,14 @@ async def read_failing_parts(book: UptimeBook, ledger: LedgerSource, start: int,
     return Counted(failing, _real_requests(book, failing), await ledger.totals("slots", start, end, "all"))
 
 
+async def read_all_requests(book: UptimeBook, ledger: LedgerSource, start: int, end: int) -> Totals:
+    """Return every interval of every part, which is a lot."""
+    totals = await ledger.totals("tables", start, end, "all")
+    if _has_own_probes(book, totals):
+        totals = await ledger.totals("checks", start, end, "all")
+    return _real_requests(book, totals)
+
+
 def _has_own_probes(book: UptimeBook, totals: Totals) -> bool:
     is_any_probed = any(service.probed_parts for service in book.inventory.services.values())
     return is_any_probed and any(counts_own_probes(key, book.inventory) for key in totals.keys)

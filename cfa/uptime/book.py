@@ -29,7 +29,7 @@ from cfa.uptime.record import FailingTime, RecordedOutage, WatchedTime
 from cfa.uptime.run_tally import RunTally
 from cfa.uptime.terms import Terms
 from cfa.uptime.timeline import Timeline
-from cfa.uptime.traffic_book import TrafficBook, read_back_by, traffic_times
+from cfa.uptime.traffic_book import TrafficBook, read_back_by, traffic_times, with_latest_silence
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.spans import Span, Stretch, clip, intersect, length, subtract, union
 from fivenines_core.wire.exclusion import IncidentExclusion, LedgerExclusion
@@ -172,13 +172,9 @@ class UptimeBook:
         return Timeline(self.evidence(service, self.sources_of(service)))
 
     def common_timeline(self, service: str) -> Timeline | None:
-        """Return the timeline without the excuses of single parts, or None if there are no such excuses.
-
-        One customer must not learn of work on another. A scope names a part under the key ``table``.
-        """
-        evidence = self.evidence(service, self.sources_of(service))
-        common = [excuse for excuse in evidence.excuses if "table" not in excuse.scope]
-        return Timeline(replace(evidence, excuses=common)) if len(common) < len(evidence.excuses) else None
+        """Return the timeline without the excuses of single parts, or None if there are no such excuses."""
+        common = self.evidence(service, self.sources_of(service)).common()
+        return Timeline(common) if common else None
 
     def source_timeline(self, service: str, source: EvidenceSource, silent: Sequence[Span] = ()) -> Timeline:
         """Return a service's timeline by one source alone, which counted nothing in the ``silent`` times."""
@@ -190,6 +186,7 @@ class UptimeBook:
         names = self.inventory.renames.all_names(service)
         evidence = UptimeEvidence(
             service=service,
+            sources=sources,
             outages=self._outages_of_checks(service) if "checks" in sources else [],
             excuses=self._excuses_of(names),
             checked_time=self._recorded_time(names) if "checks" in sources else [],
@@ -197,11 +194,15 @@ class UptimeBook:
         )
         if not self._has_traffic(service, sources):
             return evidence
-        watched, _ = self._traffic_times(service, sources)
+        watched, readable = self._traffic_times(service, sources)
+        known = (self.record.since, min(self.at, self.shares.read_at + STALE_SECONDS))
+        settings = self.inventory.services.get(service)
         return replace(
             evidence,
             requests=[own for own in self.traffic(service).sources.values() if own.source in sources],
-            traffic_time=clip(watched, self.record.since, min(self.at, self.shares.read_at + STALE_SECONDS)),
+            traffic_time=clip(watched, *known),
+            read_time=clip(with_latest_silence(readable, self.record.watched, names), *known),
+            sample_seconds=settings.sample_seconds if settings else {},
             failing_times=self.failing_times(service),
         )
 

@@ -1,7 +1,7 @@
 """Hold everything that is known about a service, or about one of its parts (pure)."""
 
-from collections.abc import Iterable, Sequence
-from dataclasses import dataclass
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass, field, replace
 
 from cfa.uptime.excuses import Excuse
 from cfa.uptime.ledger.interval_shares import NO_SHARES, IntervalShares
@@ -9,6 +9,7 @@ from cfa.uptime.masks import Mask, lone_client_masks, masks_of
 from cfa.uptime.record import FailingTime, RecordedOutage
 from cfa.uptime.source_requests import SourceRequests
 from fivenines_core.model.spans import Span, union
+from fivenines_core.wire.traffic import ALL_SOURCES, EvidenceSource, TrafficSource
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -16,6 +17,7 @@ class UptimeEvidence:
     """The findings of the sources that count for an uptime."""
 
     service: str
+    sources: Sequence[EvidenceSource] = ALL_SOURCES
     outages: Sequence[RecordedOutage] = ()
     """The outages of its checks."""
     excuses: Sequence[Excuse] = ()
@@ -27,6 +29,10 @@ class UptimeEvidence:
     requests: Sequence[SourceRequests] = ()
     traffic_time: Sequence[Span] = ()
     """The times in which servers or clients were read."""
+    read_time: Sequence[Span] = ()
+    """The same, with the times in which a log could be read but had no lines."""
+    sample_seconds: Mapping[TrafficSource, float] = field(default_factory=dict)
+    """The time between two counts of each source that is no log."""
     failing_times: Sequence[FailingTime] = ()
     """When the engine saw its requests fail."""
 
@@ -36,6 +42,14 @@ class UptimeEvidence:
         for excuse in excuses:
             masks += masks_of(excuse, self.outages, self.failing_times)
         return masks
+
+    def common(self) -> "UptimeEvidence | None":
+        """Return a copy without the excuses of single parts, or None if there are no such excuses.
+
+        One customer must not learn of work on another. A scope names a part under the key ``table``.
+        """
+        common = [excuse for excuse in self.excuses if "table" not in excuse.scope]
+        return replace(self, excuses=common) if len(common) < len(self.excuses) else None
 
     @property
     def probed_time(self) -> Sequence[Span]:

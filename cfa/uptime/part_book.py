@@ -5,7 +5,7 @@ of checks, planned work and watched time apply to it as they do to the service.
 """
 
 from collections import defaultdict
-from collections.abc import Collection, Iterator
+from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass, fields, replace
 from math import inf
 
@@ -26,6 +26,7 @@ from cfa.uptime.timeline import Timeline, Uptime
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.late_counts import LATE_SECONDS
 from fivenines_core.model.spans import Span, clip, seconds_between
+from fivenines_core.wire.traffic import EvidenceSource
 
 UNCOUNTED = Requests()
 """The requests of a part that a source has not counted."""
@@ -60,14 +61,24 @@ def worst_first(line: PartUptime) -> tuple[bool, float, float, str]:
 
 
 class PartBook:
-    """The parts of one of the :func:`divided_services` in a period, for which ``book`` and ``counts`` have been read."""
+    """The parts of one of the :func:`divided_services` in a period, for which ``book`` and ``counts`` have been read.
 
-    def __init__(self, book: UptimeBook, counts: PartCounts, service: str, period: Span) -> None:
+    A contract may name ``sources`` other than those that count for the service.
+    """
+
+    def __init__(
+        self,
+        book: UptimeBook,
+        counts: PartCounts,
+        service: str,
+        period: Span,
+        sources: Sequence[EvidenceSource] | None = None,
+    ) -> None:
         self.period = period
         self._counts = counts
         self._settings = book.inventory.services[service]
         self._names = book.inventory.renames.all_names(service)
-        self._sources = book.sources_of(service)
+        self._sources = sources or book.sources_of(service)
         self._traffic = book.traffic(service)
         evidence = book.evidence(service, self._sources)
 
@@ -110,18 +121,22 @@ class PartBook:
 
     def timeline(self, part: str) -> Timeline:
         """Return a part's timeline, which is valid within the period."""
+        return Timeline(self.evidence(part))
+
+    def evidence(self, part: str) -> UptimeEvidence:
+        """Return what is known about a part, in the period and the hours around it."""
         has_requests = self.has_requests(part)
         if not has_requests and self._needs_requests:
-            return Timeline(UptimeEvidence(service=self._settings.name))  # a misspelt name must not show 100 %
+            return UptimeEvidence(service=self._settings.name)  # a misspelt name must not show 100 %
         requests = list(self._requests_of(part)) if has_requests else []
-        evidence = replace(
+        return replace(
             self._shared,
             excuses=list(self._excuses_of(part)),
             requests=requests,
             traffic_time=self._shared.traffic_time if requests else (),
+            read_time=self._shared.read_time if requests else (),
             failing_times=list(self.failing_times_of(part)),
         )
-        return Timeline(evidence)
 
     def _requests_of(self, part: str) -> Iterator[SourceRequests]:
         counted = self._counts.requests_of(self._settings.name, part)
@@ -135,6 +150,7 @@ class PartBook:
             if requests is not UNCOUNTED or shared.total_outages or shared.lost:
                 yield SourceRequests(
                     source=source,
+                    number=number,
                     service_names=self._names,
                     requests=requests,
                     readable=self._readable,

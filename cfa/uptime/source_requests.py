@@ -39,6 +39,8 @@ class SourceRequests:
     """Everything that a subject's downtime by one source is computed from."""
 
     source: TrafficSource
+    number: int
+    """The source's number in the ledger. Clients have two, for attempts and for whole calls."""
     service_names: Sequence[str]
     """The service's present and former names, by any of which an excuse may name a part."""
     requests: Requests
@@ -58,13 +60,23 @@ class SourceRequests:
         return self._results[key]
 
     def _charge(self, masks: Sequence[Mask]) -> Charged:
+        requests = self.unexcused(masks)
+        masked = self.masked_times(masks)
+        return Charged(requests, downtime_of(requests, self.readable, masked, self.shared), masked)
+
+    def masked_times(self, masks: Sequence[Mask]) -> list[Span]:
+        """Return the slots in which the masks cover all of its requests."""
+        return self._times([mask for mask in masks if mask.part is None], [{}])
+
+    def unexcused(self, masks: Sequence[Mask]) -> Requests:
+        """Return the requests, with the failures that the masks cover turned into successes."""
         requests = self.requests
-        masked = self._times([mask for mask in masks if mask.part is None], [{}])
+        masked = self.masked_times(masks)
         if places := list(self._masked_places(masks, masked)):
             requests = without_places(requests, places, self.readable)
         if masked:
             requests = without_times(requests, masked, self.readable)
-        return Charged(requests, downtime_of(requests, self.readable, masked, self.shared), masked)
+        return requests
 
     def _masked_places(self, masks: Sequence[Mask], wholly: Sequence[Span]) -> Iterator[tuple[Requests, list[Span]]]:
         """Yield each place's requests, with the times in which it is masked and nothing larger is."""

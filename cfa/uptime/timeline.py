@@ -86,7 +86,7 @@ class Timeline:
         everything = self._charge([])
         unplanned = self._charge(self._work) if self._work else everything
         unexcused = self._charge(evidence.excuses) if len(self._work) < len(evidence.excuses) else unplanned
-        self._stages = Stages(everything, unplanned, unexcused)
+        self.stages = Stages(everything, unplanned, unexcused)
 
         self.watched = evidence.watched_time
         # A log's silence is not watched, unless it is downtime.
@@ -106,36 +106,32 @@ class Timeline:
 
     def uptime(self, start: float, end: float, objective: float) -> Uptime:
         """Return the figures of a period, which may end in the future."""
-        watched = length(clip(self.watched, start, end))
-        allowed = allowed_seconds(objective, end - start)
+        return self.uptime_in([(start, end)], objective)
+
+    def uptime_in(self, spans: Sequence[Span], objective: float) -> Uptime:
+        """Return the figures of several times together, such as the working hours of a month."""
+        watched = length(intersect(spans, self.watched))
+        allowed = allowed_seconds(objective, length(spans))
         if not watched:
             return Uptime(uptime_verdict="not_enough_watched", downtime_allowed_seconds=allowed)
-        by_stage = self._stages.seconds_in(start, end)
-        down, planned_down, excluded_down = Seconds.of(by_stage, self._between(start, end), digits=3)
-        estimated = round(self.estimated_seconds(start, end), 3)
-        failed = self._stages.unexcused.failed_in(start, end)
-        has_only_failures = failed >= LASTING_FAILURES and self._lacks_any_success(start, end)
-
-        # Downtime above the allowance misses the objective, however little was watched. Downtime within it proves
-        # nothing unless most of the period was watched.
-        verdict: Verdict
-        if down > allowed or has_only_failures:
-            verdict = "missed"
-        elif watched >= MIN_WATCHED * (end - start):
-            verdict = "met"
-        else:
-            verdict = "not_enough_watched"
+        by_span = [self.stages.seconds_in(*span) for span in spans]
+        by_stage = [sum(seconds) for seconds in zip(*by_span, strict=True)]
+        pieces = (piece for span in spans for piece in self._between(*span))
+        down, planned_down, excluded_down = Seconds.of(by_stage, pieces, digits=3)
+        estimated = round(sum(self.estimated_seconds(*span) for span in spans), 3)
+        failed = sum(self.stages.unexcused.failed_in(*span) for span in spans)
+        has_only_failures = failed >= LASTING_FAILURES and self._lacks_any_success(spans[0][0], spans[-1][1])
         return Uptime(
             uptime=0.0 if has_only_failures else max(0.0, 1.0 - down / watched),
-            uptime_verdict=verdict,
+            uptime_verdict="missed" if has_only_failures else verdict_of(down, allowed, watched / length(spans)),
             downtime_seconds=down,
             downtime_allowed_seconds=allowed,
-            downtime_budget_remaining=_budget_remaining(down, allowed),
+            downtime_budget_remaining=budget_remaining(down, allowed),
             watched_seconds=watched,
-            planned_seconds=length(clip(self.planned, start, end)) if self.planned else 0,
+            planned_seconds=length(intersect(spans, self.planned)) if self.planned else 0,
             planned_downtime_seconds=planned_down,
             excluded_downtime_seconds=excluded_down,
-            uptime_estimated=bool(estimated or clip(self._evidence.estimated.watched, start, end)),
+            uptime_estimated=bool(estimated or intersect(spans, self._evidence.estimated.watched)),
             estimated_downtime_seconds=estimated,
             failed_requests=failed,
             has_only_failures=has_only_failures,
@@ -150,7 +146,7 @@ class Timeline:
 
     def estimated_seconds(self, start: float, end: float) -> float:
         """Return the downtime of a period that is an estimate."""
-        charges = self._stages.unexcused
+        charges = self.stages.unexcused
         of_requests = charges.of_requests.between(start, end)
         return charges.of_probes.seconds_in([(start, end)]) + of_requests.estimated_seconds
 
@@ -178,7 +174,7 @@ class Timeline:
         return self._stretches(start, end, of_requests=clip(self._rows.outage_times, start, end))
 
     def _stretches(self, start: float, end: float, of_requests: Sequence[Span]) -> list[Stretch]:
-        charges = self._stages.unexcused
+        charges = self.stages.unexcused
         stretches = [piece.stretch for piece in self._between(start, end) if not piece.is_excused]
         stretches += charges.of_probes.stretches([(start, end)])
         stretches += charges.of_requests.within(of_requests).stretches()
@@ -186,7 +182,7 @@ class Timeline:
 
     @cached_property
     def _rows(self) -> Rows:
-        return Rows(self._evidence, self._stages)
+        return Rows(self._evidence, self.stages)
 
     def rows(self, start: float, end: float) -> list[DowntimeRow]:
         """Return the outages and the scattered failures of a period in order, including those that are excused."""
@@ -203,13 +199,13 @@ class Timeline:
     def scattered_seconds(self, start: float, end: float) -> float:
         """Return the downtime of a period that is in none of its :meth:`outage_rows`."""
         times = subtract([(start, end)], self._rows.outage_times)
-        return round(self._stages.unexcused.of_requests.within(times).total_seconds, 6)
+        return round(self.stages.unexcused.of_requests.within(times).total_seconds, 6)
 
     def exclusions(self, start: float, end: float) -> list[ExclusionRow]:
         """Return the exclusions that take downtime out of a period. One for a part is listed only for that part."""
         rows = []
         applied = list(self._work)
-        after = self._stages.unplanned
+        after = self.stages.unplanned
         for excuse in self._evidence.excuses:
             masks = masks_of(excuse, self._evidence.outages, self._evidence.failing_times)
             # The key ``table`` limits an excuse to a part.
@@ -248,7 +244,14 @@ def _excluded_times(masked: Sequence[Span], before: Downtime, after: Downtime) -
     return union([*before.within(masked).spans(), *vanished.spans()])
 
 
-def _budget_remaining(down_seconds: float, budget_seconds: float) -> float:
+def verdict_of(down_seconds: float, budget_seconds: float, watched_fraction: float) -> Verdict:
+    """Too much downtime is a miss, however little was watched. Less proves nothing unless most of the period was."""
+    if down_seconds > budget_seconds:
+        return "missed"
+    return "met" if watched_fraction >= MIN_WATCHED else "not_enough_watched"
+
+
+def budget_remaining(down_seconds: float, budget_seconds: float) -> float:
     """Return the fraction of the allowed downtime that is left. An objective of 100 % has all of it or nothing."""
     if budget_seconds == 0:
         return 0.0 if down_seconds else 1.0

@@ -43,6 +43,15 @@ def traffic_times(
     return union([*times, *intersect(intervals_with_counts, readable)]), readable
 
 
+def with_latest_silence(readable: Sequence[Span], watched: WatchedTime, names: Sequence[str]) -> list[Span]:
+    """Return the readable times, and that since a log's last line in which it could still be read."""
+    if not readable:
+        return []
+    logged_until = max(watched.logged_until.get(name, -inf) for name in names)
+    unreadable = union(span for name in names for span in watched.unreadable.get(name, ()))
+    return union([*readable, *subtract([(readable[-1][1], logged_until)], unreadable)])
+
+
 def read_back_by(
     sources: Sequence[str], names: Sequence[str], read_back: Mapping[str, Mapping[str, list[Span]]]
 ) -> list[Span]:
@@ -76,6 +85,7 @@ class TrafficBook:
         self.sources = {
             number: SourceRequests(
                 source=TRAFFIC_SOURCES[number],
+                number=number,
                 service_names=names,
                 requests=self.older[number].of_service(counts.requests, readable),
                 readable=readable,

@@ -1,88 +1,51 @@
 """Parse ``slas``, the contracts that customers have (pure)."""
 
-from itertools import pairwise
 from typing import Annotated, Any
 
 from pydantic import BeforeValidator, Field, ValidationInfo, field_validator
 
-from cfa.config.destinations import Frozen
-from fivenines.config.ratios import parse_objective
-from fivenines_core.io.quantities import parse_ratio
-from fivenines_core.model.contracts import CreditTier, Sending, Sla, SlaUnit
+from fivenines.config.sla_counting import CountingSettings
+from fivenines.config.sla_credits import Credits, parse_credit, parse_tiers, parse_uptime
+from fivenines_core.model.contracts import Sending, Sla, SlaUnit
+from fivenines_core.model.settings import Holds
+from fivenines_core.model.time_zones import TimeZone
+
+_Target = Annotated[float, BeforeValidator(parse_uptime, json_schema_input_type=str | float)]
 
 
-def _parse_uptime(value: object) -> float:
-    try:
-        return parse_objective(value)
-    except ValueError:
-        raise ValueError(f"write an uptime below 100 % and of at least 50 %, such as 99.9 %, not {value}") from None
-
-
-def _parse_credit(text: str) -> float:
-    """Return a credit in per cent."""
-    try:
-        percent = parse_ratio(text.strip().removesuffix("%"))
-    except ValueError:
-        raise ValueError(f"'{text}' is not a credit; write a percentage of the fee, such as 10 %") from None
-    if "%" not in text and 0 < percent <= 1:
-        raise ValueError(f"the credit {text} is ambiguous; write {percent:g} % or {percent * 100:g} %")
-    if percent > 100:
-        raise ValueError(f"a credit is at most 100 %, not {text}")
-    return percent
-
-
-def _parse_tiers(written: dict[str, str]) -> tuple[CreditTier, ...]:
-    tiers = [CreditTier(_parse_uptime(uptime), _parse_credit(credit)) for uptime, credit in written.items()]
-    return tuple(sorted(tiers, key=lambda tier: tier.below, reverse=True))
-
-
-def _credits_as_text(value: Any) -> dict[str, str]:
-    if not isinstance(value, dict) or None in value.values():
-        raise ValueError("write each uptime with its credit, and decimals with a point: {99.9 %: 10 %, 99 %: 25 %}")
-    return {uptime: str(credit) for uptime, credit in value.items()}
-
-
-def _percentage(ratio: float) -> str:
-    return f"{ratio * 100:.10g} %"
-
-
-_Target = Annotated[float, BeforeValidator(_parse_uptime, json_schema_input_type=str | float)]
-_Credits = Annotated[dict[str, str], BeforeValidator(_credits_as_text, json_schema_input_type=dict[str, str | float])]
-
-
-class SlaSettings(Frozen):
+class SlaSettings(CountingSettings):
     """A service level agreement (docs/reference/customers.md)."""
 
     target: _Target = Field(description="The uptime that the contract promises, such as 99.9 %.")
-    credits: _Credits = Field(
+    credits: Credits = Field(
         {}, description="Maps an uptime to the credit that is owed below it, such as {99.9 %: 10 %, 99 %: 25 %}."
+    )
+    max_credit: str | None = Field(None, description="The most that is owed for a line, such as 25 %.")
+    time_zone: Annotated[TimeZone | None, Holds.PUBLIC] = Field(
+        None, description="The time zone of the hours and the periods. Defaults to that of the reports."
     )
     every: SlaUnit = Field("month", description="The period over which the uptime is measured.")
     send: Sending = Field("manually", description="Whether a finished period's reports wait for an operator.")
 
     @field_validator("credits")
     @classmethod
-    def _check_tiers(cls, written: dict[str, str], info: ValidationInfo) -> dict[str, str]:
-        tiers = _parse_tiers(written)
-        target = info.data.get("target")
-        if tiers and target and tiers[0].below > target:
-            raise ValueError(
-                f"the tier {_percentage(tiers[0].below)} would give a credit although the target is met; "
-                f"write at most {_percentage(target)}"
-            )
-        for higher, lower in pairwise(tiers):
-            if lower.below == higher.below:
-                raise ValueError(f"the tier {_percentage(lower.below)} is written twice; keep one of the two")
-            if lower.percent < higher.percent:
-                raise ValueError(
-                    f"the credit below {_percentage(lower.below)} is smaller than that below "
-                    f"{_percentage(higher.below)}; credits are not added up, so write each tier's whole credit"
-                )
+    def _check_tiers(cls, written: dict[str, str] | str, info: ValidationInfo) -> dict[str, str] | str:
+        parse_tiers(written, info.data.get("target", 1.0))
         return written
 
     def sla(self, name: str) -> Sla:
         """Return the contract."""
-        return Sla(name=name, target=self.target, credits=_parse_tiers(self.credits), every=self.every, send=self.send)
+        most = parse_credit(self.max_credit) if self.max_credit else None
+        return Sla(
+            name=name,
+            target=self.target,
+            credits=parse_tiers(self.credits, self.target),
+            max_credit=(most.days or most.percent) if most else None,
+            every=self.every,
+            send=self.send,
+            counting=self.counting(),
+            time_zone=self.time_zone,
+        )
 
 
 def _require_keys(value: Any) -> Any:

@@ -6,18 +6,74 @@ that a customer sees. Each service or part of a customer is one *line*, with a v
 
 import datetime as dt
 from dataclasses import dataclass
+from math import floor
 from typing import Literal
+
+from fivenines_core.wire.traffic import EvidenceSource
 
 SlaUnit = Literal["week", "month", "quarter", "year"]
 Sending = Literal["manually", "automatically"]
+Interval = Literal["1m", "5m", "1h", "period"]
+_ROW_SECONDS: dict[Interval | None, int] = {"1m": 60, "5m": 300, "1h": 3_600, "period": 300, None: 300}
+SAMPLES_PER_INTERVAL = 4
+CREDIT_DIGITS = 2
+
+
+@dataclass(frozen=True, slots=True)
+class Threshold:
+    """An interval is down if this ``share`` of it fails, or with ``must_exceed`` only if more does."""
+
+    share: float
+    must_exceed: bool = False
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Counting:
+    """A contract's definition of downtime (docs/reference/contracts.md). Without an ``interval`` it is fivenines' own."""
+
+    interval: Interval | None = None
+    down_at: Threshold | None = None
+    min_requests: int = 0
+    min_outage_seconds: float = 0.0
+    uptime_from: tuple[EvidenceSource, ...] | None = None
+    """None means the sources of each service's own ``uptime_from``."""
+    hours: str | None = None
+    holidays: tuple[dt.date, ...] = ()
+    max_maintenance_seconds: float | None = None
+
+    @property
+    def row_seconds(self) -> int:
+        """The length of a row of the proof. A period that is a single interval is listed by five minutes."""
+        return _ROW_SECONDS[self.interval]
+
+    @property
+    def needs_healthy_counts(self) -> bool:
+        """True if an interval is longer than the ledger's, so that times without a failure weigh in too."""
+        return self.interval in ("1h", "period")
+
+    def is_blurred_by(self, sample_seconds: float) -> bool:
+        """Return whether counts that are so far apart cannot show in which interval a request failed."""
+        return self.interval not in (None, "period") and SAMPLES_PER_INTERVAL * sample_seconds > self.row_seconds
 
 
 @dataclass(frozen=True, slots=True)
 class CreditTier:
-    """An uptime ``below`` this ratio earns a credit of ``percent``."""
+    """An uptime ``below`` this ratio earns a credit, which has one of three forms.
+
+    It is ``percent`` of the fee, ``days`` of service, or a ``multiple`` of the downtime's share of the period's fee.
+    """
 
     below: float
-    percent: float
+    percent: float = 0.0
+    days: float = 0.0
+    multiple: float = 0.0
+
+    def credit(self, down_share: float) -> float:
+        """Return its days, or else its percentage. A multiple is rounded half up, and is at most the whole fee."""
+        if not self.multiple:
+            return self.days or self.percent
+        scale: int = 10**CREDIT_DIGITS
+        return min(100.0, floor(round(100 * self.multiple * down_share * scale, 6) + 0.5) / scale)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -27,13 +83,24 @@ class Sla:
     name: str
     target: float
     credits: tuple[CreditTier, ...] = ()
+    max_credit: float | None = None
+    """In the unit of the credits."""
     every: SlaUnit = "month"
     send: Sending = "manually"
+    counting: Counting = Counting()
+    time_zone: str | None = None
+    """None means that of the reports."""
 
-    def credit_percent(self, downtime_seconds: float, period_seconds: float) -> float:
+    @property
+    def pays_in_days(self) -> bool:
+        """True if its credits are days of service, and not percentages of the fee."""
+        return any(tier.days for tier in self.credits)
+
+    def credit(self, downtime_seconds: float, period_seconds: float) -> float:
         """Return the credit for some downtime. Exactly the time that a tier allows does not earn its credit."""
         earned = [tier for tier in self.credits if downtime_seconds > allowed_seconds(tier.below, period_seconds)]
-        return max((tier.percent for tier in earned), default=0.0)
+        credit = max((tier.credit(downtime_seconds / period_seconds) for tier in earned), default=0.0)
+        return credit if self.max_credit is None else min(credit, self.max_credit)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -69,6 +69,8 @@ class MonitoredService:
     """The configured sources of traffic, each with the label that divides it, such as ``tenant``, or with ""."""
     part_patterns: Mapping[TrafficSource, str] = field(default_factory=dict)
     """The ``part_pattern`` of each source that has one."""
+    sample_seconds: Mapping[TrafficSource, float] = field(default_factory=dict)
+    """The time between two counts of each source that is no log."""
     probed_parts: Mapping[str, str] = field(default_factory=dict)
     """By check, the part in which the servers count its probes. If they have no such part, those are in ``other``."""
     polled_sources: frozenset[TrafficSource] = frozenset()

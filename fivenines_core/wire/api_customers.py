@@ -43,6 +43,23 @@ class CustomerLine(msgspec.Struct, frozen=True, kw_only=True):
     failed_requests: int | None = None
     """None for a whole service, whose requests are those of all customers."""
     has_only_failures: bool = False
+    credit_days: float | None = None
+    """The credit of a contract that pays in days of service. ``credit_percent`` is then None."""
+    requests: int | None = None
+    """A part's requests in the period."""
+
+    @property
+    def credit(self) -> float | None:
+        """The credit in the contract's unit, or None if the contract has no credits."""
+        return self.credit_percent if self.credit_days is None else self.credit_days
+
+
+class Silence(msgspec.Struct, frozen=True):
+    """A time in which a service had no requests at all. A contract takes it to be up, but a dead server logs nothing."""
+
+    service: str
+    start: float
+    end: float
 
 
 class SentVersion(msgspec.Struct, frozen=True, kw_only=True):
@@ -82,6 +99,10 @@ class CustomerRow(msgspec.Struct, frozen=True, kw_only=True):
     page_url: str = ""
     credit_differs: bool = False
     """True if the latest sent version has another credit. After an upgrade, that can be so without ``changed``."""
+    time_zone: str | None = None
+    """That of the contract's periods and hours."""
+    longest_silence: Silence | None = None
+    """Only under a contract by intervals, and only for the operator."""
 
     @property
     def is_outdated(self) -> bool:

@@ -7,6 +7,7 @@ A *line* is one service, or one part of a service such as ``api/acme``, with its
 from collections.abc import Mapping, Sequence
 from dataclasses import asdict, replace
 
+from cfa.contracts.figure import Figure
 from cfa.reports.contracts.lines import Lines
 from cfa.reports.contracts.periods import ContractPeriod
 from cfa.reports.figures.named_parts import own_rows, part_title
@@ -16,8 +17,7 @@ from cfa.reports.model.period import SEALED_SECONDS
 from cfa.reports.model.public_fields import PLACEHOLDERS
 from cfa.reports.model.report import ContractTerms, Downtime, Report, ServiceUptime, TotalLine
 from cfa.reports.model.sla import verdict_from_counts
-from cfa.uptime.timeline import MIN_WATCHED, ExclusionRow, Timeline
-from fivenines_core.model.spans import clip
+from cfa.uptime.timeline import MIN_WATCHED, ExclusionRow
 from fivenines_core.model.status_page import is_part
 from fivenines_core.model.subject import owner_of
 
@@ -58,14 +58,16 @@ def judged_by_contract(
     counted = replace(contract.period, start=contract.start)
     uptime = []
     downtime = []
+    proof = []
     exclusions: list[ExclusionRow] = []
     titles = dict(report.titles)
     for name in names:
-        timeline = lines.timeline(name)
-        line = judge_line(name, timeline, contract, lines)
+        figure = lines.figure(name, contract)
+        line = judge_line(name, figure, contract, lines)
         uptime.append(line)
-        downtime += _downtime_rows(line, timeline, contract, incidents, lines.book.at)
-        exclusions += [replace(row, service=name) for row in timeline.exclusions(counted.start, counted.end)]
+        downtime += _downtime_rows(line, figure, contract, incidents, lines.book.at)
+        exclusions += [replace(row, service=name) for row in figure.exclusions()]
+        proof.append(figure.proof(name))
         titles[name] = part_title(name, report, inventory) if is_part(name) else inventory.title_of(name)
 
     missing = (
@@ -73,7 +75,13 @@ def judged_by_contract(
         *late_parts(lines.counts, filter(is_part, names), counted),
     )
     terms = ContractTerms(
-        customer=customer.title, target=customer.sla.target, credits=customer.sla.credits, counted_from=contract.start
+        customer=customer.title,
+        target=customer.sla.target,
+        credits=customer.sla.credits,
+        counted_from=contract.start,
+        counted_seconds=contract.time.seconds,
+        counting=customer.sla.counting,
+        max_credit=customer.sla.max_credit,
     )
     return replace(
         report,
@@ -84,6 +92,7 @@ def judged_by_contract(
         uptime=tuple(uptime),
         downtime=tuple(downtime),
         exclusions=tuple(exclusions),
+        proof=tuple(proof),
         totals=tuple(_against(terms.target, total) for total in report.totals),
         missing=missing,
         sample_until=inventory.sample_until,
@@ -91,14 +100,14 @@ def judged_by_contract(
     )
 
 
-def judge_line(name: str, timeline: Timeline, contract: ContractPeriod, lines: Lines) -> ServiceUptime:
+def judge_line(name: str, figure: Figure, contract: ContractPeriod, lines: Lines) -> ServiceUptime:
     """Return the verdict and the credit of one service or part."""
     sla = contract.customer.sla
     start = contract.start
     end = contract.period.end
-    figures = timeline.uptime(start, end, sla.target)
+    figures = figure.uptime(start, end, sla.target)
     # A customer must not learn of the planned work or the exclusions of another tenant.
-    if common := lines.common_timeline(name):
+    if common := lines.common_figure(name, contract):
         of_everybody = common.uptime(start, end, sla.target)
         figures = replace(
             figures,
@@ -109,19 +118,23 @@ def judge_line(name: str, timeline: Timeline, contract: ContractPeriod, lines: L
         **asdict(figures),
         service=name,
         objective=sla.target,
-        planned=tuple(clip(timeline.planned, start, end)),
+        planned=tuple(figure.planned),
         has_requests=lines.has_requests(name),
+        requests=(figure.period_requests or lines.requests(name, sla.counting)) if is_part(name) else None,
+        uptime_from=tuple(lines.sources(name, sla.counting)),
     )
     if not sla.credits or name not in contract.customer.services:
         return line
 
     downtime_seconds = figures.downtime_seconds or 0.0
-    credit = sla.credit_percent(downtime_seconds, end - start)
-    measured_credit = sla.credit_percent(downtime_seconds - figures.estimated_downtime_seconds, end - start)
-    is_incomplete = lines.book.at < end or figures.watched_seconds < MIN_WATCHED * (end - start)
+    counted_seconds = contract.time.seconds
+    credit = sla.credit(downtime_seconds, counted_seconds)
+    measured_credit = sla.credit(downtime_seconds - figures.estimated_downtime_seconds, counted_seconds)
+    is_incomplete = lines.book.at < end or figures.watched_seconds < MIN_WATCHED * counted_seconds
     return replace(
         line,
-        credit_percent=credit,
+        credit_percent=None if sla.pays_in_days else credit,
+        credit_days=credit if sla.pays_in_days else None,
         # Without any success, nothing shows that the service worked between the failures.
         credit_is_minimum=is_incomplete or figures.has_only_failures,
         credit_rests_on_estimate=measured_credit < credit,
@@ -130,17 +143,13 @@ def judge_line(name: str, timeline: Timeline, contract: ContractPeriod, lines: L
 
 def _downtime_rows(
     line: ServiceUptime,
-    timeline: Timeline,
+    figure: Figure,
     contract: ContractPeriod,
     incidents: Mapping[str, ReportedIncident],
     now: float,
 ) -> list[Downtime]:
     """Return the outages that count, and then one row for all scattered failures. They add up to the line's downtime."""
-    outages = [
-        replace(row, planned_downtime_seconds=0.0, excluded_downtime_seconds=0.0)  # these may be another tenant's
-        for row in timeline.outage_rows(contract.start, contract.period.end)
-        if row.downtime_seconds
-    ]
+    outages = figure.outage_rows()
     rows = list(own_rows(line.service, outages, incidents))
     scattered_seconds = (line.downtime_seconds or 0.0) - sum(row.downtime_seconds for row in rows)
     if scattered_seconds >= MIN_SCATTERED_SECONDS:

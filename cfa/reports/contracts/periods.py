@@ -4,6 +4,7 @@ from collections.abc import Collection, Iterable
 from dataclasses import dataclass, replace
 from functools import lru_cache
 
+from cfa.contracts.counted_time import CountedTime, counted_time
 from cfa.reports.model.period import Period
 from cfa.uptime.terms import TermsHistory
 from fivenines_core.model.contracts import Customer
@@ -11,6 +12,7 @@ from fivenines_core.model.status_page import is_part
 
 # The engine asks for the same few periods for each of a thousand customers, and a page may be waiting meanwhile.
 _period_containing = lru_cache(maxsize=256)(Period.containing)
+_same_days = lru_cache(maxsize=256)(Period.in_zone)
 
 
 @dataclass(frozen=True, slots=True)
@@ -32,13 +34,21 @@ class ContractPeriod:
         return min(self.period.end, max(start, first_day.start))
 
     @property
+    def time(self) -> CountedTime:
+        """The time that counts."""
+        return counted_time(self.customer.sla.counting, self.start, self.period.end, self.period.zone)
+
+    @property
     def has_begun(self) -> bool:
         """True if the contract covers some of the period."""
         return self.start < self.period.end
 
 
 def period_at(customer: Customer, history: TermsHistory, at: float, zone: str) -> ContractPeriod:
-    """Return the week, month, quarter or year of a customer's contract that contains ``at``."""
+    """Return the week, month, quarter or year of a customer's contract that contains ``at``.
+
+    ``zone`` is the time zone of the reports, which applies unless the contract has its own.
+    """
     period = _calendar_period(customer, history, at, zone)
     # A period that finished under an earlier unit must not earn its credit twice.
     previous_end = period.start
@@ -48,19 +58,22 @@ def period_at(customer: Customer, history: TermsHistory, at: float, zone: str) -
 
 
 def _calendar_period(customer: Customer, history: TermsHistory, at: float, zone: str) -> Period:
-    unit = history.customer_at(customer, at).sla.every
-    period = _period_containing(at, unit, zone)
-    # If the contract has changed its unit within that period, the new unit applies.
-    new_unit = history.customer_at(customer, period.end).sla.every
-    return period if new_unit == unit else _period_containing(at, new_unit, zone)
+    sla = history.customer_at(customer, at).sla
+    period = _period_containing(at, sla.every, sla.time_zone or zone)
+    # If the contract has changed its unit or its time zone within that period, the new one applies.
+    sla = history.customer_at(customer, period.end).sla
+    return _period_containing(at, sla.every, sla.time_zone or zone)
 
 
 def periods_for(
     customers: Iterable[Customer], history: TermsHistory, asked: Period, now: float
 ) -> list[ContractPeriod]:
     """Return each customer's own period in which the ``asked`` one ends. So November gives a quarterly contract's Q4."""
-    at = max(asked.start, min(asked.end - 1, now))
-    periods = (period_at(customer, history, at, asked.zone) for customer in customers)
+    periods = []
+    for customer in customers:
+        days = _same_days(asked, history.customer_at(customer, asked.end).sla.time_zone or asked.zone)
+        at = max(days.start, min(days.end - 1, now))
+        periods.append(period_at(customer, history, at, asked.zone))
     return [each for each in periods if each.has_begun]
 
 
@@ -77,9 +90,11 @@ def contract_of_report(
     if not owners:
         return None
     strictest = max(owners, key=lambda customer: customer.sla.target)
+    zone = period.zone
+    period = period.in_zone(strictest.sla.time_zone or zone)
     without_credits = replace(strictest.sla, credits=())
     if len(owners) > 1:  # as for a route that several customers use; the reader may be any of them
         return ContractPeriod(Customer(name="", title="", sla=without_credits, services=()), period)
     if period.unit != strictest.sla.every:  # a bad week earns no credit under a monthly contract
         return ContractPeriod(replace(strictest, sla=without_credits), period)
-    return ContractPeriod(strictest, period, period_at(strictest, history, period.end - 1, period.zone).previous_end)
+    return ContractPeriod(strictest, period, period_at(strictest, history, period.end - 1, zone).previous_end)

@@ -2,15 +2,17 @@
 
 from math import inf
 
+from cfa.reports.contracts.lines import Lines
 from cfa.reports.contracts.periods import ContractPeriod
 from cfa.reports.model.report import Report, ServiceUptime
-from fivenines_core.wire.api_customers import CustomerLine, CustomerRow
+from fivenines_core.model.subject import owner_of
+from fivenines_core.wire.api_customers import CustomerLine, CustomerRow, Silence
 
 AT_RISK = 0.75
 """The weekly report names a customer who has used this fraction of the allowed downtime."""
 
 
-def customer_row(contract: ContractPeriod, report: Report) -> CustomerRow:
+def customer_row(contract: ContractPeriod, report: Report, lines: Lines) -> CustomerRow:
     """Return the figures and the terms of a customer's report."""
     customer = contract.customer
     return CustomerRow(
@@ -23,7 +25,15 @@ def customer_row(contract: ContractPeriod, report: Report) -> CustomerRow:
         end=contract.period.end,
         lines=tuple(map(_line, report.uptime)),
         to=customer.to,
+        time_zone=contract.period.zone,
+        longest_silence=_longest_silence(contract, lines),
     )
+
+
+def _longest_silence(contract: ContractPeriod, lines: Lines) -> Silence | None:
+    by_service = {owner_of(name): lines.longest_silence(name, contract) for name in contract.customer.services}
+    silences = (Silence(service, *span) for service, span in by_service.items() if span)
+    return max(silences, key=lambda silence: silence.end - silence.start, default=None)
 
 
 def _line(line: ServiceUptime) -> CustomerLine:
@@ -46,13 +56,17 @@ def _line(line: ServiceUptime) -> CustomerLine:
         estimated_downtime_seconds=line.estimated_downtime_seconds,
         failed_requests=line.failed_requests,
         has_only_failures=line.has_only_failures,
+        credit_days=line.credit_days,
+        requests=line.requests,
     )
 
 
 def used_fraction(line: CustomerLine) -> float:
-    """Return how much of the allowed downtime is used. Every target allows some."""
+    """Return how much of the allowed downtime is used."""
     if line.has_only_failures:
         return inf
+    if not line.downtime_allowed_seconds:  # the target is 100 %
+        return inf if line.downtime_seconds else 0.0
     return (line.downtime_seconds or 0.0) / line.downtime_allowed_seconds
 
 
@@ -64,7 +78,7 @@ def is_at_risk(row: CustomerRow) -> bool:
 def worst_first(row: CustomerRow) -> tuple[bool, float, bool, bool, float, str]:
     """Return a key that puts first: no success at all, a high credit, a missed target, no data, and much time used."""
     has_only_failures = any(line.has_only_failures for line in row.lines)
-    credit = max(line.credit_percent or 0.0 for line in row.lines)
+    credit = max(line.credit or 0.0 for line in row.lines)
     has_missed = any(line.uptime_verdict == "missed" for line in row.lines)
     has_data = all(line.uptime is not None and not line.lacks_requests for line in row.lines)
     return not has_only_failures, -credit, not has_missed, has_data, -max(map(used_fraction, row.lines)), row.name

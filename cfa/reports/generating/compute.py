@@ -79,6 +79,9 @@ async def compute_report(
     audience = replace(audience, services=tuple(names))
     record = without_expired(record or UptimeRecord(), now)
     history = TermsHistory(record.terms, config.inventory.renames)
+    contract = contract_of_report(audience.services, config.customers, history, period) if audience.public else None
+    if contract:
+        period = contract.period  # it may have a time zone of its own
     config = history.config_at(config, period.end)
     exclusions = await ledger.excluded_times()
     book = UptimeBook(config.inventory, record, now, exclusions)
@@ -88,11 +91,11 @@ async def compute_report(
     # A part's uptime needs the counts of its whole service, which the audience may not be meant to see. A second book
     # keeps those counts out of the rest of the report.
     book_of_parts = UptimeBook(config.inventory, record, now, exclusions)
-    contract = contract_of_report(audience.services, config.customers, history, period) if audience.public else None
     if contract:
         with_uptime = {line.service for line in report.uptime}
         judged = [name for name in audience.services if is_part(name) or name in with_uptime]
-        lines = await read_lines(book_of_parts, ledger, period, judged)
+        for_all = replace(contract, customer=replace(contract.customer, services=tuple(judged)))
+        lines = await read_lines(book_of_parts, ledger, period, judged, [for_all])
         report = judged_by_contract(report, judged, contract, lines, {each.id: each for each in incidents or ()})
     elif report.named_parts:
         lines = await read_lines(book_of_parts, ledger, period, report.named_parts)

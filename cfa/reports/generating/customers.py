@@ -6,7 +6,8 @@ from dataclasses import dataclass, replace
 from math import ceil
 
 from cfa.config import CfaConfig
-from cfa.parts.reading import add_part_counts
+from cfa.contracts.volumes import Volumes
+from cfa.parts.reading import add_part_counts, add_volumes
 from cfa.reports.contracts.judging import empty_report, judged_by_contract
 from cfa.reports.contracts.lines import Lines
 from cfa.reports.contracts.periods import ContractPeriod, period_at, periods_for
@@ -21,6 +22,7 @@ from cfa.services.ledgers import LedgerSource
 from cfa.services.reading import read_shares
 from cfa.uptime.book import UptimeBook, UptimeRecord
 from cfa.uptime.ledger.part_counts import PartCounts
+from cfa.uptime.requests.runs import SURROUNDING_SECONDS
 from cfa.uptime.terms import TermsHistory
 from fivenines_core.model.status_page import is_part
 from fivenines_core.model.subject import owner_of
@@ -30,11 +32,22 @@ from fivenines_core.wire.api_customers import CustomerRow
 def record_needed_from(config: CfaConfig, period: Period) -> int:
     """Return the time from which the customers' figures for a period need the record. A contract may be yearly."""
     units = {"month", *(customer.sla.every for customer in config.customers)}
-    return min(Period.containing(period.start, unit, period.zone).start for unit in EXAMPLES if unit in units)
+    zones = {period.zone, *(customer.sla.time_zone or period.zone for customer in config.customers)}
+    start = min(
+        Period.containing(period.start, unit, zone).start for unit in EXAMPLES if unit in units for zone in zones
+    )
+    # An outage that began before the period may be long enough to count.
+    return start - ceil(max((each.sla.counting.min_outage_seconds for each in config.customers), default=0))
 
 
-async def read_lines(book: UptimeBook, ledger: LedgerSource, period: Period, names: Collection[str]) -> Lines:
-    """Read a period's counts of these services and parts. ``book`` must hold no counts yet."""
+async def read_lines(
+    book: UptimeBook,
+    ledger: LedgerSource,
+    period: Period,
+    names: Collection[str],
+    contracts: Iterable[ContractPeriod] = (),
+) -> Lines:
+    """Read a period's counts of these services and parts, also for the ``contracts``. ``book`` must hold no counts yet."""
     inventory = book.inventory
     selected = SelectedLedger(ledger, inventory, set(map(owner_of, names)))
     until = min(period.end, ceil(book.at))
@@ -44,7 +57,18 @@ async def read_lines(book: UptimeBook, ledger: LedgerSource, period: Period, nam
     counts = PartCounts(divided, inventory.renames, only=parts)
     if divided:
         await add_part_counts(counts, selected, book, period.start, until)
-    return Lines(book, counts, period)
+    return Lines(book, counts, await read_volumes(book, selected, period, contracts), period)
+
+
+async def read_volumes(
+    book: UptimeBook, ledger: LedgerSource, period: Period, contracts: Iterable[ContractPeriod]
+) -> Volumes:
+    """Read all requests of the lines whose contracts count by the hour or by the period."""
+    customers = [each.customer for each in contracts if each.customer.sla.counting.needs_healthy_counts]
+    volumes = Volumes({name for customer in customers for name in customer.services}, book.inventory.renames)
+    until = min(period.end + SURROUNDING_SECONDS, book.at)
+    await add_volumes(volumes, ledger, book, period.start - SURROUNDING_SECONDS, until)
+    return volumes
 
 
 @dataclass(frozen=True, slots=True)
@@ -74,11 +98,13 @@ class CustomerFigures:
         for period, of_period in by_period.items():
             inventory = self.history.config_at(self.config, period.end).inventory
             names = {name for contract in of_period for name in contract.customer.services}
-            lines = await read_lines(UptimeBook(inventory, record, self.now, exclusions), ledger, period, names)
+            lines = await read_lines(
+                UptimeBook(inventory, record, self.now, exclusions), ledger, period, names, of_period
+            )
             for contract in of_period:
                 empty = empty_report(contract, self.config.supplier.name, self.now)
                 report = public_report(judged_by_contract(empty, empty.services, contract, lines, incidents))
-                yield customer_row(contract, report), report
+                yield customer_row(contract, report, lines), report
 
     async def rows(self, ledger: LedgerSource, asked: Period) -> list[CustomerRow]:
         """Return the list of all customers, the worst first."""

@@ -94,6 +94,11 @@ class Period:
         """Return the latest week whose intervals are all sealed."""
         return cls.week_of(cls.week_of(now - SEALED_SECONDS, zone).start - 1, zone)
 
+    def in_zone(self, zone: str) -> Self:
+        """Return the same days in another time zone."""
+        first, after = self.local(self.start).date(), self.local(self.end).date()
+        return type(self)(self.name, _midnight(first, zone), _midnight(after, zone), zone)
+
     @property
     def unit(self) -> Unit | Literal["range"]:
         """The kind of period, as its name shows it."""

@@ -14,7 +14,7 @@ from cfa.reports.model.report import Provenance, Report
 REPORT_FIELDS = (
     *("public", "title", "services", "titles", "objective", "supplier", "contract"),
     *("period", "start", "end", "until", "time_zone", "intervals", "computed_at", "provisional", "sample_until"),
-    *("uptime", "downtime", "exclusions", "totals", "jobs", "runs", "accounting", "missing"),
+    *("uptime", "downtime", "exclusions", "totals", "jobs", "runs", "accounting", "missing", "proof"),
 )
 _OF_EACH_OUTAGE = (
     "service",

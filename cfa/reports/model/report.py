@@ -8,6 +8,7 @@ them in five-minute intervals.
 from dataclasses import dataclass, field
 from typing import Literal
 
+from cfa.contracts.proof import Proof, ProofRow
 from cfa.reports.model.incidents import Outage, ReportedIncident
 from cfa.reports.model.period import Period
 from cfa.reports.model.sla import Verdict
@@ -16,9 +17,10 @@ from cfa.reports.model.trend_model import Trends, WeekTrend
 from cfa.uptime.part_book import PartUptime
 from cfa.uptime.rows import DowntimeRow
 from cfa.uptime.timeline import ExclusionRow, Uptime
-from fivenines_core.model.contracts import CreditTier
+from fivenines_core.model.contracts import Counting, CreditTier
 from fivenines_core.model.status_page import is_part
 from fivenines_core.wire.api_customers import CustomerLine, CustomerRow
+from fivenines_core.wire.traffic import EvidenceSource
 
 View = Literal["sla", "requests", "customer"]
 """The ways of calculating availability.
@@ -281,6 +283,11 @@ class ServiceUptime(Uptime):
     credit_rests_on_estimate: bool = False
     failed_requests: int | None = None  # type: ignore[assignment]
     """None for a whole service in a public report, and in the reports of releases up to 0.4.0."""
+    credit_days: float | None = None
+    requests: int | None = None
+    """Under a contract, a part's requests in the period. With ``interval: period``, only those of the counted time."""
+    uptime_from: tuple[EvidenceSource, ...] = ()
+    """Under a contract, the sources that count."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -297,6 +304,10 @@ class ContractTerms:
     version: int = 1
     replaces: float | None = None
     replaced_lines: tuple[CustomerLine, ...] = ()
+    counting: Counting = field(default_factory=Counting)
+    max_credit: float | None = None
+    counted_seconds: float | None = None
+    """The period's length within the contract's hours. The reports of releases up to 0.4.0 lack it."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -368,6 +379,7 @@ class Report:
     * ``exclusions``: the downtime that operators have taken out afterwards, with their reasons.
     * ``supplier``, ``contract``: who sends a public report, and the terms of the customer whose parts it names.
     * ``customers_at_risk``: those who have missed their target, or have used three quarters of their time.
+    * ``proof``: under a contract, the intervals from which each line's figures follow.
     """
 
     region: str
@@ -417,6 +429,20 @@ class Report:
     supplier: str = ""
     contract: ContractTerms | None = None
     customers_at_risk: tuple[CustomerRow, ...] = ()
+    proof: tuple[Proof, ...] = ()
+
+    @property
+    def proof_rows(self) -> list[ProofRow]:
+        """The ``proof`` of all lines as one table."""
+        return [row for proof in self.proof for row in proof.rows()]
+
+    @property
+    def counted_seconds(self) -> float:
+        """The length of the period, or as much of it as its contract counts."""
+        if self.contract is None:
+            return self.end - self.start
+        seconds = self.contract.counted_seconds
+        return self.end - self.contract.counted_from if seconds is None else seconds
 
     @property
     def named_parts(self) -> list[str]:

@@ -14,7 +14,7 @@ class Durations:
 
     def __init__(self, report: Report) -> None:
         contract = report.contract
-        self.period_seconds = report.end - (contract.counted_from if contract else report.start)
+        self.period_seconds = report.counted_seconds
         self._tiers = contract.credits if contract else ()
         self._is_precise = any(map(self._is_close, report.uptime))
 

@@ -91,6 +91,10 @@ class PartCounts:
                 by_source[source] = PartSums(good, bad)
         return by_source
 
+    def all_requests_of(self, service: str, part: str) -> dict[int, int]:
+        """Return the number of a part's requests in the period, excluded or not, by source."""
+        return {source: int(self._sums[:, line].sum()) for source, line in self._lines[service].get(part, {}).items()}
+
     def requests_of(self, service: str, part: str) -> dict[int, Requests]:
         """Return a part's failing intervals, by source."""
         return {source: self._requests(line) for source, line in self._lines[service].get(part, {}).items()}

@@ -1,0 +1,136 @@
+"""Work out the cost of every interval of a service or part, with any choice of its excuses (pure)."""
+
+from collections.abc import Mapping, Sequence
+from typing import NamedTuple
+
+import numpy as np
+
+from cfa.contracts.costs import downtime_seconds, failed_seconds
+from cfa.contracts.counted_time import CountedTime
+from cfa.contracts.intervals import Counts, counts_in, downtime_for_everybody, grid_of
+from cfa.contracts.volumes import Volume
+from cfa.uptime.evidence import UptimeEvidence
+from cfa.uptime.excuses import Excuse
+from cfa.uptime.ledger.interval_shares import are_inside
+from cfa.uptime.pieces import pieces_of
+from cfa.uptime.requests.downtime import Array, overlap_seconds, spans_of
+from cfa.uptime.source_requests import SourceRequests
+from fivenines_core.model.contracts import Counting
+from fivenines_core.model.spans import clip, length
+from fivenines_core.wire.interval import INTERVAL_SECONDS
+
+
+class Costs(NamedTuple):
+    """Each array has an entry for each row. The counts are those of the row's worst source of requests."""
+
+    requests: Array
+    failed: Array
+    unexcused: Array
+    """The failed requests that have no excuse."""
+    everybody_seconds: Array
+    failed_seconds: Array
+    """The failed share by the worst of all sources, as seconds."""
+    seconds: Array
+    estimated: Array
+    """The downtime in the counted time, and the portion of it that is an estimate."""
+    period_requests: int = 0
+    """With ``interval: period``, all requests of the counted time."""
+
+
+class _Source(NamedTuple):
+    counts: Counts
+    unexcused: Array
+    seconds: Array
+    is_exact: Array
+    period_requests: int = 0
+
+
+class IntervalCosts:
+    """The rows of one service or part. They reach beyond the counted time, since an outage's length may depend on that."""
+
+    def __init__(
+        self, evidence: UptimeEvidence, counting: Counting, time: CountedTime, volumes: Mapping[int, Volume], now: float
+    ) -> None:
+        self._evidence = evidence
+        self._counting = counting
+        self._time = time
+        self._volumes = volumes
+        self._pieces = pieces_of(evidence)
+        self.elapsed_seconds = length(clip(time.spans, time.start, now))
+        requests = [source.unexcused(evidence.masks_of([])) for source in evidence.requests]
+        down = downtime_for_everybody(evidence, self._pieces, []).sources
+        self.grid = grid_of(requests, down, counting.row_seconds, time.start)
+        self.is_counted = are_inside(self.grid.start, time.spans)
+        self._counts = [
+            counts_in(self.grid, own, source.readable, volumes.get(source.number))
+            for source, own in zip(evidence.requests, requests, strict=True)
+        ]
+
+    def with_excuses(self, excuses: Sequence[Excuse]) -> Costs:
+        """Return the costs if only these of the excuses apply."""
+        grid = self.grid
+        sources = self._sources(excuses)
+        worst = self._worst_of([each.seconds for each in sources], ties=[each.counts.failed for each in sources])
+        everybody = downtime_for_everybody(self._evidence, self._pieces, excuses)
+        everybody_seconds = np.max([each.seconds_in(*grid) for each in everybody.sources], axis=0)
+        failed = self._highest([everybody_seconds, *(each.seconds for each in sources)])
+        measured = self._highest(
+            [everybody.recorded.seconds_in(*grid), *(each.seconds * each.is_exact for each in sources)]
+        )
+        seconds = downtime_seconds(grid, failed, self._counting) * self.is_counted
+        return Costs(
+            requests=np.choose(worst, [each.counts.requests for each in sources]),
+            failed=np.choose(worst, [each.counts.failed for each in sources]),
+            unexcused=np.choose(worst, [each.unexcused for each in sources]),
+            everybody_seconds=everybody_seconds,
+            failed_seconds=failed,
+            seconds=seconds,
+            estimated=(seconds - downtime_seconds(grid, measured, self._counting)).clip(0),
+            period_requests=sources[worst.max(initial=0)].period_requests,
+        )
+
+    def _sources(self, excuses: Sequence[Excuse]) -> list[_Source]:
+        if not self._evidence.requests:
+            nothing = np.zeros(len(self.grid.start))
+            return [_Source(Counts(nothing, nothing), nothing, nothing, nothing)]
+        sources = zip(self._evidence.requests, self._counts, strict=True)
+        return [self._source(source, counts, excuses) for source, counts in sources]
+
+    def _source(self, source: SourceRequests, counts: Counts, excuses: Sequence[Excuse]) -> _Source:
+        unexcused = counts.failed
+        if excuses:
+            requests = source.unexcused(self._evidence.masks_of(excuses))
+            unexcused = counts_in(self.grid, requests, source.readable).failed
+        if self._counting.interval != "period":
+            seconds = failed_seconds(self.grid, Counts(counts.requests, unexcused), self._counting)
+            return _Source(counts, unexcused, seconds, self._is_exact(source))
+
+        # The period is one interval, so each failed request costs the same.
+        volume = self._volumes.get(source.number)
+        total = int(volume.requests[are_inside(volume.starts, self._time.spans)].sum()) if volume else 0
+        seconds_each = self.elapsed_seconds / total if total >= max(1, self._counting.min_requests) else 0.0
+        return _Source(counts, unexcused, unexcused * seconds_each, self._is_exact(source), total)
+
+    def _is_exact(self, source: SourceRequests) -> Array:
+        """Return for each row whether the source shows that its failed requests belong to that very interval."""
+        requests = source.requests
+        doubtful = [np.array(sorted(requests.real_fractions))]  # an older release's record stands in for these
+        if self._counting.interval != "period":
+            doubtful.append(requests.slots.starts[requests.slots.is_late])
+        if self._counting.row_seconds < INTERVAL_SECONDS:
+            doubtful.append(requests.sums.starts[requests.sums.failed > 0])
+        if self._counting.is_blurred_by(self._evidence.sample_seconds.get(source.source, 0.0)):
+            doubtful.append(requests.intervals)
+        times = spans_of(np.unique(np.concatenate(doubtful)))
+        return np.asarray(overlap_seconds(times, *self.grid) == 0)
+
+    def _highest(self, seconds: Sequence[Array]) -> Array:
+        return np.asarray(np.choose(self._worst_of(seconds, ties=seconds), seconds))
+
+    def _worst_of(self, seconds: Sequence[Array], ties: Sequence[Array]) -> Array:
+        """Return for each row which of several sources has the most seconds in its interval, or else the most ``ties``."""
+        keys = np.array([seconds, ties])
+        if self._counting.interval == "period":
+            keys[:] = (keys * self.is_counted).sum(axis=2, keepdims=True)
+        first, second = keys
+        return np.asarray(np.where(first == first.max(axis=0), second, -1).argmax(axis=0))

@@ -1,0 +1,180 @@
+"""Sum and list the downtime of a service or part under a contract that counts by intervals (pure)."""
+
+from collections.abc import Iterator, Mapping
+from dataclasses import replace
+from functools import cached_property
+
+import numpy as np
+
+from cfa.contracts.costs import series_of
+from cfa.contracts.counted_time import CountedTime
+from cfa.contracts.interval_costs import IntervalCosts
+from cfa.contracts.proof import Proof, column, excuses_in
+from cfa.contracts.volumes import Volume
+from cfa.uptime.evidence import UptimeEvidence
+from cfa.uptime.masks import masks_of
+from cfa.uptime.record import FailingTime, RecordedOutage
+from cfa.uptime.requests.counts import divided
+from cfa.uptime.requests.downtime import Array, overlap_seconds
+from cfa.uptime.rows import DowntimeRow, Seconds
+from cfa.uptime.timeline import ExclusionRow, Uptime, budget_remaining, verdict_of
+from fivenines_core.model.contracts import Counting, allowed_seconds
+from fivenines_core.model.spans import clip, intersect, length, union
+from fivenines_core.model.status_page import is_part
+from fivenines_core.wire.slots import BAD_MINUTE_PERCENT
+
+MAX_OUTAGES = 50
+"""Each failed request of a quiet customer may be a down minute. Only the longest series are listed as outages."""
+
+
+class IntervalFigure:
+    """The figure of one period. An interval belongs to the time in which it begins."""
+
+    def __init__(
+        self, evidence: UptimeEvidence, counting: Counting, time: CountedTime, volumes: Mapping[int, Volume], now: float
+    ) -> None:
+        self.time = time
+        self.planned = intersect(evidence.planned_time, time.spans)
+        self._evidence = evidence
+        self._counting = counting
+        # Idle time is up, so it is enough that a source could be read.
+        self._watched = intersect(union([*evidence.watched_time, *evidence.read_time]), time.spans)
+        self._costs = IntervalCosts(evidence, counting, time, volumes, now)
+        self._grid = self._costs.grid
+        self._work = [excuse for excuse in evidence.excuses if excuse.note is None]
+        has_exclusions = len(self._work) < len(evidence.excuses)
+        self._everything = self._costs.with_excuses([])
+        self._unplanned = self._costs.with_excuses(self._work) if self._work else self._everything
+        self._unexcused = self._costs.with_excuses(evidence.excuses) if has_exclusions else self._unplanned
+
+    def uptime(self, start: float, end: float, target: float) -> Uptime:
+        """Return the figures of the period, or of some of it."""
+        counted = length(clip(self.time.spans, start, end))
+        watched = length(clip(self._watched, start, end))
+        allowed = allowed_seconds(target, counted)
+        if not watched:
+            return Uptime(uptime_verdict="not_enough_watched", downtime_allowed_seconds=allowed)
+        rows = slice(*self._grid.start.searchsorted([start, end]))
+        stages = (self._everything, self._unplanned, self._unexcused)
+        down, planned_down, excluded_down = Seconds.of((float(each.seconds[rows].sum()) for each in stages), digits=3)
+        estimated = round(float(self._unexcused.estimated[rows].sum()), 3)
+        return Uptime(
+            uptime=max(0.0, 1.0 - down / counted),
+            uptime_verdict=verdict_of(down, allowed, watched / counted),
+            downtime_seconds=down,
+            downtime_allowed_seconds=allowed,
+            downtime_budget_remaining=budget_remaining(down, allowed),
+            watched_seconds=watched,
+            planned_seconds=length(clip(self.planned, start, end)),
+            planned_downtime_seconds=planned_down,
+            excluded_downtime_seconds=excluded_down,
+            uptime_estimated=bool(estimated or clip(self._evidence.estimated.watched, start, end)),
+            estimated_downtime_seconds=estimated,
+            failed_requests=self._failed_in(rows),
+        )
+
+    @property
+    def period_requests(self) -> int | None:
+        """The requests by which the failed ones are divided, if the period is one interval."""
+        return self._unexcused.period_requests if self._counting.interval == "period" else None
+
+    def _failed_in(self, rows: slice) -> int:
+        return round(float((self._unexcused.unexcused[rows] * self._costs.is_counted[rows]).sum()))
+
+    def outage_rows(self) -> list[DowntimeRow]:
+        """Return the longest series of intervals with more than scattered failures, in order."""
+        costs = self._unexcused
+        is_outage = costs.seconds > 0
+        if self._counting.down_at is None:
+            is_bad = 100 * divided(costs.unexcused, costs.requests) >= BAD_MINUTE_PERCENT
+            is_outage &= is_bad | (costs.everybody_seconds > 0)
+        series = series_of(self._grid, is_outage)
+        seconds = np.bincount(series, costs.seconds * is_outage)
+        longest = np.argsort(-seconds, kind="stable")[: min(MAX_OUTAGES, int(np.count_nonzero(seconds)))]
+        return [self._outage(slice(*series.searchsorted([number, number + 1]))) for number in sorted(longest)]
+
+    def _outage(self, rows: slice) -> DowntimeRow:
+        began_at = float(self._grid.start[rows][0])
+        ended_at = float(self._grid.end[rows][-1])
+        during = [each for each in self._with_incident if each.started_at < ended_at and began_at < each.ended_at]
+        return DowntimeRow(
+            service=self._evidence.service,
+            kind="outage",
+            began_at=began_at,
+            ended_at=ended_at,
+            downtime_seconds=round(float(self._unexcused.seconds[rows].sum()), 6),
+            planned_downtime_seconds=0.0,
+            incident=during[0].incident if during else None,
+            is_ongoing=any(each.is_ongoing and each.ended_at <= ended_at for each in during),
+            estimated_downtime_seconds=round(float(self._unexcused.estimated[rows].sum()), 6),
+            failed_requests=self._failed_in(rows),
+        )
+
+    @cached_property
+    def _with_incident(self) -> list[RecordedOutage | FailingTime]:
+        recorded: list[RecordedOutage | FailingTime] = [*self._evidence.outages, *self._evidence.failing_times]
+        return [each for each in recorded if each.incident]
+
+    def exclusions(self) -> list[ExclusionRow]:
+        """Return the exclusions that take downtime out of the period. One for a part is listed only for that part."""
+        return sorted(self._exclusions(), key=lambda row: row.began_at)
+
+    def _exclusions(self) -> Iterator[ExclusionRow]:
+        evidence = self._evidence
+        applied = list(self._work)
+        after = self._unplanned
+        for excuse in evidence.excuses:
+            masked = union(
+                (mask.start, mask.end) for mask in masks_of(excuse, evidence.outages, evidence.failing_times)
+            )
+            if excuse.note is None or "table" in excuse.scope or not overlap_seconds(masked, *self._grid).any():
+                continue
+            applied.append(excuse)
+            before = after
+            after = self._costs.with_excuses(applied)
+            saved = before.seconds - after.seconds
+            if (seconds := round(float(saved.sum()), 3)) > 0:
+                yield ExclusionRow(
+                    service=evidence.service,
+                    began_at=float(self._grid.start[saved > 0][0]),
+                    ended_at=float(self._grid.end[saved > 0][-1]),
+                    downtime_seconds=seconds,
+                    public_reason=excuse.note.public_reason,
+                    incident=excuse.incident,
+                    by=excuse.note.by,
+                    reason=excuse.note.reason,
+                )
+
+    def proof(self, name: str) -> Proof:
+        """Return the intervals with a failure, for the service or part of this name."""
+        costs = self._unexcused
+        excuses = excuses_in(self._grid, self._evidence)
+        has_counts = is_part(name) and bool(self._evidence.requests)
+        has_failure = (costs.failed_seconds > 0) | ((self._everything.failed_seconds > 0) & (excuses != ""))
+        if has_counts:
+            has_failure |= (costs.failed > 0) | (costs.everybody_seconds > 0)
+        rows = has_failure & self._may_matter()
+        proof = Proof(
+            service=name,
+            start=self._grid.start[rows].astype(int).tolist(),
+            seconds=self._grid.seconds[rows].astype(int).tolist(),
+            checks_seconds=column((costs.everybody_seconds if has_counts else costs.failed_seconds)[rows]),
+            excuse=excuses[rows].tolist(),
+            is_counted=self._costs.is_counted[rows].tolist(),
+            downtime_seconds=column(costs.seconds[rows]),
+        )
+        if not has_counts:
+            return proof
+        return replace(
+            proof,
+            requests=column(costs.requests[rows]),
+            failed_requests=column(costs.failed[rows]),
+            excused_requests=column((costs.failed - costs.unexcused)[rows]),
+            period_requests=self.period_requests,
+            elapsed_seconds=None if self.period_requests is None else self._costs.elapsed_seconds,
+        )
+
+    def _may_matter(self) -> Array:
+        """Mark the rows of the period, and those around it that may make an outage long enough."""
+        margin = self._counting.min_outage_seconds if self._counting.down_at else 0
+        return np.asarray((self.time.start - margin < self._grid.end) & (self._grid.start < self.time.end + margin))

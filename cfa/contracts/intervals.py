@@ -1,0 +1,110 @@
+"""Cut time into a contract's intervals, and sum each source's requests in them (pure).
+
+Only the intervals near a failure get a *row*. Five minutes without slots stay one row even under a contract by minutes.
+The ledger would have kept their slots if any of those minutes could be down.
+"""
+
+from collections.abc import Sequence
+from math import inf
+from typing import NamedTuple
+
+import numpy as np
+
+from cfa.contracts.volumes import Volume
+from cfa.uptime.evidence import UptimeEvidence
+from cfa.uptime.excuses import Excuse
+from cfa.uptime.pieces import Piece
+from cfa.uptime.requests.counts import Requests, are_among, rows_of
+from cfa.uptime.requests.downtime import Array, Downtime, slot_times
+from cfa.uptime.requests.rules import intervals_of
+from fivenines_core.model.spans import Span, Stretch, added_up, subtract, union
+from fivenines_core.wire.interval import INTERVAL_SECONDS
+
+
+class Grid(NamedTuple):
+    """The times of some rows, in order."""
+
+    start: Array
+    end: Array
+
+    @property
+    def seconds(self) -> Array:
+        """The length of each row."""
+        return np.asarray(self.end - self.start)
+
+    def sums(self, times: Array, amounts: Array) -> Array:
+        """Return each row's sum of the amounts whose times lie in it."""
+        rows = self.end.searchsorted(times, "right")
+        is_inside = rows < self.start.searchsorted(times, "right")
+        return np.bincount(rows[is_inside], amounts[is_inside], len(self.start)).astype(float)
+
+
+class Counts(NamedTuple):
+    """One source's requests in each row."""
+
+    requests: Array
+    failed: Array
+
+
+class ForEverybody(NamedTuple):
+    """The downtime that hits every customer."""
+
+    recorded: Downtime
+    of_checks: Downtime
+    """The recorded outages of checks, and those together with the estimate for the times without a record."""
+    inferred: Sequence[Downtime]
+    """What other tenants' requests, or those at a balancer, show."""
+
+    @property
+    def sources(self) -> list[Downtime]:
+        """The findings of which the worst counts."""
+        return [self.of_checks, *self.inferred]
+
+
+def downtime_for_everybody(
+    evidence: UptimeEvidence, pieces: Sequence[Piece], excuses: Sequence[Excuse]
+) -> ForEverybody:
+    """Return what hits everybody in spite of these excuses. ``pieces`` are the recorded outages of checks."""
+    masks = evidence.masks_of(excuses)
+    recorded = [piece.stretch for piece in pieces if piece.excuse is None or piece.excuse not in excuses]
+    excused = union((mask.start, mask.end) for mask in masks if not (mask.scope or mask.part))
+    of_probes = evidence.estimated.outside(excused).stretches([(-inf, inf)])
+    of_checks = Downtime.of_stretches(added_up([*recorded, *of_probes]))
+    inferred = []
+    for source in evidence.requests:
+        masked = source.masked_times(masks)
+        total_outages = subtract(source.shared.total_outages, masked)
+        inferred.append(Downtime.of_stretches([Stretch(*span) for span in total_outages]))
+        inferred.append(source.shared.lost.within(subtract(source.readable, masked)))
+    return ForEverybody(Downtime.of_stretches(recorded), of_checks, inferred)
+
+
+def grid_of(sources: Sequence[Requests], down: Sequence[Downtime], seconds: int, midnight: int) -> Grid:
+    """Return rows of so many ``seconds`` for all failed requests and all downtime. Hours begin as on the local clock."""
+    of_downtime = intervals_of(span for downtime in down for span in downtime.spans())
+    failing = np.unique(np.concatenate([of_downtime, *(each.intervals for each in sources)]))
+    if seconds >= INTERVAL_SECONDS:
+        starts = np.unique(failing - (failing - midnight) % seconds)
+        return Grid(starts, starts + seconds)
+
+    divided = np.unique(np.concatenate([of_downtime, *(each.slots.starts for each in sources)]))
+    whole = failing[~are_among(failing, divided)]
+    minutes = (divided[:, None] + np.arange(0, INTERVAL_SECONDS, seconds)).ravel()
+    starts = np.concatenate([whole, minutes])
+    ends = np.concatenate([whole + INTERVAL_SECONDS, minutes + seconds])
+    return Grid(np.sort(starts), np.sort(ends))
+
+
+def counts_in(grid: Grid, requests: Requests, readable: Sequence[Span], volume: Volume | None = None) -> Counts:
+    """Sum one source's requests in each row. A row of over five minutes needs the ``volume`` of the healthy intervals."""
+    minutes = grid.start[grid.seconds < INTERVAL_SECONDS]
+    divided = minutes[minutes % INTERVAL_SECONDS == 0]
+    slots = requests.by_slot(divided, readable) if divided.size else requests.slots
+    sums = rows_of(requests.sums, ~are_among(requests.sums.starts, divided))
+    times = np.concatenate([slot_times(slots.starts).ravel(), sums.starts])
+    failed = grid.sums(times, np.concatenate([slots.failed.ravel(), sums.failed]))
+    good = grid.sums(times, np.concatenate([slots.good.ravel(), sums.good]))
+    if volume is not None:
+        is_healthy = ~are_among(volume.starts, requests.intervals)
+        good += grid.sums(volume.starts[is_healthy], volume.requests[is_healthy])
+    return Counts((good + failed).round(3), failed.round(3))  # a slot holds thousandths of a request

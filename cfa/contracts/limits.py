@@ -1,0 +1,76 @@
+"""Take out of the evidence what a contract does not accept: too much planned work, and too short an outage (pure)."""
+
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+from math import inf
+
+from msgspec import structs
+
+from cfa.contracts.counted_time import CountedTime
+from cfa.uptime.evidence import UptimeEvidence
+from cfa.uptime.excuses import Excuse
+from cfa.uptime.ledger.interval_shares import START, IntervalShares, are_inside
+from cfa.uptime.pieces import pieces_of
+from cfa.uptime.record import RecordedOutage
+from fivenines_core.model.contracts import Counting
+from fivenines_core.model.spans import Span, Stretch, intersect, subtract, union
+from fivenines_core.wire.interval import whole_intervals
+
+
+def within_limits(evidence: UptimeEvidence, counting: Counting, time: CountedTime) -> UptimeEvidence:
+    """Return the evidence with ``max_maintenance`` applied, and ``min_outage`` unless that is about down intervals."""
+    if counting.max_maintenance_seconds is not None:
+        used_up_at = _used_up_at(counting.max_maintenance_seconds, evidence.excuses, time)
+        evidence = replace(evidence, excuses=list(_without_work_in((used_up_at, time.end), evidence.excuses)))
+    if counting.min_outage_seconds and counting.down_at is None:
+        evidence = _without_short_outages(evidence, counting.min_outage_seconds)
+    return evidence
+
+
+def _uses_allowance(excuse: Excuse) -> bool:
+    """Return whether it is planned work, unless that is on another customer's part, which ``table`` would name."""
+    return excuse.note is None and "table" not in excuse.scope
+
+
+def _used_up_at(allowed_seconds: float, excuses: Sequence[Excuse], time: CountedTime) -> float:
+    planned = union((work.start, work.end) for work in excuses if _uses_allowance(work))
+    seconds_left = allowed_seconds
+    for start, end in intersect(planned, time.spans):
+        if end - start > seconds_left:
+            return start + seconds_left
+        seconds_left -= end - start
+    return time.end
+
+
+def _without_work_in(span: Span, excuses: Sequence[Excuse]) -> Iterator[Excuse]:
+    for excuse in excuses:
+        if _uses_allowance(excuse):
+            for start, end in subtract([(excuse.start, excuse.end)], union([span])):
+                yield structs.replace(excuse, start=start, end=end)
+        else:
+            yield excuse
+
+
+def _without_short_outages(evidence: UptimeEvidence, least_seconds: float) -> UptimeEvidence:
+    """Drop each unbroken time in which checks failed without an excuse, if it is too short in all periods together."""
+    recorded = [piece.stretch.span for piece in pieces_of(evidence) if not piece.is_excused]
+    estimated = evidence.estimated
+    failing = union([*recorded, *(stretch.span for stretch in estimated.stretches([(-inf, inf)]))])
+
+    def seconds_of(span: Span) -> float:
+        return sum(end - start for start, end in intersect(recorded, [span])) + estimated.seconds_in([span])
+
+    short = [span for span in failing if round(seconds_of(span), 3) < least_seconds]
+    outages = (_without_times(outage, short) for outage in evidence.outages)
+    of_estimate = union(whole_intervals(*span) for span in intersect(short, estimated.watched))
+    is_short = are_inside(estimated.failures[START].astype(int), of_estimate)
+    return replace(
+        evidence,
+        outages=[outage for outage in outages if outage.stretches],
+        estimated=IntervalShares(estimated.watched, estimated.failures[:, ~is_short]),
+    )
+
+
+def _without_times(outage: RecordedOutage, times: Sequence[Span]) -> RecordedOutage:
+    stretches = (Stretch(*span, each.share) for each in outage.stretches for span in subtract([each.span], times))
+    return structs.replace(outage, stretches=tuple(stretches))

@@ -1,0 +1,40 @@
+"""Sum and list fivenines' own figure within the time that a contract counts (pure)."""
+
+from dataclasses import replace
+
+from cfa.contracts.counted_time import CountedTime
+from cfa.contracts.own_proof import own_proof
+from cfa.contracts.proof import Proof
+from cfa.uptime.evidence import UptimeEvidence
+from cfa.uptime.rows import DowntimeRow
+from cfa.uptime.timeline import ExclusionRow, Timeline, Uptime
+from fivenines_core.model.spans import clip, intersect
+
+
+class OwnFigure:
+    """The figure of one period, for a contract without an ``interval``."""
+
+    period_requests = None
+
+    def __init__(self, evidence: UptimeEvidence, time: CountedTime) -> None:
+        self.time = time
+        self.planned = intersect(evidence.planned_time, time.spans)
+        self._evidence = evidence
+        self._timeline = Timeline(evidence)
+
+    def uptime(self, start: float, end: float, target: float) -> Uptime:
+        """Return the figures of the period, or of some of it."""
+        return self._timeline.uptime_in(clip(self.time.spans, start, end), target)
+
+    def outage_rows(self) -> list[DowntimeRow]:
+        """Return the outages that count, in order. What was excused of them is left out, as it may be another tenant's."""
+        rows = (row for span in self.time.spans for row in self._timeline.outage_rows(*span) if row.downtime_seconds)
+        return [replace(row, planned_downtime_seconds=0.0, excluded_downtime_seconds=0.0) for row in rows]
+
+    def exclusions(self) -> list[ExclusionRow]:
+        """Return the exclusions that take downtime out of the period."""
+        return [row for span in self.time.spans for row in self._timeline.exclusions(*span)]
+
+    def proof(self, name: str) -> Proof:
+        """Return the five minutes with a failure, for the service or part of this name."""
+        return own_proof(name, self._evidence, self._timeline.stages, self.time)

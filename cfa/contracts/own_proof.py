@@ -1,0 +1,96 @@
+"""List what fivenines' own figure is made of: each source's seconds in five minutes, and the slots behind them (pure)."""
+
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+
+import numpy as np
+
+from cfa.contracts.counted_time import CountedTime
+from cfa.contracts.intervals import Grid, counts_in, downtime_for_everybody, grid_of
+from cfa.contracts.proof import Proof, ProofSlots, column, excuses_in
+from cfa.uptime.evidence import UptimeEvidence
+from cfa.uptime.ledger.interval_shares import are_inside
+from cfa.uptime.pieces import pieces_of
+from cfa.uptime.requests.counts import are_among
+from cfa.uptime.requests.downtime import Array, slot_times
+from cfa.uptime.rows import Stages
+from fivenines_core.model.spans import union
+from fivenines_core.model.status_page import is_part
+from fivenines_core.wire.interval import INTERVAL_SECONDS
+from fivenines_core.wire.slots import SLOT_SECONDS
+from fivenines_core.wire.traffic import TrafficSource
+
+
+def own_proof(name: str, evidence: UptimeEvidence, stages: Stages, time: CountedTime) -> Proof:
+    """Return rows that each cost the seconds of their worst source."""
+    pieces = pieces_of(evidence)
+    of_checks = downtime_for_everybody(evidence, pieces, evidence.excuses).of_checks
+    unexcused = [of_checks, *(each.downtime for each in stages.unexcused.by_source)]
+    excused = [downtime_for_everybody(evidence, pieces, []).of_checks, stages.everything.of_requests]
+    grid = grid_of([], [*unexcused, *excused], INTERVAL_SECONDS, time.start)
+
+    excuses = excuses_in(grid, evidence)
+    has_failure = np.any([each.seconds_in(*grid) for each in unexcused], axis=0) | (excuses != "")
+    rows = has_failure & are_inside(grid.start, [(time.start, time.end)])
+    grid = Grid(grid.start[rows], grid.end[rows])
+    checks_seconds = of_checks.seconds_in(*grid)
+    seconds = checks_seconds + stages.unexcused.of_requests.seconds_in(*grid)
+    by_source = _seconds_by_source(grid, evidence, stages, seconds)
+    is_counted = are_inside(grid.start, time.spans)
+    proof = Proof(
+        service=name,
+        start=grid.start.astype(int).tolist(),
+        seconds=grid.seconds.astype(int).tolist(),
+        checks_seconds=column(checks_seconds),
+        servers_seconds=_seconds_of("servers", evidence, by_source),
+        clients_seconds=_seconds_of("clients", evidence, by_source),
+        excuse=excuses[rows].tolist(),
+        is_counted=is_counted.tolist(),
+        downtime_seconds=column(seconds * is_counted),
+    )
+    return _with_counts(proof, grid, evidence, stages, by_source) if is_part(name) and by_source else proof
+
+
+def _seconds_by_source(grid: Grid, evidence: UptimeEvidence, stages: Stages, worst: Array) -> list[Array]:
+    # Sources are compared over all the time of a late count. There, the seconds stand where the figure has put them.
+    is_late = are_inside(grid.start, union(span for each in evidence.requests for span in each.requests.late_time))
+    by_source = [each.downtime.seconds_in(*grid) for each in stages.unexcused.by_source]
+    return [np.where(is_late & (seconds > 0), worst, seconds) for seconds in by_source]
+
+
+def _seconds_of(source: TrafficSource, evidence: UptimeEvidence, by_source: Sequence[Array]) -> list[float]:
+    """Clients may count both attempts and whole calls, of which the worse is shown."""
+    own = [seconds for each, seconds in zip(evidence.requests, by_source, strict=True) if each.source == source]
+    return column(np.max(own, axis=0)) if own else []
+
+
+def _with_counts(proof: Proof, grid: Grid, evidence: UptimeEvidence, stages: Stages, seconds: Sequence[Array]) -> Proof:
+    readable = evidence.requests[0].readable
+    counts = [counts_in(grid, each.requests, readable) for each in stages.everything.by_source]
+    unexcused = [counts_in(grid, each.requests, readable).failed for each in stages.unexcused.by_source]
+    worst = np.where(seconds == np.max(seconds, axis=0), [each.failed for each in counts], -1).argmax(axis=0)
+    failed = np.choose(worst, [each.failed for each in counts])
+    return replace(
+        proof,
+        requests=column(np.choose(worst, [each.requests for each in counts])),
+        failed_requests=column(failed),
+        excused_requests=column(failed - np.choose(worst, unexcused)),
+        slots=tuple(_slots(grid, evidence, stages)),
+    )
+
+
+def _slots(grid: Grid, evidence: UptimeEvidence, stages: Stages) -> Iterator[ProofSlots]:
+    for source, charged in zip(evidence.requests, stages.unexcused.by_source, strict=True):
+        intervals = grid.start[are_among(grid.start, charged.requests.slots.starts)]
+        slots = charged.requests.by_slot(intervals, source.readable)
+        starts = slot_times(intervals)
+        requests = slots.good + slots.failed
+        seconds = charged.downtime.seconds_in(starts, starts + SLOT_SECONDS)
+        is_listed = (requests > 0) | (seconds > 0)
+        yield ProofSlots(
+            source=source.source,
+            start=starts[is_listed].astype(int).tolist(),
+            requests=column(requests[is_listed].round(3)),
+            failed_requests=column(slots.failed[is_listed].round(3)),
+            downtime_seconds=column(seconds[is_listed]),
+        )

@@ -1,0 +1,80 @@
+"""Keep the number of requests in every five minutes, for contracts that count by the hour or by the period (pure).
+
+All other figures need only the intervals with failures, which are far quicker to read.
+"""
+
+from collections import defaultdict
+from collections.abc import Collection
+from typing import NamedTuple
+
+import numpy as np
+
+from cfa.statistics.counting import good_and_bad
+from cfa.uptime.ledger.estimate import TRAFFIC_SOURCES
+from cfa.uptime.requests.downtime import Array
+from fivenines_core.model.renames import Renames
+from fivenines_core.model.subject import part_of, service_of_key
+from fivenines_core.wire.interval import INTERVAL_SECONDS
+from fivenines_core.wire.service_points import SOURCES
+from fivenines_core.wire.totals import TotalKey, Totals
+
+_NUMBER_OF_SOURCE = {SOURCES[number]: number for number in TRAFFIC_SOURCES}
+_UNUSED = -1
+
+
+class Volume(NamedTuple):
+    """The ``requests`` of the intervals with these ``starts``, at one source."""
+
+    starts: Array
+    requests: Array
+
+
+class Volumes:
+    """The requests of some services and parts, such as ``api`` and ``api/acme``. No time may be added twice."""
+
+    def __init__(self, names: Collection[str], renames: Renames) -> None:
+        self.names = frozenset(names)
+        self._renames = renames
+        self._rows: dict[str, dict[int, int]] = defaultdict(dict)
+        """By name and source, the row in the grids."""
+        self._row_count = 0
+        self._rows_of_key: dict[TotalKey, tuple[int, int]] = {}
+        self._chunks: list[tuple[Array, Array]] = []
+        """The starts of some intervals, and a grid with a column for each."""
+
+    def add(self, totals: Totals) -> None:
+        """Add all counts of some intervals."""
+        if not len(totals.start):
+            return
+        self._rows_of_key |= {key: self._rows_for(key) for key in totals.keys if key not in self._rows_of_key}
+        starts = np.arange(totals.start.min(), totals.start.max() + 1, INTERVAL_SECONDS)
+        columns = (totals.start - starts[0]) // INTERVAL_SECONDS
+        good, bad = good_and_bad(totals)
+        grid = np.zeros((self._row_count + 1, len(starts)), np.int64)  # the last row takes what is unused
+        for rows in np.array([self._rows_of_key[key] for key in totals.keys]).T:
+            np.add.at(grid, (rows[totals.key], columns), good + bad)
+        self._chunks.append((starts, grid[:_UNUSED].astype(np.min_scalar_type(grid.max()))))
+
+    def of(self, name: str) -> dict[int, Volume]:
+        """Return the requests of a service or part, by the number of each source that has counted some."""
+        by_source = {}
+        for number, row in self._rows[name].items():
+            chunks = [(starts, grid[row]) for starts, grid in self._chunks if row < len(grid)]
+            by_source[number] = Volume(*map(np.concatenate, zip(*chunks, strict=True)))
+        return by_source
+
+    def _rows_for(self, key: TotalKey) -> tuple[int, int]:
+        """Return the row of a key's service, and that of its part."""
+        number = _NUMBER_OF_SOURCE.get((key.vantage, key.level))
+        if number is None or key.recused or key.at_node:
+            return _UNUSED, _UNUSED
+        service = self._renames.name(service_of_key(key) or "")
+        return self._row(service, number), self._row(f"{service}/{part_of(key.table or '')}", number)
+
+    def _row(self, name: str, number: int) -> int:
+        if name not in self.names:
+            return _UNUSED
+        if number not in self._rows[name]:
+            self._rows[name][number] = self._row_count
+            self._row_count += 1
+        return self._rows[name][number]

@@ -1,0 +1,84 @@
+"""Parse the ``credits`` of a contract: ``10 %``, ``3 days`` or ``100x`` (pure)."""
+
+import re
+from contextlib import suppress
+from itertools import pairwise
+from typing import Annotated, Any
+
+from pydantic import BeforeValidator
+
+from fivenines.config.ratios import parse_objective
+from fivenines_core.io.quantities import parse_ratio
+from fivenines_core.model.contracts import CreditTier
+
+
+def parse_uptime(value: object) -> float:
+    """Return a target or a tier as a ratio. Unlike an objective, it may be 100 %."""
+    with suppress(ValueError):
+        if parse_ratio(str(value).strip().removesuffix("%")) == 100:
+            return 1.0
+        return parse_objective(value)
+    raise ValueError(f"write an uptime below 100 % and of at least 50 %, such as 99.9 %, not {value}")
+
+
+def parse_credit(text: str, below: float = 1.0) -> CreditTier:
+    """Return the tier that gives this credit."""
+    if match := re.fullmatch(r"(?i)(\d+(?:[.,]\d\d?)?)\s*(?:(d|days?)|x|×|times)", text.strip()):
+        amount = parse_ratio(match[1])
+        return CreditTier(below, days=amount) if match[2] else CreditTier(below, multiple=amount)
+    try:
+        percent = parse_ratio(text.strip().removesuffix("%"))
+    except ValueError:
+        remedy = "write a percentage of the fee, such as 10 %, or else 3 days or 100x"
+        raise ValueError(f"'{text}' is not a credit; {remedy}") from None
+    if "%" not in text and 0 < percent <= 1:
+        raise ValueError(f"the credit {text} is ambiguous; write {percent:g} % or {percent * 100:g} %")
+    if percent > 100:
+        raise ValueError(f"a credit is at most 100 %, not {text}")
+    return CreditTier(below, percent)
+
+
+def parse_tiers(written: dict[str, str] | str, target: float) -> tuple[CreditTier, ...]:
+    """Return the tiers from the highest uptime to the lowest. A credit without an uptime is owed below the target."""
+    if isinstance(written, str):
+        return (parse_credit(written, target),)
+    tiers = [parse_credit(credit, parse_uptime(uptime)) for uptime, credit in written.items()]
+    tiers.sort(key=lambda tier: tier.below, reverse=True)
+    _check_tiers(tiers, target)
+    return tuple(tiers)
+
+
+def _check_tiers(tiers: list[CreditTier], target: float) -> None:
+    if tiers and tiers[0].below > target:
+        raise ValueError(
+            f"the tier {_percentage(tiers[0].below)} would give a credit although the target is met; "
+            f"write at most {_percentage(target)}"
+        )
+    if any(tier.days for tier in tiers) and any(tier.percent or tier.multiple for tier in tiers):
+        raise ValueError("some tiers give days and others a share of the fee; write all of them in one unit")
+    for higher, lower in pairwise(tiers):
+        if lower.below == higher.below:
+            raise ValueError(f"the tier {_percentage(lower.below)} is written twice; keep one of the two")
+        if lower.credit(1 - lower.below) < higher.credit(1 - lower.below):
+            raise ValueError(
+                f"the credit below {_percentage(lower.below)} is smaller than that below "
+                f"{_percentage(higher.below)}; credits are not added up, so write each tier's whole credit"
+            )
+
+
+def _percentage(ratio: float) -> str:
+    return f"{ratio * 100:.10g} %"
+
+
+def _as_text(value: Any) -> dict[str, str] | str:
+    with suppress(ValueError):
+        if isinstance(value, str) and parse_credit(value).multiple:
+            return value
+    if not isinstance(value, dict) or None in value.values():
+        raise ValueError("write each uptime with its credit, and decimals with a point: {99.9 %: 10 %, 99 %: 25 %}")
+    return {uptime: str(credit) for uptime, credit in value.items()}
+
+
+Credits = Annotated[
+    dict[str, str] | str, BeforeValidator(_as_text, json_schema_input_type=dict[str, str | float] | str)
+]
