@@ -71,7 +71,8 @@ class _Covered(msgspec.Struct):
     """The highest rate of its subject's requests."""
     seen_rise_by: Timestamp = NEVER
     """The latest ``rise_shown_by`` that a level has shown in full."""
-    better: _Better | None = None
+    better: list[_Better] = []
+    """Each has a later start and a lower share than the one before it."""
     of_other_hosts: Level | None = None
     """While a failing host is silent, the lowest level of the others. If they get worse, that is a further fault."""
 
@@ -100,17 +101,18 @@ class _Covered(msgspec.Struct):
             self.of_other_hosts = level
 
     def _follow_improvement(self, level: Level) -> None:
-        """Lower ``share`` once the failure has stayed below it for ten minutes."""
+        """Lower ``share`` to the highest of the last ten minutes, if the failure has stayed below it for so long."""
         if level.at_most >= self.share:
-            self.better = None
-        elif self.better is None or is_clearly_worse(self.better.share, level.at_most):
-            self.better = _Better(level.since, level.at_most, level.requests)
-        else:
-            self.better.share = max(self.better.share, level.at_most)
-        if self.better and level.until - self.better.since >= BETTER_SECONDS:
-            self.share = self.better.share
-            self.requests = self.better.requests
-            self.better = None
+            self.better = []
+            return
+        since = level.since
+        while self.better and self.better[-1].share <= level.at_most:
+            since = self.better.pop().since
+        self.better.append(_Better(since, level.at_most, level.requests))
+        while self.better and level.until - self.better[0].since >= BETTER_SECONDS:
+            lasting = self.better.pop(0)
+            self.share = lasting.share
+            self.requests = lasting.requests
 
 
 class Coverage(msgspec.Struct):

@@ -50,3 +50,8 @@ def test_the_timeouts_that_a_partial_repair_leaves_hold_back_the_all_clear():
 @pytest.mark.proof(part="worlds", ci=True)
 def test_a_background_error_does_not_carry_a_late_writers_outage_out_of_its_mute():
     assert_promises_hold([4129])
+
+
+@pytest.mark.proof(part="worlds", ci=True)
+def test_a_further_improvement_does_not_restart_the_ten_minutes_after_which_a_rise_pages():
+    assert_promises_hold([5163])
