@@ -41,8 +41,8 @@ FAULTS = {
     ),
     "traffic_growth_measured_from_highest_share": Fault(
         "cfa.alerts.coverage:_Covered._follow_improvement",
-        "self.share = self.better.share",
-        "self.share = max(self.share, self.better.share)",
+        "self.share = lasting.share",
+        "self.share = max(self.share, lasting.share)",
     ),
     "traffic_relapse_is_news_at_once": Fault(
         "cfa.alerts.coverage:Coverage._has_lasted",
