@@ -122,7 +122,9 @@ def build(config: CollectorConfig, ports: Ports) -> Collector:
     ledger = Ledger(config.data_dir, renames=renames, clock=clock)
     history = _open_history_if_enabled(config)
     writer = LedgerWriter(ledger, clock=clock)
-    reader = LedgerReader(config.data_dir, history, renames=renames, feed_tail=ledger.feed_tail)
+    reader = LedgerReader(
+        config.data_dir, history, renames=renames, feed_tail=ledger.feed_tail, kept_share=config.kept_share
+    )
     registry = CollectorRegistry()
     metrics = Metrics(registry)
     confirmations = ConfirmationApi(config.confirm_asks_per_minute, registry, clock)

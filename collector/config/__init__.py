@@ -35,6 +35,7 @@ from fivenines_core.model.settings import (
     TokenFile,
     Url,
 )
+from fivenines_core.wire.slots import BAD_MINUTE_SHARE
 
 
 class HistoryConfig(BaseModel):
@@ -88,6 +89,8 @@ class CollectorConfig(BaseModel):
     """Maps each former name of a service to its current name. It is derived from ``was``."""
     published_parts: SkipJsonSchema[tuple[str, ...]] = ()
     """The parts that a status page or a report names, such as ``api/acme``. No limit moves them to ``other``."""
+    kept_share: SkipJsonSchema[float] = BAD_MINUTE_SHARE
+    """The failed share of a minute from which the ledger keeps slots. It is derived from ``slas``."""
     verdicts: SkipJsonSchema[dict[str, VerdictRule]] = {}
     """For each service with a ``past``, what tells the finished periods that it must not change. It is derived."""
     sample_until: SkipJsonSchema[int | None] = None

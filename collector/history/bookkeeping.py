@@ -73,7 +73,7 @@ def _find_open_starts(database: sqlite3.Connection) -> Iterator[int]:
         after = start
 
 
-def read_unexported(database: sqlite3.Connection, hour: int) -> list[SealedTable]:
+def read_unexported(database: sqlite3.Connection, hour: int, kept_share: float) -> list[SealedTable]:
     """Return the versions of an hour's intervals that are not in the history; raises ValueError if one is damaged."""
     query = (
         "SELECT start, version, sealed_at, cause, body FROM sealed WHERE start BETWEEN ? AND ? AND NOT EXISTS"
@@ -81,7 +81,7 @@ def read_unexported(database: sqlite3.Connection, hour: int) -> list[SealedTable
     )
     rows = database.execute(query, (hour, hour + HOUR_SECONDS - 1)).fetchall()
     newest = {start: version for start, version, *_ in rows}
-    slots_of_hour = SlotReader().totals(database, hour, hour + HOUR_SECONDS)
+    slots_of_hour = SlotReader(kept_share).totals(database, hour, hour + HOUR_SECONDS)
     sealed = []
     for start, version, sealed_at, stored_cause, body in rows:
         cause = stored_cause or ("first" if version == 1 else "late")

@@ -170,7 +170,7 @@ class HistoryMaintainer:
         catalog = self._history.catalog
         if hour is not None:
             self._dimensions.add_series(series for _, series in read_series(database, after=len(self._dimensions)))
-            sealed = bookkeeping.read_unexported(database, hour)
+            sealed = bookkeeping.read_unexported(database, hour, self._config.kept_share)
             number = catalog.next_number(position.ledger, hour, HOUR_SECONDS)
             manifest = self._history_writer.write_hour(position, hour, number, sealed, self._dimensions, at=at)
             logger.info("hour %d is in the history: %d versions, file %d", hour, len(sealed), number)

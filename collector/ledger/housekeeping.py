@@ -125,7 +125,10 @@ class Housekeeper:
         pause = min(DELETE_SECONDS, config.feed_retention_seconds / 10, config.failure_retention_seconds / 10)
         if abs(at - self._deleted_at) >= pause:
             await self._delete(at)
-            settle_some = partial(settle_slots, quiet=self._quiet_intervals, now=asyncio.get_running_loop().time())
+            now = asyncio.get_running_loop().time()
+            settle_some = partial(
+                settle_slots, quiet=self._quiet_intervals, now=now, kept_share=self._config.kept_share
+            )
             while await self._writer.work(settle_some):
                 pass
 
@@ -178,12 +181,12 @@ def prepare_summaries(ledger: Ledger) -> bool:
     return True
 
 
-def settle_slots(ledger: Ledger, *, quiet: QuietIntervals, now: float) -> bool:
+def settle_slots(ledger: Ledger, *, quiet: QuietIntervals, now: float, kept_share: float) -> bool:
     """Drop the healthy slots of some intervals that get no more counts; return whether there is more to do."""
     deadline = time.monotonic() + SETTLE_SECONDS
     with ledger.transaction() as database:
         for start in quiet.find(database, now):
-            settle(database, start)
+            settle(database, start, kept_share)
             if time.monotonic() > deadline:
                 return True
     return False

@@ -17,6 +17,7 @@ from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of
 from fivenines_core.wire.observation import BAD, Level, OperationClass, Outcome, Vantage
 from fivenines_core.wire.series import FeedEntry, PartReadings, Reading, Series
 from fivenines_core.wire.slots import (
+    BAD_MINUTE_SHARE,
     BOOKED_FAILED,
     BOOKED_GOOD,
     FAILED_SLOTS,
@@ -88,9 +89,9 @@ class Sheet:
             column[rows] += counts
             column[self.rows[WHOLE_SERVICE]] += counts.sum()
 
-    def worth_keeping(self) -> "Sheet | None":
+    def worth_keeping(self, kept_share: float) -> "Sheet | None":
         """Return the service's own row and the parts that are worth keeping, or None if no row is."""
-        is_kept = are_worth_keeping(self.counts)
+        is_kept = are_worth_keeping(self.counts, kept_share)
         if UNSPLIT in self.rows:
             is_kept[self.rows[UNSPLIT]] = False
         if not is_kept.any():
@@ -155,13 +156,13 @@ class SlotSums:
         for start, columns in _divide(requests, at + 1 - seconds, at + 1, are_failures=is_failure).items():
             self.sheets[start, source].add_sample(by_part, columns)
 
-    def worth_keeping(self) -> Sheets:
+    def worth_keeping(self, kept_share: float) -> Sheets:
         """Return the rows that are worth keeping."""
-        return {place: kept for place, sheet in self.sheets.items() if (kept := sheet.worth_keeping())}
+        return {place: kept for place, sheet in self.sheets.items() if (kept := sheet.worth_keeping(kept_share))}
 
-    def totals(self) -> Totals:
+    def totals(self, kept_share: float = BAD_MINUTE_SHARE) -> Totals:
         """Return the rows that are worth keeping, as the ledger answers. ``totals_of(sums.sheets)`` gives all rows."""
-        return totals_of(self.worth_keeping())
+        return totals_of(self.worth_keeping(kept_share))
 
 
 def _divide(requests: Ints, since: int, until: int, *, are_failures: bool) -> dict[int, dict[int, Ints]]:

@@ -47,10 +47,10 @@ def store_sheets(database: sqlite3.Connection, sheets: Sheets) -> None:
         database.execute("INSERT INTO recent_slots VALUES (NULL, ?, ?, ?, ?)", row)
 
 
-def settle(database: sqlite3.Connection, start: int) -> None:
+def settle(database: sqlite3.Connection, start: int, kept_share: float) -> None:
     """Drop an interval's slots that are not worth keeping; call this within a transaction."""
     for (source,) in database.execute("SELECT DISTINCT source FROM recent_slots WHERE start = ?", (start,)).fetchall():
-        kept = _select_kept(database, start, source)
+        kept = _select_kept(database, start, source, kept_share)
         database.execute("DELETE FROM slots WHERE start = ? AND source = ?", (start, source))
         if kept:
             database.execute("INSERT INTO slots VALUES (?, ?, ?, ?)", (start, source, *kept))
@@ -83,7 +83,8 @@ class QuietIntervals:
 class SlotReader:
     """Reads the slots of one file. It adds up an interval's pieces again only if there is a new one."""
 
-    def __init__(self) -> None:
+    def __init__(self, kept_share: float) -> None:
+        self._kept_share = kept_share
         self._recent: dict[int, _Kept | None] = {}
         """What is worth keeping of each source and interval, by the id of its newest piece."""
 
@@ -110,7 +111,7 @@ class SlotReader:
         recent = {}
         for piece, start, source in database.execute(query, (first, end)).fetchall():
             if piece not in self._recent:
-                self._recent[piece] = _select_kept(database, start, source)
+                self._recent[piece] = _select_kept(database, start, source, self._kept_share)
             recent[start, source] = self._recent[piece]
         if recent:
             newest = database.execute("SELECT max(id) FROM recent_slots GROUP BY start, source")
@@ -123,7 +124,7 @@ def has_slots(database: sqlite3.Connection) -> bool:
     return database.execute("SELECT 1 FROM sqlite_master WHERE name = 'slots'").fetchone() is not None
 
 
-def _select_kept(database: sqlite3.Connection, start: int, source: str) -> _Kept | None:
+def _select_kept(database: sqlite3.Connection, start: int, source: str, kept_share: float) -> _Kept | None:
     """Add a source's recent pieces to the rows that were kept before, and return what is worth keeping now."""
     place = (start, source)
     before = database.execute("SELECT own, parts FROM slots WHERE start = ? AND source = ?", place).fetchone() or ()
@@ -131,7 +132,7 @@ def _select_kept(database: sqlite3.Connection, start: int, source: str) -> _Kept
     if not before and not database.execute(query, place).fetchone():
         return None
     recent = database.execute("SELECT body FROM recent_slots WHERE start = ? AND source = ?", place)
-    sheet = add_up([*before, *(body for (body,) in recent)]).worth_keeping()
+    sheet = add_up([*before, *(body for (body,) in recent)]).worth_keeping(kept_share)
     if sheet is None:
         return None
     own, *parts = sheet.rows

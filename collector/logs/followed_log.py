@@ -80,7 +80,8 @@ class _LogHistory:
 
     def __init__(self, source: LogSource) -> None:
         self._clock = source.ledger.clock
-        self._worker = Worker(lambda: partial(PastLines, source.log, source.bookmarks, source.published))
+        kept_share = source.ledger.config.kept_share
+        self._worker = Worker(lambda: partial(PastLines, source.log, source.bookmarks, source.published, kept_share))
 
     async def prepare(self, since: float) -> float:
         try:

@@ -29,6 +29,7 @@ from collector.logs.verdicts import COUNTED, Verdict
 from fivenines_core.model.spans import Span, clip
 from fivenines_core.wire.interval import interval_of
 from fivenines_core.wire.series import Series
+from fivenines_core.wire.slots import BAD_MINUTE_SHARE
 from fivenines_core.wire.totals import Totals
 from fivenines_core.wire.traffic import HIGHEST_PARTS_MAX, OTHER
 
@@ -42,9 +43,16 @@ class PastLines:
     name.
     """
 
-    def __init__(self, log: LoggedRequests, bookmarks: Mapping[str, bytes], published: Collection[str]) -> None:
+    def __init__(
+        self,
+        log: LoggedRequests,
+        bookmarks: Mapping[str, bytes],
+        published: Collection[str],
+        kept_share: float = BAD_MINUTE_SHARE,
+    ) -> None:
         self._log = log
         self._published = published
+        self._kept_share = kept_share
         self._positions = positions_in(bookmarks)
         self._time_limit = PatternTimeLimit()
         # The busiest parts are known only at the end, so ``_stored_numbers`` applies the log's own limit then.
@@ -127,7 +135,7 @@ class PastLines:
         shared_start = interval_of(until)
         hours = self._sums.slots_of(sums.start[(sums.failed > 0) | (sums.start == shared_start)])
         stored = (hour._replace(part=self._stored_numbers[hour.part]) for hour in hours)
-        return slot_totals(stored, self._series, shared_start)
+        return slot_totals(stored, self._series, shared_start, kept_share=self._kept_share)
 
     @cached_property
     def _watched(self) -> list[Span]:

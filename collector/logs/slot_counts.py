@@ -11,6 +11,7 @@ from fivenines_core.model.subject import owner_of
 from fivenines_core.wire.marks import NEVER
 from fivenines_core.wire.series import Series
 from fivenines_core.wire.slots import (
+    BAD_MINUTE_SHARE,
     BOOKED_FAILED,
     BOOKED_GOOD,
     FAILED_SLOTS,
@@ -35,7 +36,13 @@ class SlotCounts(NamedTuple):
         return SlotCounts._make(column[is_kept] for column in self)
 
 
-def slot_totals(hours: Iterable[SlotCounts], series: Sequence[Series], shared_start: float = NEVER) -> Totals:
+def slot_totals(
+    hours: Iterable[SlotCounts],
+    series: Sequence[Series],
+    shared_start: float = NEVER,
+    *,
+    kept_share: float = BAD_MINUTE_SHARE,
+) -> Totals:
     """Return the slots that are worth keeping. ``series`` has the series of each part's number.
 
     The interval at ``shared_start`` keeps all its slots, because its other counts may have failures.
@@ -45,7 +52,7 @@ def slot_totals(hours: Iterable[SlotCounts], series: Sequence[Series], shared_st
     for counts in hours:
         may_matter = (counts.column >= FAILED_SLOTS.start) | (counts.start == shared_start)
         parts = _rows(counts.where(np.isin(counts.part, counts.part[may_matter])), series)
-        parts = parts.take(are_worth_keeping(parts.counts) | (parts.start == shared_start))
+        parts = parts.take(are_worth_keeping(parts.counts, kept_share) | (parts.start == shared_start))
         # The service can have a bad minute only if one of its parts has.
         of_service = counts.where(np.isin(counts.start, parts.start))
         kept += [parts, _rows(of_service._replace(part=np.zeros_like(of_service.part)), [whole])]

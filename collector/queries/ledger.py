@@ -56,6 +56,7 @@ from fivenines_core.wire.exclusion import LedgerExclusion
 from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of
 from fivenines_core.wire.observation import Observation, Vantage
 from fivenines_core.wire.series import Series
+from fivenines_core.wire.slots import BAD_MINUTE_SHARE
 from fivenines_core.wire.totals import KINDS, Totals, merge_totals
 
 if TYPE_CHECKING:
@@ -93,11 +94,13 @@ class LedgerReader:
         history: "History | None" = None,
         renames: Renames = NO_RENAMES,
         feed_tail: Callable[[], FeedTail] | None = None,
+        kept_share: float = BAD_MINUTE_SHARE,
     ) -> None:
         """``feed_tail`` returns the entries that the writer in this process has not committed yet."""
         self._path = database_path(folder)
         self._renames, self._feed_tail = renames, feed_tail
         self._history = history
+        self._kept_share = kept_share
         self._thread_local = threading.local()
         self._connections: list[sqlite3.Connection] = []
         self._feed_thread = ThreadPoolExecutor(1, thread_name_prefix="ledger-feed")
@@ -108,7 +111,7 @@ class LedgerReader:
 
     def _forget_series(self) -> None:
         """Empty the caches of the query thread, which all depend on ids in the file."""
-        self._slots = SlotReader()
+        self._slots = SlotReader(self._kept_share)
         self._opening_id = secrets.token_hex(8)
         """Differs each time that the file is opened. A restored or repaired one may use a version for other counts."""
         self._sum_cache: dict[tuple[str, int, int], Table] = {}

@@ -47,8 +47,8 @@ from fivenines_core.wire.totals import Totals
 from fivenines_core.wire.traffic import OTHER, VANTAGE_OF
 
 SCRAPE_SECONDS_MAX = 60
-RAW_FAILED_SHARE = 0.005
-"""With fewer failures, an interval can have a bad minute only if that has under half the average minute's requests."""
+QUIETEST_MINUTE_SHARE = 0.1
+"""A minute is taken to have at least this share of its interval's requests, which is half of the average minute's."""
 _COLUMNS = {Outcome.SUCCESS: GOOD, Outcome.SERVER_FAULT: FAILED}
 _Samples = defaultdict[tuple[int, int], defaultdict[int, Counter[str]]]
 """Requests by the time that their sample covers, their column and their part."""
@@ -70,8 +70,8 @@ def starting_instances(last_values: QueryResponse, resets: QueryResponse, since:
     return {end: instances for end, instances in starting.items() if end > since}
 
 
-def intervals_near_failures(counts: PastCounts) -> list[int]:
-    """Return the intervals in which a part may have had a bad minute, in order.
+def intervals_near_failures(counts: PastCounts, kept_share: float) -> list[int]:
+    """Return the intervals in which ``kept_share`` of a part's requests may have failed in one minute, in order.
 
     Their neighbours are included, because a sample can reach across the end of an interval.
     """
@@ -79,7 +79,7 @@ def intervals_near_failures(counts: PastCounts) -> list[int]:
     _, parts = np.unique([series.table for series in counts.series], return_inverse=True)
     _, cells = np.unique(rows[:, START] * len(parts) + parts[rows[:, SERIES]], return_inverse=True)
     good, failed = (np.bincount(cells, rows[:, column]) for column in (GOOD, FAILED))
-    is_failing = failed >= RAW_FAILED_SHARE * (good + failed)
+    is_failing = (failed > 0) & (failed >= (kept_share * QUIETEST_MINUTE_SHARE * (good + failed)).round(6))
     failing = set(rows[is_failing[cells], START].tolist())
     return [
         start

@@ -88,6 +88,7 @@ class PrometheusHistory:
         self._config = counters
         self._target = target
         self._network = network
+        self._kept_share = config.kept_share
         named = NamedParts(counters.service, counters, config.published_parts)
         self._counter = HistoryCounter(counters, target, named, config.customers.replica_labels)
         self._intervals = FIRST_INTERVALS
@@ -119,7 +120,7 @@ class PrometheusHistory:
         # Both ends are raw already. They need slots even if they are healthy, since failures may lie just outside.
         ends = {interval_of(since), interval_of(ceil(until) - 1)}
         counts = await asyncio.to_thread(self._counter.count, response, (since, until), ends)
-        wanted = intervals_near_failures(counts)
+        wanted = intervals_near_failures(counts, self._kept_share)
         if not wanted:
             return counts
         raw_max = fitting // RAW_WEIGHT

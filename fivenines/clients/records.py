@@ -110,9 +110,9 @@ class Records:
                     yield collectors
             elif isinstance(self.counts, CollectorConfig):
                 own_history = open_history(self.counts, span=span)
-                with contextlib.closing(
-                    LedgerReader(self.counts.data_dir, own_history, renames=Renames(self.counts.renamed))
-                ) as reader:
+                renames = Renames(self.counts.renamed)
+                reader = LedgerReader(self.counts.data_dir, own_history, renames, kept_share=self.counts.kept_share)
+                with contextlib.closing(reader):
                     yield reader
             else:
                 with contextlib.closing(History(self.counts, span=span)) as history:

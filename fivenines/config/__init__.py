@@ -57,6 +57,7 @@ from fivenines_core.io.yaml_node import KeyPath, Node
 from fivenines_core.io.yaml_values import with_units
 from fivenines_core.model.input_kinds import ListOf, Words
 from fivenines_core.model.inventory import Inventory
+from fivenines_core.model.kept_slots import kept_share
 from fivenines_core.model.listening import listener_url
 from fivenines_core.model.masking import Secret, register_secrets
 from fivenines_core.model.renames import Renames
@@ -173,7 +174,8 @@ class Config(Watched):
             name: VerdictRule(objective=inventory.services[name].objective, time_zone=self.cfa.report_zone)
             for name in self.collector.services_with_a_past
         }
-        collector = self.collector.model_copy(update={"verdicts": verdicts})
+        slas = [settings.sla(name) for name, settings in self.slas.items()]
+        collector = self.collector.model_copy(update={"verdicts": verdicts, "kept_share": kept_share(slas)})
         config = self.model_copy(update={**sections, "console": console, "collector": collector})
         return config.with_customers(inventory.renames).with_status_pages(inventory.renames)
 

@@ -22,6 +22,9 @@ MINUTES_PER_INTERVAL = INTERVAL_SECONDS // 60
 ONE_REQUEST = 1_000
 BAD_MINUTE_PERCENT = 5
 """A minute is *bad* if at least this percentage of its requests failed."""
+BAD_MINUTE_SHARE = BAD_MINUTE_PERCENT / 100
+_SHARE_TOLERANCE = 1e-9
+"""A minute that is exactly at a contract's threshold must not miss it by the rounding of floats."""
 
 SLOT_COLUMNS = (
     *(f"good_{slot}" for slot in range(SLOTS_PER_INTERVAL)),
@@ -48,22 +51,24 @@ def whole_slots(since: float, until: float) -> tuple[float, float]:
     return since // SLOT_SECONDS * SLOT_SECONDS, ceil(until / SLOT_SECONDS) * SLOT_SECONDS
 
 
-def has_bad_minute(good: NDArray[Any], failed: NDArray[Any]) -> NDArray[np.bool_]:
+def has_bad_minute(good: NDArray[Any], failed: NDArray[Any], percent: float = BAD_MINUTE_PERCENT) -> NDArray[np.bool_]:
     """Return for each interval whether it has a bad minute. Both arrays are indexed by ``[interval, slot]``."""
     by_minute = (-1, MINUTES_PER_INTERVAL, SLOTS_PER_MINUTE)
     failures = failed.reshape(by_minute).sum(axis=2)
     requests = failures + good.reshape(by_minute).sum(axis=2)
-    is_bad = (failures > 0) & (100 * failures >= BAD_MINUTE_PERCENT * requests)
+    is_bad = (failures > 0) & (100 * failures >= percent * requests)
     return np.asarray(is_bad.any(axis=1))
 
 
-def are_worth_keeping(counts: NDArray[np.int64]) -> NDArray[np.bool_]:
+def are_worth_keeping(counts: NDArray[np.int64], kept_share: float) -> NDArray[np.bool_]:
     """Return for each row of slots whether the five-minute counts alone would give another figure.
 
-    ``counts`` is indexed by ``[column, row]``, as in totals.
+    ``counts`` is indexed by ``[column, row]``, as in totals. A minute matters if ``kept_share`` of its requests failed
+    (:mod:`fivenines_core.model.kept_slots`).
     """
+    percent = 100 * (kept_share - _SHARE_TOLERANCE)
     # If a bad minute of the interval before is booked in this one, only the slots keep it from counting twice.
     from_before = counts[BOOKED_FAILED] - counts[FAILED_SLOTS].sum(axis=0)
     requests_per_minute = (counts[BOOKED_GOOD] + counts[BOOKED_FAILED]) / MINUTES_PER_INTERVAL
-    follows_bad_minute = (from_before > 0) & (100 * from_before >= BAD_MINUTE_PERCENT * requests_per_minute)
-    return np.asarray(has_bad_minute(counts[GOOD_SLOTS].T, counts[FAILED_SLOTS].T) | follows_bad_minute)
+    follows_bad_minute = (from_before > 0) & (100 * from_before >= percent * requests_per_minute)
+    return np.asarray(has_bad_minute(counts[GOOD_SLOTS].T, counts[FAILED_SLOTS].T, percent) | follows_bad_minute)

@@ -9,6 +9,7 @@ from collector.ledger.slot_sums import WHOLE_SERVICE, Sheet, Source
 from collector.ledger.slot_tables import settle, store_sheets
 from fivenines_core.wire import slots
 from fivenines_core.wire.observation import Level, OperationClass, Vantage
+from fivenines_core.wire.slots import BAD_MINUTE_SHARE
 
 
 def scattered(counts: np.ndarray, seed: int) -> np.ndarray:
@@ -38,4 +39,4 @@ def write_slots(
     for service, sheet in by_service.items():
         if sheet:
             store_sheets(database, {(start, Source(service, vantage, Level.ATTEMPT, OperationClass.CHECK)): sheet})
-    settle(database, start)
+    settle(database, start, BAD_MINUTE_SHARE)

@@ -113,7 +113,7 @@ def test_the_annotated_configuration_names_every_setting() -> None:
     derived = {
         "joined_locations": True,
         "unfilled": True,
-        "collector": {"renamed", "published_parts", "verdicts", "sample_until"},
+        "collector": {"renamed", "published_parts", "kept_share", "verdicts", "sample_until"},
         "cfa": {"status_pages", "status_url", "customers", "supplier", *customer_mail},
         "console": {
             "renamed",

@@ -23,6 +23,7 @@ from collector.verify import verify
 from fivenines_core.model.renames import Renames
 from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
 from fivenines_core.wire.series import PartReadings, Series
+from fivenines_core.wire.slots import BAD_MINUTE_SHARE
 from fivenines_core.wire.totals import KINDS, merge_totals
 from tests.collector.history.history_samples import DAY
 from tests.collector.ledger.ledger_samples import query
@@ -81,7 +82,7 @@ async def slots(world, parts="all"):
 
 async def settle_at(world, quiet, now):
     await world.seal(END)
-    while await world.writer.work(partial(settle_slots, quiet=quiet, now=now)):
+    while await world.writer.work(partial(settle_slots, quiet=quiet, now=now, kept_share=world.config.kept_share)):
         pass
 
 
@@ -141,7 +142,7 @@ async def test_batches_and_kills_change_no_slot(tmp_path, seed):
     for first in range(0, 40, 10):
         with contextlib.closing(Ledger(folder)) as ledger:
             ledger.seal(at=END, after_seconds=600, reopened=True, limit=100)
-            settle_slots(ledger, quiet=QuietIntervals(), now=first * QUIET_SECONDS)
+            settle_slots(ledger, quiet=QuietIntervals(), now=first * QUIET_SECONDS, kept_share=BAD_MINUTE_SHARE)
             for each in samples[first : first + 10]:
                 ledger.apply([ScrapeSubmission(zone="", by_part=(each,))], at=END, relaxed=True)
                 if rng.random() < 0.3:

@@ -35,7 +35,7 @@ def write_sample_ledger(config: Config) -> None:
         with contextlib.closing(Ledger(Path(draft))) as ledger:
             counts = SampleCounts(config, until)
             _seal_intervals(ledger, counts)
-            _store_slots(ledger, counts)
+            _store_slots(ledger, counts, config.collector.kept_share)
         database_path(Path(draft)).rename(path)
 
 
@@ -57,12 +57,12 @@ def _seal_intervals(ledger: Ledger, counts: SampleCounts) -> None:
             database.execute("INSERT INTO sealed VALUES (?, 1, ?, ?, ?, ?)", row)
 
 
-def _store_slots(ledger: Ledger, counts: SampleCounts) -> None:
+def _store_slots(ledger: Ledger, counts: SampleCounts, kept_share: float) -> None:
     sums = SlotSums()
     for outage in counts.outages:
         sums.add_readings(counts.minutes_around(outage))
     with ledger.transaction() as database:
-        store_sheets(database, sums.worth_keeping())
+        store_sheets(database, sums.worth_keeping(kept_share))
 
 
 def _count_vector(series: Series, good: int, bad: int) -> CountVector:

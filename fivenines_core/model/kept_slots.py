@@ -1,0 +1,18 @@
+"""Decide which slots the ledger must keep, so that contracts can be counted by minutes (pure)."""
+
+from collections.abc import Iterable
+
+from fivenines_core.model.contracts import Sla
+from fivenines_core.wire.slots import BAD_MINUTE_SHARE
+
+ANY_FAILURE = 0.0
+
+
+def kept_share(slas: Iterable[Sla]) -> float:
+    """Return the failed share of a minute from which slots are kept. Longer intervals need only five-minute counts."""
+    shares = [BAD_MINUTE_SHARE]
+    for sla in slas:
+        counting = sla.counting
+        if counting.interval == "1m" and counting.uptime_from != ("checks",):
+            shares.append(counting.down_at.share if counting.down_at else ANY_FAILURE)
+    return min(shares)
