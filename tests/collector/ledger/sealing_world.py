@@ -17,6 +17,7 @@ from collector.queries.ledger import LedgerReader
 from fivenines_core.wire.codec import IntervalRow
 from fivenines_core.wire.observation import Outcome
 from fivenines_core.wire.series import Reading
+from fivenines_core.wire.slots import BAD_MINUTE_SHARE
 from tests.collector.history.history_samples import DAY, SERIES
 from tests.collector.samples import make_batch
 
@@ -24,14 +25,14 @@ from tests.collector.samples import make_batch
 class World:
     """A collector's ledger, writer, history and reader, without its network; time is an argument."""
 
-    def __init__(self, folder: Path, **history: Any) -> None:
-        self.config = CollectorConfig(data_dir=folder, history=HistoryConfig(**history))
+    def __init__(self, folder: Path, kept_share: float = BAD_MINUTE_SHARE, **history: Any) -> None:
+        self.config = CollectorConfig(data_dir=folder, kept_share=kept_share, history=HistoryConfig(**history))
         self.ledger = Ledger(folder)
         self.writer = LedgerWriter(self.ledger)
         found = open_history(self.config, HistoryIndex(folder))
         assert found is not None
         self.history = found
-        self.reader = LedgerReader(folder, self.history)
+        self.reader = LedgerReader(folder, self.history, kept_share=kept_share)
         self.metrics = Metrics(CollectorRegistry())
         self.keeper = HistoryMaintainer(self.config, self.history, self.writer, self.metrics)
         self.sequence = int(self.ledger.newest)

@@ -105,6 +105,24 @@ async def test_a_failing_part_and_its_service_have_slots(world):
         await settle(world)
 
 
+@pytest.mark.parametrize(("share", "failed"), [(0.05, 500), (0.035, 350), (0.01, 100), (0.0007, 7), (0.0, 1)])
+async def test_a_minute_exactly_at_a_contracts_threshold_is_kept_everywhere(tmp_path, share, failed):
+    world = World(tmp_path, kept_share=share)
+    good = 10_000 - failed
+    wanted = {("api/", 0), ("api/at", 0)}
+    try:
+        await count(world, sample(0, 60, {"at": good, "below": good + 1}, {"at": failed, "below": failed - 1}))
+        assert set(await slots(world)) == wanted
+        await world.seal(END)
+        await world.keep(END + 3_600)
+        assert set(cells(world.history.totals("slots", DAY, END))) == wanted
+        await settle(world)
+        with contextlib.closing(LedgerReader(tmp_path)) as without_the_contract:
+            assert set(cells(await without_the_contract.totals("slots", DAY, END))) == wanted
+    finally:
+        await world.close()
+
+
 def test_a_sample_is_spread_over_its_time_and_booked_where_it_ends():
     assert expected(sample(290, 305, failed={"requests": 3})) == {
         ("api/", 0): {"failed_29": 2_000},

@@ -12,8 +12,8 @@ from tests.collector.logs.stored_log import BEGIN, append, compress, copy, copyt
 SINCE = BEGIN - 3_600
 
 
-def past_of(log):
-    past = PastLines(log.config, log.bookmarks, log.published)
+def past_of(log, **settings):
+    past = PastLines(log.config, log.bookmarks, log.published, **settings)
     while past.read_some(SINCE, log.now) < 1:
         pass
     return past.counts(SINCE, BEGIN)
@@ -31,6 +31,13 @@ def test_the_past_is_summed_by_interval_and_only_intervals_with_requests_are_wat
     past = past_of(follow(path))
     assert rows_of(past) == [(0, "shop/a", 1, 1), (0, "shop/b", 1, 0), (900, "shop/a", 1, 0)]
     assert past.watched == [(SINCE, SINCE + 300), (SINCE + 900, SINCE + 911)]
+
+
+@pytest.mark.parametrize(("share", "tables"), [(0.05, set()), (0.01, {"shop/", "shop/a"})])
+def test_the_past_has_the_slots_that_a_contract_needs(path, follow, share, tables):
+    append(path, lines("a b", SINCE) * 99 + lines("a", SINCE + 59, status=503))
+    slots = past_of(follow(path), kept_share=share).slots
+    assert {slots.keys[key].table for key in slots.key} == tables
 
 
 @pytest.mark.parametrize("rotate", [copy, rename, copytruncate, lambda path: compress(rename(path))])

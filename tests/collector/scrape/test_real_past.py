@@ -152,9 +152,9 @@ async def test_each_request_counts_once_through_an_interruption_and_gaps(server,
     assert verify([(config.data_dir, None)]).findings == []
 
 
-async def ranges_of(server, since, until):
+async def ranges_of(server, since, until, **settings):
     counters = counters_at(server.base)
-    history = PrometheusHistory(counters, counters.targets[0], Network(60), CollectorConfig())
+    history = PrometheusHistory(counters, counters.targets[0], Network(60), CollectorConfig(**settings))
     while since < until:
         counts = await history.read(START + since, START + until)
         yield counts
@@ -193,6 +193,18 @@ async def test_failures_get_the_slots_that_they_would_have_got_live(server, samp
         return totals.start.tolist(), (failures / (failures + totals.counts[GOOD_SLOTS])).tolist()
 
     assert failed_shares(past) == failed_shares(live)
+
+
+@pytest.mark.parametrize(("share", "starts"), [(0.05, set()), (0.01, {START + 2 * HOUR}), (0.0, {START + 2 * HOUR})])
+async def test_a_minute_at_a_contracts_threshold_gets_slots(server, share, starts):
+    scrapes = range(0, 4 * HOUR, 60)
+    good = {at: 99 * at // 60 for at in scrapes}
+    failed = {at: int(at >= 2 * HOUR + 120) for at in scrapes}
+    await load(server, [series(good, "200"), series(failed, "500")])
+    past = SlotSums()
+    async for counts in ranges_of(server, HOUR, 2 * HOUR + 1_800, kept_share=share):
+        past.add_totals(counts.slots)
+    assert set(past.totals(share).start.tolist()) == starts
 
 
 async def test_a_pair_of_servers_counts_once(server):
