@@ -182,7 +182,11 @@ def _parse_objective(slo: Node, indicators: Mapping[str, Node]) -> tuple[float, 
 def _check_budget(spec: Node) -> None:
     method, windows = spec.get("budgetingMethod"), spec.get("timeWindow") or spec.get("timeWindows")
     if method is not None and method.text() != "Occurrences":
-        raise method.error(f"budgetingMethod {method.text()}", "write Occurrences: requests are counted, not slices")
+        remedy = (
+            "write Occurrences: objectives count requests, not slices; "
+            "for a contract by time slices, set interval and down_at under slas"
+        )
+        raise method.error(f"budgetingMethod {method.text()}", remedy)
     for window in windows.as_list() if windows else ():
         period = _leaf_text(window.get("duration"), window.get("count"), window.get("unit"))
         if period and period not in PERIODS:

@@ -101,6 +101,7 @@ def test_a_labelled_slo_applies_to_its_table_and_another_sets_the_default() -> N
         ("target: 0.99999", "value: 0.9", 20, "without target"),
         ("target: 0.99999", "target: 0.95\n      op: lte\n      value: 200", 22, "threshold"),
         ("Occurrences", "Timeslices", 18, "Occurrences"),
+        ("Occurrences", "RatioTimeslices", 18, "interval and down_at under slas"),
         ("duration: 30d", "count: 7\n      unit: Day", 17, "7 Day"),
         ("kind: SLO", "kind: slo", 2, "write kind: SLO"),
         pytest.param(SLO, SERVICE, 1, "no kind: SLO", id="no SLO"),
