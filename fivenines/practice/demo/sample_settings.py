@@ -17,7 +17,7 @@ from fivenines.practice.demo.shop.names import SERVICE
 
 CUSTOMER = BROKEN_TENANT
 SLA = "sample"
-CONTRACT = {"target": "99.99 %", "credits": {"99.99 %": "10 %", "99 %": "25 %"}}
+CONTRACT = {"target": "99.99 %", "down_at": "over 5 %", "credits": {"99.99 %": "10 %", "99 %": "25 %"}}
 
 
 def plan_sample(resolved: Config, now: float) -> None:

@@ -8,6 +8,7 @@ import time
 import aiohttp
 import pytest
 
+from cfa.reports.generating.customers import CustomerFigures
 from cfa.reports.generating.order import Order
 from cfa.reports.model.period import Period
 from fivenines.clients.records import Records
@@ -88,6 +89,20 @@ async def test_last_weeks_report_has_the_outages_once_and_says_that_they_are_mad
     assert all(row.incident for row in outages)
     assert [line.part for line in report.parts if line.uptime_verdict == "missed"] == ["elm"]
     assert [row.name for row in report.customers_at_risk] == ["elm"]
+
+
+@pytest.mark.slow
+async def test_the_customers_month_is_counted_in_whole_minutes_without_an_estimate(tmp_path):
+    config = first_start(tmp_path, MONDAY)
+    records = Records.of(config)
+    figures = CustomerFigures(config.cfa, await records.read_record(0, MONDAY), MONDAY)
+    async with records.open_ledger() as ledger:
+        (elm,) = await figures.rows(ledger, Period.containing(MONDAY, "month", "UTC"))
+
+    # Eight minutes of its own, one of the balancer, and one for each of two deployments.
+    (line,) = elm.lines
+    assert (line.downtime_seconds, line.estimated_downtime_seconds, line.credit_percent) == (11 * 60, 0, 10)
+    assert not line.uptime_estimated
 
 
 @pytest.mark.parametrize("text", [OWN_CHECK, OWN_ENDPOINT, "traffic: {requests_per_second: 0}"])
