@@ -53,6 +53,8 @@ status_pages: {}
 # The address at which customers reach the status pages. With a mail server, it lets them subscribe.
 status_url: null
 # Contracts (docs/reference/customers.md), e.g. {standard: {target: 99.9 %, credits: {99.9 %: 10 %, 99 %: 25 %}}}.
+# Each may define downtime in its own way (docs/reference/contracts.md), with interval, down_at, min_requests, min_outage,
+# uptime_from, hours, holidays, time_zone and max_maintenance, and may limit its credits with max_credit.
 slas: {}
 # A CSV file, or customers by name, e.g. {acme: {sla: standard, services: [api/acme], to: it@acme.example}}.
 customers: {}

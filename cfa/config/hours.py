@@ -43,6 +43,15 @@ def is_within(hours: str, at: float, time_zone: str) -> bool:
     return any((minute - span.start) % _WEEK < span.length for span in _spans_of_week(hours))
 
 
+def edge_between_steps(hours: str, step_minutes: int) -> str | None:
+    """Return a time of day at which the hours begin or end, and that is no multiple of a step, if there is one."""
+    for span in _spans_of_week(hours):
+        for minute in (span.start, span.start + span.length):
+            if minute % step_minutes:
+                return _clock(minute % _DAY)
+    return None
+
+
 def hours_doubt(hours: str) -> str | None:
     """Return a warning if valid hours probably do not mean what their writer thinks."""
     groups = _groups(hours)

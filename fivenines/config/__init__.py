@@ -43,6 +43,7 @@ from fivenines.config.renames import RENAMES_FILE, current_names, was_problems
 from fivenines.config.report import report_problems, report_warnings
 from fivenines.config.shares import EntryCache, Shares
 from fivenines.config.shorthand import Watched, expand_shorthand, team_problems
+from fivenines.config.sla_sources import sample_warnings, source_problems
 from fivenines.config.slas import Slas
 from fivenines.config.source import MergedFiles
 from fivenines.config.status_pages import StatusPages, page_problems, page_warnings
@@ -337,6 +338,7 @@ def _publishing_warnings(config: Config, tree: Node) -> Iterator[str]:
         *status_url_warnings(config.cfa, tree),
         *report_warnings(config.cfa, config.report),
         *customer_warnings(config.cfa, config.slas),
+        *sample_warnings(config.cfa, config.collector),
         *objectives_of_parts(config.cfa),
     )
     for place, message in warnings:
@@ -399,6 +401,7 @@ def _service_errors(config: Config) -> Iterator[dict[str, Any]]:
     yield from (_error(*problem) for problem in page_problems(config.status_pages, config.cfa.inventory))
     for place, message in customer_problems(config.customers, config.slas, config.status_pages, config.cfa.inventory):
         yield _error(place, message)
+    yield from (_error(*problem) for problem in source_problems(config.cfa))
     for service, message in was_problems(config.services):
         yield _error(("services", service, "was"), message)
     for service, message in shared_host_problems(config.collector.customers):

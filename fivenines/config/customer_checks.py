@@ -56,7 +56,7 @@ def _line_problem(name: str, inventory: Inventory) -> str | None:
 
 def customer_warnings(cfa: CfaConfig, slas: Collection[str]) -> _Findings:
     """Yield the settings that have no effect, may show one customer's figures to another, or may make mail fail."""
-    if slas and not cfa.customers:
+    if slas and cfa.inventory.services and not cfa.customers:  # without services, the file is for `report --log`
         yield ("slas",), "they have no effect without customers; add customers, each with its sla and services"
     yield from _part_warnings(cfa)
     yield from _page_warnings(cfa)

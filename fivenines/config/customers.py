@@ -9,7 +9,7 @@ from pydantic import AfterValidator, BeforeValidator, Field, field_validator
 
 from cfa.config.destinations import Frozen, check_mail_address
 from cfa.config.supplier import Supplier
-from fivenines.config.dates import parse_date
+from fivenines.config.dates import check_year, parse_date
 from fivenines.config.slas import SlaSettings
 from fivenines_core.model.contracts import Customer
 from fivenines_core.model.input_kinds import ListOf
@@ -20,8 +20,6 @@ from fivenines_core.wire.service_points import MAX_SERVICES
 
 MAX_CUSTOMERS = 2000
 MAX_NAME_LENGTH = 100
-FIRST_YEAR = 1970
-LAST_YEAR = 2200
 
 
 def _check_name(name: str) -> str:
@@ -31,10 +29,7 @@ def _check_name(name: str) -> str:
 
 
 def _parse_since(value: object) -> dt.date:
-    day = parse_date(str(value))
-    if not FIRST_YEAR <= day.year <= LAST_YEAR:
-        raise ValueError(f"check the year of {day}, or leave the date out")
-    return day
+    return check_year(parse_date(str(value)))
 
 
 class CustomerSettings(Frozen):

@@ -14,6 +14,8 @@ class DateOrder(Enum):
     MONTH_FIRST = ("%m %d %Y", "%m %d %y")
 
 
+FIRST_YEAR = 1970
+LAST_YEAR = 2200
 _CLEAR_FORMATS = ("%Y %m %d", "%d %b %Y", "%d %B %Y", "%b %d %Y", "%B %d %Y", "%d %b %y", "%d %B %y")
 _MIDNIGHT = re.compile(r"(?i)[T\s,]+(0?0:00(:00(\.0+)?)?Z?|12:00(:00)?\s*AM)$")
 _ORDINAL_ENDING = re.compile(r"(?<=\d)(st|nd|rd|th)\b")
@@ -31,6 +33,13 @@ def parse_date(text: str, order: DateOrder | None = None) -> dt.date:
     if len(days) > 1:
         raise ValueError(f"the date {text} is ambiguous; write {days[0]} or {days[1]}")
     return days[0]
+
+
+def check_year(day: dt.date) -> dt.date:
+    """Return the day. Raises ``ValueError`` if its year must be mistyped."""
+    if not FIRST_YEAR <= day.year <= LAST_YEAR:
+        raise ValueError(f"check the year of {day}, or leave the date out")
+    return day
 
 
 def order_of(column: Iterable[str]) -> DateOrder | None:

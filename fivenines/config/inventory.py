@@ -28,6 +28,9 @@ from fivenines_core.model.similar_names import similar_names
 from fivenines_core.model.subject import STORE
 from fivenines_core.wire.traffic import ALL_SOURCES, UNSPLIT, TrafficSource
 
+DEFAULT_SENDER_SECONDS = 60.0
+"""How often Prometheus scrapes, and OpenTelemetry's SDKs export, by default. Their real settings are not known here."""
+
 
 class AlertProblem(NamedTuple):
     """An alert setting that cannot work."""
@@ -47,6 +50,7 @@ def build_inventory(
     """
     part_labels = _part_labels(collector)
     part_patterns = _part_patterns(collector)
+    sample_seconds = _sample_seconds(collector)
     with_tables = [endpoint.service for endpoint in canary.endpoints if endpoint.service]
     measured = [*(name for name in cfa.services if name not in cfa.jobs), *with_tables, *part_labels]
     checks: dict[str, dict[str, MonitoredCheck]] = {name: {} for name in (*cfa.listed_services, *measured)}
@@ -76,6 +80,7 @@ def build_inventory(
             has_tables=name in with_tables,
             part_labels=part_labels.get(name, {}),
             part_patterns=part_patterns.get(name, {}),
+            sample_seconds=sample_seconds.get(name, {}),
             polled_sources=polled.get(name, frozenset()),
             logged_sources=logged.get(name, frozenset()),
             probed_parts={check: probed_parts[check] for check in by_id if check in probed_parts},
@@ -113,6 +118,17 @@ def _part_labels(collector: CollectorConfig) -> dict[str, dict[TrafficSource, st
         label = (source.part or "").removesuffix(".id").removesuffix(".name").rpartition(".")[2]
         labels.setdefault(source.service, {}).setdefault(source.counted_by, label)
     return labels
+
+
+def _sample_seconds(collector: CollectorConfig) -> dict[str, dict[TrafficSource, float]]:
+    """Return the time between two counts of each service's sources. A log has the time of every request."""
+    by_service: dict[str, dict[TrafficSource, float]] = {}
+    for counters in collector.service_counters:
+        seconds = collector.scrape_interval_seconds if counters.source == "page" else DEFAULT_SENDER_SECONDS
+        by_service.setdefault(counters.service, {})[counters.counted_by] = seconds
+    for source in collector.customers.pushed_sources:
+        by_service.setdefault(source.service, {})[source.counted_by] = DEFAULT_SENDER_SECONDS
+    return by_service
 
 
 def _sources_by_service(sources: Iterable[ServiceCounters | LoggedRequests]) -> dict[str, frozenset[TrafficSource]]:

@@ -1,6 +1,7 @@
 """Parse the ``credits`` of a contract: ``10 %``, ``3 days`` or ``100x`` (pure)."""
 
 import re
+from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from itertools import pairwise
 from typing import Annotated, Any
@@ -36,6 +37,31 @@ def parse_credit(text: str, below: float = 1.0) -> CreditTier:
     if percent > 100:
         raise ValueError(f"a credit is at most 100 %, not {text}")
     return CreditTier(below, percent)
+
+
+def parse_max_credit(text: str) -> CreditTier:
+    """Return the most that is owed, in days or per cent."""
+    with suppress(ValueError):
+        most = parse_credit(text)
+        if most.days or most.percent:
+            return most
+    raise ValueError(f"'{text}' is no limit for a credit; write over 0 % and up to 100 % of the fee, or days: 15 days")
+
+
+def credit_problems(target: float, tiers: Sequence[CreditTier], most: CreditTier | None) -> Iterator[tuple[str, str]]:
+    """Yield the key and the message of each setting that does not fit the credits."""
+    if target == 1 and not any(tier.multiple for tier in tiers):
+        remedy = "write an uptime below 100 %, or credits that are a multiple of the downtime, such as credits: 100x"
+        yield "target", f"any failure would miss this target; {remedy}"
+    if most is None:
+        return
+    pays_in_days = any(tier.days for tier in tiers)
+    if not tiers:
+        yield "max_credit", "this SLA has no credits to limit; add credits, or remove max_credit"
+    elif pays_in_days and not most.days:
+        yield "max_credit", "the credits are days of service; write days here too, such as 15 days"
+    elif most.days and not pays_in_days:
+        yield "max_credit", "the credits are a share of the fee; write a percentage here, such as 25 %"
 
 
 def parse_tiers(written: dict[str, str] | str, target: float) -> tuple[CreditTier, ...]:
@@ -75,7 +101,10 @@ def _as_text(value: Any) -> dict[str, str] | str:
         if isinstance(value, str) and parse_credit(value).multiple:
             return value
     if not isinstance(value, dict) or None in value.values():
-        raise ValueError("write each uptime with its credit, and decimals with a point: {99.9 %: 10 %, 99 %: 25 %}")
+        raise ValueError(
+            "write each uptime with its credit, and decimals with a point: {99.9 %: 10 %, 99 %: 25 %}; "
+            "only a multiple of the downtime, such as 100x, may stand alone"
+        )
     return {uptime: str(credit) for uptime, credit in value.items()}
 
 

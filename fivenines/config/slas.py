@@ -1,12 +1,12 @@
 """Parse ``slas``, the contracts that customers have (pure)."""
 
-from typing import Annotated, Any
+from typing import Annotated, Any, Self
 
-from pydantic import BeforeValidator, Field, ValidationInfo, field_validator
+from pydantic import BeforeValidator, Field, ValidationError, ValidationInfo, field_validator, model_validator
 
-from fivenines.config.sla_counting import CountingSettings
-from fivenines.config.sla_credits import Credits, parse_credit, parse_tiers, parse_uptime
-from fivenines_core.model.contracts import Sending, Sla, SlaUnit
+from fivenines.config.sla_counting import CountingSettings, counting_problems, readable_by
+from fivenines.config.sla_credits import Credits, credit_problems, parse_max_credit, parse_tiers, parse_uptime
+from fivenines_core.model.contracts import CreditTier, Sending, Sla, SlaUnit
 from fivenines_core.model.settings import Holds
 from fivenines_core.model.time_zones import TimeZone
 
@@ -20,7 +20,9 @@ class SlaSettings(CountingSettings):
     credits: Credits = Field(
         {}, description="Maps an uptime to the credit that is owed below it, such as {99.9 %: 10 %, 99 %: 25 %}."
     )
-    max_credit: str | None = Field(None, description="The most that is owed for a line, such as 25 %.")
+    max_credit: Annotated[str, readable_by(parse_max_credit)] | None = Field(
+        None, description="The most that is owed for a line, such as 25 % or 15 days."
+    )
     time_zone: Annotated[TimeZone | None, Holds.PUBLIC] = Field(
         None, description="The time zone of the hours and the periods. Defaults to that of the reports."
     )
@@ -33,9 +35,27 @@ class SlaSettings(CountingSettings):
         parse_tiers(written, info.data.get("target", 1.0))
         return written
 
+    @model_validator(mode="after")
+    def _refuse_contradictions(self) -> Self:
+        tiers = parse_tiers(self.credits, self.target)
+        problems = [*counting_problems(self.counting()), *credit_problems(self.target, tiers, self._most_credit())]
+        if problems:
+            # Unlike a ValueError, this leads to the line of each key.
+            raise ValidationError.from_exception_data(
+                "SLA",
+                [
+                    {"type": "value_error", "loc": (key,), "input": key, "ctx": {"error": text}}
+                    for key, text in problems
+                ],
+            )
+        return self
+
+    def _most_credit(self) -> CreditTier | None:
+        return parse_max_credit(self.max_credit) if self.max_credit else None
+
     def sla(self, name: str) -> Sla:
         """Return the contract."""
-        most = parse_credit(self.max_credit) if self.max_credit else None
+        most = self._most_credit()
         return Sla(
             name=name,
             target=self.target,

@@ -77,7 +77,10 @@ def _syntax_error(error: yaml.MarkedYAMLError, text: str, file: str) -> FileErro
     elif re.search(r"""[:-] +(["'])[^"']*\1 *[^\s#,:}\]]""", written):
         remedy = "text follows a closing quote, so put the whole value in quotes of the other kind"
     elif re.search(r"[:-] +>=? *\d", written):
-        remedy = "a value cannot begin with > unless it is in quotes; for a limit, write the number alone"
+        remedy = (
+            "a value cannot begin with > unless it is in quotes; "
+            "in an SLA, write 'over' or 'at least', and for another limit, write the number alone"
+        )
     elif "${" in written:
         remedy = "within […] or {…}, put a value with ${NAME} in quotes"
     within = f" in what begins on line {begun}" if begun != line else ""

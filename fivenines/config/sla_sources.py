@@ -1,0 +1,54 @@
+"""Check that the services of customers have the sources that their contracts count (pure)."""
+
+from collections.abc import Iterator
+
+from cfa.config import CfaConfig
+from collector.config import CollectorConfig
+from fivenines_core.io.yaml_node import KeyPath
+from fivenines_core.model.contracts import SAMPLES_PER_INTERVAL, Sla
+from fivenines_core.model.inventory import MonitoredService
+from fivenines_core.model.status_page import is_part
+from fivenines_core.model.subject import owner_of
+
+_Findings = Iterator[tuple[KeyPath, str]]
+
+
+def _covered_lines(cfa: CfaConfig) -> list[tuple[Sla, str, MonitoredService]]:
+    """Return each contract with the lines that it covers, and their services. One part stands for all of its service."""
+    covered: dict[tuple[str, str, bool], tuple[Sla, str, MonitoredService]] = {}
+    for customer in cfa.customers:
+        for line in customer.services:
+            if service := cfa.inventory.services.get(owner_of(line)):
+                covered.setdefault((customer.sla.name, service.name, is_part(line)), (customer.sla, line, service))
+    return list(covered.values())
+
+
+def source_problems(cfa: CfaConfig) -> _Findings:
+    """Yield each ``uptime_from`` that names no source of a customer's line, whose uptime would then never be known."""
+    for sla, line, service in _covered_lines(cfa):
+        named = sla.counting.uptime_from
+        sources = ["checks"] if service.checks else []
+        sources += [source for source, label in service.part_labels.items() if label or not is_part(line)]
+        if named and sources and set(sources).isdisjoint(named):
+            remedy = f"add {' or '.join(sources)} here, or give its customers another SLA"
+            yield ("slas", sla.name, "uptime_from"), f"{line} has no results from {' or '.join(named)}; {remedy}"
+
+
+def sample_warnings(cfa: CfaConfig, collector: CollectorConfig) -> _Findings:
+    """Yield each source whose counts are too far apart for the intervals of a customer's contract."""
+    scraped = {(each.service, each.counted_by) for each in collector.service_counters if each.source == "page"}
+    for sla, name in dict.fromkeys((sla, service.name) for sla, _, service in _covered_lines(cfa)):
+        service = cfa.inventory.services[name]
+        counting = sla.counting
+        for source, seconds in service.sample_seconds.items():
+            if source not in (counting.uptime_from or service.uptime_from) or not counting.is_blurred_by(seconds):
+                continue
+            if (name, source) in scraped:
+                cause = f"are scraped every {seconds:g} s"
+                longest = counting.row_seconds / SAMPLES_PER_INTERVAL
+                remedy = f"set collector.scrape_interval_seconds to at most {longest:g}"
+            else:
+                cause = f"are taken to report every {seconds:g} s, the default of Prometheus and OpenTelemetry"
+                remedy = "for an exact figure, count their requests with scrape or log"
+            effect = f"downtime by intervals of {counting.interval} is an estimate"
+            yield ("slas", sla.name), f"the {source} of {name} {cause}, so {effect}; {remedy}"
