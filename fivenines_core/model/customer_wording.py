@@ -7,7 +7,7 @@ one, that the contract covers. Its state is that of the period's report, and is 
 from collections import Counter
 from collections.abc import Sequence
 
-from fivenines_core.model.formatting import duration, join_names
+from fivenines_core.model.formatting import duration, join_names, local_time
 from fivenines_core.wire.api_customers import CustomerLine, CustomerList, CustomerRow, ReportState
 
 NOTHING = "–"
@@ -79,12 +79,34 @@ def credit_percent(percent: float | None) -> str:
     return f"{percent:g} %" if percent else "none"
 
 
+def credit_amount(percent: float | None, days: float | None) -> str:
+    """Format a credit in its contract's unit: ``10 %``, ``3 days``, ``none``."""
+    if days is None:
+        return credit_percent(percent)
+    if not days:
+        return "none"
+    return "1 day" if days == 1 else f"{days:g} days"
+
+
 def credit(line: CustomerLine) -> str:
-    """Format a line's credit, and say if it may be higher: ``at least 10 %``, ``none so far``."""
-    text = credit_percent(line.credit_percent)
-    if line.credit_percent is None or not line.credit_is_minimum:
+    """Format a line's credit, and say if it may be higher: ``at least 10 %``, ``3 days``, ``none so far``."""
+    text = credit_amount(line.credit_percent, line.credit_days)
+    if line.credit is None or not line.credit_is_minimum:
         return text
-    return f"at least {text}" if line.credit_percent else "none so far"
+    return f"at least {text}" if line.credit else "none so far"
+
+
+def silence(row: CustomerRow) -> str:
+    """Describe the longest time without requests in full sentences, or return "" if the row has none."""
+    longest = row.longest_silence
+    if longest is None:
+        return ""
+    # The period's end is on none of its days, so the date is always given.
+    began = local_time(longest.start, row.time_zone or "UTC", now=row.end)
+    return (
+        f"Longest silence: {longest.service} had no requests for {duration(longest.end - longest.start)} from {began}. "
+        "The contract counts idle time as up, but a dead server logs nothing either."
+    )
 
 
 def time_left(line: CustomerLine) -> str:
@@ -130,7 +152,7 @@ def _sending_progress(rows: Sequence[CustomerRow]) -> str:
 
 def is_owed_credit(row: CustomerRow) -> bool:
     """Return whether any of a customer's lines has earned a credit."""
-    return any(line.credit_percent for line in row.lines)
+    return any(line.credit for line in row.lines)
 
 
 def _has_missed(row: CustomerRow) -> bool:
