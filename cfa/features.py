@@ -90,6 +90,7 @@ class Features:
         router.add_get("/v1/customers/report", _on_request(lambda: self._customers.reports.get))
         router.add_get("/v1/customers/export", _on_request(lambda: self._customers.export))
         router.add_post("/v1/customers/send", _on_request(lambda: self._customers.api.send))
+        router.add_post("/v1/customers/cancel", _on_request(lambda: self._customers.api.cancel))
         router.add_get("/v1/outages", _on_request(lambda: self._exclusions.list_outages))
         router.add_get("/v1/outages/{id}", _on_request(lambda: self._exclusions.get_outage))
         router.add_get("/v1/incidents/{id}/exclusions", _on_request(lambda: self._exclusions.list_exclusions))

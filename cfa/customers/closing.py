@@ -109,7 +109,7 @@ class Closing:
             self._today = today
             with_address = [customer for customer in self._config.customers if customer.to]
             self._finished = [each for one in with_address for each in finished_periods(one, self._history, today)]
-        return [each for each in self._finished if not self._sent.versions(each.customer.name, each.period.name)]
+        return [each for each in self._finished if not self._sent.released(each.customer.name, each.period.name)]
 
 
 def _goes_automatically(names: set[str], row: CustomerRow) -> bool:

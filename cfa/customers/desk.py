@@ -1,7 +1,7 @@
-"""Join the customers' present figures with what they have been sent, and release reports (shell)."""
+"""Join the customers' present figures with what they have been sent, and release or cancel reports (shell)."""
 
 import asyncio
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 
 from msgspec.structs import replace
 
@@ -11,7 +11,7 @@ from cfa.customers.drafts import Computed, Drafts
 from cfa.customers.releasing import credit_differs, next_document, next_version, state_of, stated
 from cfa.customers.sent import ReportKey, SentReport, SentReports
 from cfa.reports.model.period import Period
-from fivenines_core.wire.api_customers import CustomerRow, ReportState, SendResult
+from fivenines_core.wire.api_customers import CancelResult, CustomerRow, ReportState, SendResult, SentVersion
 
 
 class Desk:
@@ -36,9 +36,11 @@ class Desk:
 
     def _with_state(self, draft: Draft, computed_at: float) -> Draft:
         page = self._pages[draft.row.name]
+        released = self._sent.released(draft.row.name, draft.row.period)
         row = replace(
             draft.row,
             sent=self._sent.versions(draft.row.name, draft.row.period),
+            withdrawn=tuple(version for version in released if version.is_withdrawn),
             page_path=page.path,
             page_url=self._config.status_page_url(page),
         )
@@ -65,12 +67,12 @@ class Desk:
                 assert state is not None
                 if not is_wanted(row):
                     skipped[row.name] = state
-                elif (state == "draft" or row.is_outdated) and row.to:
+                elif (row.is_unsent or row.is_outdated) and row.to:
                     report = SentReport(row.name, row.period, next_version(row, by, self._clock()), stated(row.lines))
                     released.append((report, next_document(draft)))
                     queued.append(row.name)
-                elif state in ("sending", "sent", "refused") and row.unreached:
-                    await self._sent.send_again(ReportKey(row.name, row.period, len(row.sent)), row.unreached)
+                elif state in ("sending", "sent", "refused", "cancelled") and row.unreached:
+                    await self._sent.send_again(ReportKey(row.name, row.period, row.sent[-1].version), row.unreached)
                     queued.append(row.name)
                 else:
                     skipped[row.name] = state if row.to else "no_address"
@@ -78,3 +80,31 @@ class Desk:
             await self._sent.add(released)
         corrections = tuple(report.customer for report, _ in released if report.sent.is_correction)
         return SendResult(queued=tuple(queued), corrections=corrections, skipped=skipped)
+
+    def has_released(self, customer: str, period: str) -> bool:
+        """Return whether there is a report for a period, also if its customer has been removed since."""
+        return bool(self._sent.released(customer, period))
+
+    async def cancel(self, is_wanted: Callable[[SentReport], bool], by: str) -> CancelResult:
+        """Cancel the wanted reports among those that wait. It needs no figures, since mail leaves while they are computed."""
+        return await asyncio.shield(self._cancel(is_wanted, by))
+
+    async def _cancel(self, is_wanted: Callable[[SentReport], bool], by: str) -> CancelResult:
+        async with self._releasing:
+            keys = [report.key for report in self._sent.waiting() if is_wanted(report)]
+            reports = await self._sent.cancel(keys, by, self._clock())
+        return CancelResult(
+            cancelled=_by_customer(reports, lambda sent: set(sent.cancelled) - set(sent.waiting)),
+            delivered=_by_customer(reports, lambda sent: sent.delivered),
+            under_way=_by_customer(reports, lambda sent: sent.waiting),
+        )
+
+
+def _by_customer(
+    reports: Iterable[SentReport], addresses_of: Callable[[SentVersion], Iterable[str]]
+) -> dict[str, tuple[str, ...]]:
+    found: dict[str, set[str]] = {}
+    for report in reports:
+        for address in addresses_of(report.sent):
+            found.setdefault(report.customer, set()).add(address)
+    return {customer: tuple(sorted(addresses)) for customer, addresses in found.items()}

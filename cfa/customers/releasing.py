@@ -20,13 +20,17 @@ def state_of(row: CustomerRow, computed_at: float, baseline: Stated | None) -> R
     """Return the state of a row that has its ``sent`` versions. ``baseline`` is that of the latest one."""
     if computed_at < row.end + SEALED_SECONDS:
         return "running"
+    if not row.sent and not row.to:
+        return "no_address"
     if not row.sent:
-        return "draft" if row.to else "no_address"
+        return "cancelled" if row.withdrawn else "draft"
     latest = row.sent[-1]
     if stated(row.lines) not in (stated(latest.lines), baseline):
         return "changed"
     if latest.waiting:
         return "sending"
+    if latest.cancelled and row.unreached:
+        return "cancelled"
     return "refused" if latest.refused and row.unreached else "sent"
 
 
@@ -51,7 +55,7 @@ def digest_of(rows: Iterable[CustomerRow]) -> str:
 def next_version(row: CustomerRow, by: str | None, now: float) -> SentVersion:
     """Return the record of a new report with the row's figures."""
     return SentVersion(
-        version=len(row.sent) + 1,
+        version=_next_number(row),
         is_correction=row.to_correct is not None,
         released_at=now,
         by=by,
@@ -60,12 +64,16 @@ def next_version(row: CustomerRow, by: str | None, now: float) -> SentVersion:
     )
 
 
+def _next_number(row: CustomerRow) -> int:
+    return len(row.sent) + len(row.withdrawn) + 1
+
+
 def next_document(draft: Draft) -> bytes:
     """Return the report as it would be sent now."""
     corrected = draft.row.to_correct
     if corrected is None:
         return draft.document
-    return as_correction(draft.document, len(draft.row.sent) + 1, corrected)
+    return as_correction(draft.document, _next_number(draft.row), corrected)
 
 
 def needs_review(row: CustomerRow) -> bool:

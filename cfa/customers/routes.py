@@ -1,4 +1,4 @@
-"""HTTP endpoints that list the customers and send their reports (shell)."""
+"""HTTP endpoints that list the customers, and send or cancel their reports (shell)."""
 
 import asyncio
 from collections.abc import Callable, Sequence
@@ -11,10 +11,13 @@ from cfa.customers.closing import Closing
 from cfa.customers.desk import Desk
 from cfa.customers.drafts import Computed
 from cfa.customers.releasing import digest_of
+from cfa.customers.sent import SentReport
 from cfa.feeds.port import FeedUnavailable
 from cfa.incidents.actions import MAX_AUTHOR_CHARACTERS
+from cfa.reports.contracts.periods import periods_for
 from cfa.reports.generating.job_process import ReportFailed
 from cfa.reports.model.period import Period
+from cfa.uptime.terms import TermsHistory
 from fivenines_core.io.responses import RequestRejected, json_response
 from fivenines_core.model.subject import owner_of
 from fivenines_core.wire.api_customers import SENDABLE, CustomerList, SendBody
@@ -25,8 +28,11 @@ BRIEF_WAIT_SECONDS = 2.0
 class CustomersApi:
     """Handlers for ``/v1/customers``. The application's middleware has already checked access."""
 
-    def __init__(self, config: CfaConfig, desk: Desk, closing: Closing, clock: Callable[[], float]) -> None:
+    def __init__(
+        self, config: CfaConfig, history: TermsHistory, desk: Desk, closing: Closing, clock: Callable[[], float]
+    ) -> None:
         self._config = config
+        self._history = history
         self._desk = desk
         self._closing = closing
         self._clock = clock
@@ -55,9 +61,7 @@ class CustomersApi:
 
     async def send(self, request: web.Request) -> web.Response:
         """Serve ``POST /v1/customers/send``. The reports are stored before the response, and mailed after it."""
-        body: SendBody = await parse_body(request, SendBody)
-        if not body.by.strip() or not body.by.isprintable() or len(body.by) > MAX_AUTHOR_CHARACTERS:
-            raise RequestRejected(422, "bad_value", f"by must be a name of up to {MAX_AUTHOR_CHARACTERS} characters")
+        body = await _signed_body(request)
         if self._config.customer_mail_server is None:
             raise RequestRejected(
                 409, "no_mail_server", "there is no mail server; add customer_mail to the configuration"
@@ -71,6 +75,23 @@ class CustomersApi:
         else:
             result = await self._desk.release(computed, lambda row: row.state in SENDABLE, body.by)
         return json_response(result)
+
+    async def cancel(self, request: web.Request) -> web.Response:
+        """Serve ``POST /v1/customers/cancel``. The ``digest`` is ignored, because a changed figure is a reason to cancel."""
+        body = await _signed_body(request)
+        period = self.period(body.period)
+        contracts = periods_for(self._config.customers, self._history, period, self._clock())
+        own_periods = {contract.customer.name: contract.period.name for contract in contracts}
+        names = set(body.customers)
+        for name in body.customers:
+            if name not in own_periods and not self._desk.has_released(name, period.name):
+                raise _unknown_customer(name, period)
+
+        def is_wanted(report: SentReport) -> bool:
+            is_of_period = report.period in (period.name, own_periods.get(report.customer))
+            return is_of_period and (not names or report.customer in names)
+
+        return json_response(await self._desk.cancel(is_wanted, body.by))
 
     def period(self, typed: str | None) -> Period:
         """Return the named period, or else the running month. Raises :class:`RequestRejected`."""
@@ -95,5 +116,16 @@ class CustomersApi:
         by_name = {draft.row.name: draft for draft in computed.drafts}
         for name in names:
             if name not in by_name:
-                raise RequestRejected(404, "unknown_customer", f"there is no customer {name!r} in {period.name}")
+                raise _unknown_customer(name, period)
         return computed._replace(drafts=[by_name[name] for name in dict.fromkeys(names)])
+
+
+async def _signed_body(request: web.Request) -> SendBody:
+    body: SendBody = await parse_body(request, SendBody)
+    if not body.by.strip() or not body.by.isprintable() or len(body.by) > MAX_AUTHOR_CHARACTERS:
+        raise RequestRejected(422, "bad_value", f"by must be a name of up to {MAX_AUTHOR_CHARACTERS} characters")
+    return body
+
+
+def _unknown_customer(name: str, period: Period) -> RequestRejected:
+    return RequestRejected(404, "unknown_customer", f"there is no customer {name!r} in {period.name}")

@@ -118,7 +118,10 @@ class ReportSender:
         async with self._account.connection() as connection:
             if not self._account.may_send():
                 return False
-            failure = await self._account.send(connection, mail, address)
+            if not self._sent.is_waiting(key, address):  # it was cancelled while the mail was composed
+                return True
+            with self._sent.under_way(key, address):
+                failure = await self._account.send(connection, mail, address)
         if failure is None:
             self.results["sent"] += 1
             await self._finish(key, address, None)

@@ -1,9 +1,10 @@
 """Keep the reports that have been released to customers, and who is still owed each (shell)."""
 
 import asyncio
+import contextlib
 import hashlib
 import json
-from collections.abc import Sequence
+from collections.abc import Collection, Iterator, Sequence
 from typing import NamedTuple
 
 import msgspec
@@ -51,28 +52,36 @@ class SentReports:
     def __init__(self, database: EngineDatabase) -> None:
         self._database = database
         self._reports: dict[ReportKey, SentReport] = {}
+        self._under_way: tuple[ReportKey, str] | None = None
+        self._unstored: set[ReportKey] = set()
+        """Cancellations that have yet to be stored. If a full disk fails the request, repeating it stores them."""
         self.has_work = asyncio.Event()
 
     async def load(self) -> None:
         """Read the records. The documents stay in the database."""
         decoder = msgspec.json.Decoder(SentReport)
         reports = map(decoder.decode, await self._database.run(self._database.customer_reports))
-        self._reports = {report.key: report for report in reports}
+        self._reports = {report.key: self._without_cancelled(report) for report in reports}
 
     def get(self, key: ReportKey) -> SentReport | None:
         """Return one record."""
         return self._reports.get(key)
 
-    def versions(self, customer: str, period: str) -> tuple[SentVersion, ...]:
-        """Return what a customer has been sent for a period, oldest first."""
+    def released(self, customer: str, period: str) -> tuple[SentVersion, ...]:
+        """Return all versions of a customer's report for a period, oldest first. Some may have been withdrawn."""
         versions: list[SentVersion] = []
         while report := self.get(ReportKey(customer, period, len(versions) + 1)):
             versions.append(report.sent)
         return tuple(versions)
 
+    def versions(self, customer: str, period: str) -> tuple[SentVersion, ...]:
+        """Return what a customer has been sent for a period, oldest first."""
+        return tuple(version for version in self.released(customer, period) if not version.is_withdrawn)
+
     def latest(self, customer: str, period: str) -> SentReport | None:
         """Return the record of the last version that a customer has been sent for a period."""
-        return self.get(ReportKey(customer, period, len(self.versions(customer, period))))
+        versions = self.versions(customer, period)
+        return self.get(ReportKey(customer, period, versions[-1].version)) if versions else None
 
     def without_baseline(self) -> list[SentReport]:
         """Return the latest versions that have no baseline yet."""
@@ -83,6 +92,10 @@ class SentReports:
         """Return the reports that some address waits for. A correction comes after the report that it corrects."""
         reports = [report for report in self._reports.values() if report.sent.waiting]
         return sorted(reports, key=lambda report: (report.sent.version, report.sent.released_at))
+
+    def is_waiting(self, key: ReportKey, address: str) -> bool:
+        """Return whether an address still waits for a report."""
+        return address in self._reports[key].sent.waiting
 
     async def document(self, key: ReportKey) -> bytes:
         """Return a packed report as it was released."""
@@ -96,16 +109,46 @@ class SentReports:
         self.has_work.set()
 
     async def send_again(self, key: ReportKey, addresses: Sequence[str]) -> None:
-        """Let further addresses, or those that were refused, wait for a report."""
+        """Let further addresses, or those that were refused or cancelled, wait for a report."""
         sent = self._reports[key].sent
-        sent = replace(sent, waiting=(*sent.waiting, *addresses), refused={})
+        sent = replace(sent, waiting=(*sent.waiting, *addresses), refused={}, cancelled=())
         await self.update(replace(self._reports[key], sent=sent))
         self.has_work.set()
+
+    async def cancel(self, keys: Collection[ReportKey], by: str, now: float) -> list[SentReport]:
+        """Stop the mail of these reports, and return their records. All stop at once, before the first is stored."""
+        reports = []
+        for key in keys:
+            sent = self._reports[key].sent
+            sent = replace(sent, cancelled=(*_without(sent.cancelled, sent.waiting), *sent.waiting))
+            sent = replace(sent, cancelled_by=by, cancelled_at=now)
+            reports.append(self._without_cancelled(replace(self._reports[key], sent=sent)))
+        self._reports |= {report.key: report for report in reports}
+        self._unstored.update(keys)
+        for key in list(self._unstored):
+            await self.update(self._reports[key])
+            self._unstored.discard(key)
+        return reports
+
+    @contextlib.contextmanager
+    def under_way(self, key: ReportKey, address: str) -> Iterator[None]:
+        """Mark the mail that is being handed to the mail server, for which it is too late to be cancelled."""
+        self._under_way = (key, address)
+        try:
+            yield
+        finally:
+            self._under_way = None
+            self._reports[key] = self._without_cancelled(self._reports[key])
+
+    def _without_cancelled(self, report: SentReport) -> SentReport:
+        """Return a record in which no cancelled address waits, unless its mail is under way."""
+        stopped = [address for address in report.sent.cancelled if (report.key, address) != self._under_way]
+        return replace(report, sent=replace(report.sent, waiting=_without(report.sent.waiting, stopped)))
 
     async def finish(self, key: ReportKey, address: str, refusal: str | None) -> None:
         """Record that the mail server has accepted a report for one address, or has refused it for good."""
         sent = self._reports[key].sent
-        sent = replace(sent, waiting=tuple(other for other in sent.waiting if other != address))
+        sent = replace(sent, waiting=_without(sent.waiting, [address]), cancelled=_without(sent.cancelled, [address]))
         if refusal is None:
             sent = replace(sent, delivered=(*sent.delivered, address))
         else:
@@ -116,3 +159,7 @@ class SentReports:
         """Replace a record. Its document stays as it is."""
         self._reports[report.key] = report
         await self._database.run(self._database.update_customer_report, report.key.id, msgspec.json.encode(report))
+
+
+def _without(addresses: Sequence[str], unwanted: Collection[str]) -> tuple[str, ...]:
+    return tuple(address for address in addresses if address not in unwanted)

@@ -42,7 +42,7 @@ class Customers(Collector):
         self.drafts = Drafts(engine, database, uptime, history, clock)
         desk = Desk(engine.config, self.drafts, self.sent, clock)
         self.closing = Closing(engine.config, history, desk, self.sent, clock)
-        self.api = CustomersApi(engine.config, desk, self.closing, clock)
+        self.api = CustomersApi(engine.config, history, desk, self.closing, clock)
         self.export = partial(export_customers, self.api)
         files = ReportFiles(engine.config, self.sent)
         self.reports = ReportRoutes(self.api, self.sent, files)

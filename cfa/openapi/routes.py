@@ -7,7 +7,7 @@ from cfa.deployments.gate.decision import GateQuery, GateResponse
 from cfa.openapi import shapes
 from cfa.openapi.shapes import AnyObject, Limit, Names, Offset, Period, Time
 from fivenines_core.wire import public_status
-from fivenines_core.wire.api_customers import CustomerList, SendBody, SendResult
+from fivenines_core.wire.api_customers import CancelResult, CustomerList, SendBody, SendResult
 from fivenines_core.wire.api_exclusions import ExcludeBody, IncidentExclusions, Preview
 from fivenines_core.wire.api_history import History
 from fivenines_core.wire.api_incidents import Incident, Incidents, Notifications
@@ -280,9 +280,9 @@ ROUTES = (
     ),
     Route(
         "GET /v1/customers/report",
-        "Download a customer's draft or sent report",
+        "Download a customer's draft or sent report, its workbook (`xlsx`) or the rows of its proof (`csv`)",
         "*/*",
-        {"customer": str, "period": Period, "format": Literal["html", "pdf", "json"], "version": int},
+        {"customer": str, "period": Period, "format": Literal["html", "pdf", "json", "xlsx", "csv"], "version": int},
         required="customer",
         errors=(404, 501, 502),
     ),
@@ -293,6 +293,14 @@ ROUTES = (
         body=SendBody,
         access="operator",
         errors=(400, 404, 502),
+    ),
+    Route(
+        "POST /v1/customers/cancel",
+        "Cancel customers' reports that wait for the mail server",
+        CancelResult,
+        body=SendBody,
+        access="operator",
+        errors=(400, 404),
     ),
     # Programs
     Route(

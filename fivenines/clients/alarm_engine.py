@@ -23,7 +23,7 @@ from fivenines.clients.instance import WRONG_INSTANCE_REMEDY
 from fivenines_core.io.certificates import verifying_context
 from fivenines_core.io.secret_file import read_token
 from fivenines_core.model.listening import listener_url
-from fivenines_core.wire.api_customers import CustomerList, SendBody, SendResult
+from fivenines_core.wire.api_customers import CancelResult, CustomerList, SendBody, SendResult
 from fivenines_core.wire.api_exclusions import ExcludeBody, IncidentExclusions, Preview
 from fivenines_core.wire.api_incidents import Incident
 from fivenines_core.wire.api_monitoring import Mute
@@ -339,6 +339,10 @@ class AlarmEngineClient:
     def send_reports(self, body: SendBody) -> SendResult:
         """Release customers' reports. They are mailed after this returns."""
         return msgspec.convert(self._request("POST", "/v1/customers/send", msgspec.to_builtins(body)), SendResult)
+
+    def cancel_reports(self, body: SendBody) -> CancelResult:
+        """Cancel customers' reports that wait for the mail server."""
+        return msgspec.convert(self._request("POST", "/v1/customers/cancel", msgspec.to_builtins(body)), CancelResult)
 
     def _download(self, path: str, query: dict[str, str]) -> bytes:
         return self._exchange("GET", f"{path}?{urllib.parse.urlencode(query, errors='replace')}", None, bytes)

@@ -20,6 +20,7 @@ STATES: dict[ReportState, str] = {
     "sent": "sent",
     "refused": "refused",
     "changed": "changed",
+    "cancelled": "cancelled",
 }
 EXPLANATIONS: dict[ReportState, str] = {
     "running": "The report can be sent 15 minutes after its period has ended.",
@@ -29,12 +30,14 @@ EXPLANATIONS: dict[ReportState, str] = {
     "sent": "The report has been sent.",
     "refused": "The mail server has refused an address.",
     "changed": "The figures differ from those sent. Sending again makes a correction.",
+    "cancelled": "An operator has cancelled the mail. It goes only if it is sent again.",
 }
 _PROGRESS: dict[ReportState, str] = {
     "sent": "sent",
     "sending": "waiting for the mail server",
     "refused": "refused",
     "changed": "changed after sending",
+    "cancelled": "cancelled",
 }
 
 

@@ -1,10 +1,10 @@
-"""The list of customers, and the requests that send their reports (pure)."""
+"""The list of customers, and the requests that send or cancel their reports (pure)."""
 
 from typing import Literal
 
 import msgspec
 
-ReportState = Literal["running", "draft", "no_address", "sending", "sent", "refused", "changed"]
+ReportState = Literal["running", "draft", "no_address", "sending", "sent", "refused", "changed", "cancelled"]
 """The state of a customer's report for one period.
 
 * ``running``: the period is not over, or its last counts are not final.
@@ -12,8 +12,9 @@ ReportState = Literal["running", "draft", "no_address", "sending", "sent", "refu
 * ``sending``: it waits for the mail server.
 * ``sent``: every address has it. With ``refused``, the mail server has turned an address down for good.
 * ``changed``: its figures have changed since it was sent, and sending again makes a correction.
+* ``cancelled``: an operator has stopped it before every address had it. If none had, the row's ``sent`` is empty.
 """
-SENDABLE: frozenset[ReportState] = frozenset({"draft", "refused", "changed"})
+SENDABLE: frozenset[ReportState] = frozenset({"draft", "refused", "changed", "cancelled"})
 
 
 class CustomerLine(msgspec.Struct, frozen=True, kw_only=True):
@@ -65,7 +66,8 @@ class Silence(msgspec.Struct, frozen=True):
 class SentVersion(msgspec.Struct, frozen=True, kw_only=True):
     """One report that an operator has released, with the figures that it has. ``by`` is None if it went automatically.
 
-    Each address is ``waiting``, ``delivered``, or ``refused`` with the mail server's reason.
+    Each address is ``waiting``, ``delivered``, ``cancelled``, or ``refused`` with the mail server's reason. If its
+    mail was under way when it was cancelled, it is ``waiting`` too until the mail server has responded.
     """
 
     version: int
@@ -76,6 +78,14 @@ class SentVersion(msgspec.Struct, frozen=True, kw_only=True):
     waiting: tuple[str, ...] = ()
     delivered: tuple[str, ...] = ()
     refused: dict[str, str] = {}
+    cancelled: tuple[str, ...] = ()
+    cancelled_by: str | None = None
+    cancelled_at: float | None = None
+
+    @property
+    def is_withdrawn(self) -> bool:
+        """True if it was cancelled before it reached anybody. It then does not count as sent."""
+        return bool(self.cancelled) and not self.delivered and not self.waiting
 
 
 class CustomerRow(msgspec.Struct, frozen=True, kw_only=True):
@@ -103,6 +113,18 @@ class CustomerRow(msgspec.Struct, frozen=True, kw_only=True):
     """That of the contract's periods and hours."""
     longest_silence: Silence | None = None
     """Only under a contract by intervals, and only for the operator."""
+    withdrawn: tuple[SentVersion, ...] = ()
+    """The versions that were cancelled before they reached anybody. They keep their numbers, and are not in ``sent``."""
+
+    @property
+    def can_be_cancelled(self) -> bool:
+        """True if an address waits for any version, which can be so in the state ``changed`` too."""
+        return any(version.waiting for version in self.sent)
+
+    @property
+    def is_unsent(self) -> bool:
+        """True if sending makes the customer's first report."""
+        return self.state in ("draft", "cancelled") and not self.sent
 
     @property
     def is_outdated(self) -> bool:
@@ -120,7 +142,7 @@ class CustomerRow(msgspec.Struct, frozen=True, kw_only=True):
     @property
     def recipients(self) -> tuple[str, ...]:
         """The addresses that would get a mail now. An unchanged report goes only to those that lack it."""
-        return self.to if self.state == "draft" or self.is_outdated else self.unreached
+        return self.to if self.is_unsent or self.is_outdated else self.unreached
 
     @property
     def to_correct(self) -> SentVersion | None:
@@ -148,9 +170,9 @@ class CustomerList(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class SendBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
-    """The request to send the reports of some ``customers``, or of all.
+    """The request to send or cancel the reports of some ``customers``, or of all.
 
-    With the ``digest`` of a list, it is refused if the reports are no longer those that the operator has seen.
+    With the ``digest`` of a list, sending is refused if the reports are no longer those that the operator has seen.
     """
 
     by: str
@@ -165,3 +187,15 @@ class SendResult(msgspec.Struct, frozen=True, kw_only=True):
     queued: tuple[str, ...]
     corrections: tuple[str, ...]
     skipped: dict[str, ReportState]
+
+
+class CancelResult(msgspec.Struct, frozen=True, kw_only=True):
+    """The addresses of the reports that were waiting, by customer. Each table has only the customers that it concerns.
+
+    Those in ``cancelled`` get no mail, and those in ``delivered`` have it already. A mail that is ``under_way`` is being
+    handed to the mail server. It may still arrive, but is not tried again.
+    """
+
+    cancelled: dict[str, tuple[str, ...]]
+    delivered: dict[str, tuple[str, ...]]
+    under_way: dict[str, tuple[str, ...]]
