@@ -29,6 +29,7 @@ from cfa.config.destinations import Destination, SmtpConfig
 from cfa.delivery.destinations.http import read_secret
 from cfa.delivery.destinations.layout import Entry, digest_entries, digest_headline
 from cfa.delivery.destinations.mail_greeting import greeting, machine_name
+from cfa.delivery.destinations.mail_headers import LiteralMessage
 from cfa.delivery.destinations.mail_html import mail_html
 from cfa.delivery.destinations.port import DeliveryFailed
 from cfa.delivery.destinations.private_ca import private_ca_advice
@@ -312,7 +313,7 @@ def _set_body(message: EmailMessage, entries: Sequence[Entry]) -> None:
 
 def new_message(sender: str, recipients: Sequence[str], now: float) -> EmailMessage:
     """Return an empty mail with the common headers."""
-    message = EmailMessage()
+    message = LiteralMessage()
     message["From"] = sender
     message["To"] = ", ".join(recipients)
     message["Date"] = format_datetime(dt.datetime.fromtimestamp(now, tz=dt.UTC))
