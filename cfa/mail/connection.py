@@ -62,19 +62,23 @@ class MailConnection:
             self._mails_in_session += 1
             sender = self._server.sender
             await self._client.send_message(mail, sender=sender, recipients=[address], timeout=RESPONSE_SECONDS)
-        except (DeliveryFailed, aiosmtplib.SMTPException, OSError) as error:
-            failure = self._classify(error)
+        except (DeliveryFailed, aiosmtplib.SMTPException, OSError, ValueError) as error:
+            failure = self._classify(error, address)
             await self.quit()  # servers slow a session down once it has had errors
             return failure
         return None
 
-    def _classify(self, error: Exception) -> Failure:
+    def _classify(self, error: Exception, address: str) -> Failure:
         if isinstance(error, aiosmtplib.SMTPRecipientsRefused):
             return _refusal(error.recipients[0])
         if isinstance(error, aiosmtplib.SMTPResponseException):
             return _refusal(error)
         if self._client is None:  # the server has not been told any address
             return Failure(str(error) or type(error).__name__, stops_all=True)
+        if isinstance(error, aiosmtplib.SMTPNotSupported) and not address.isascii():
+            return Failure("the mail server takes only ASCII addresses", is_permanent=True, is_about_mailbox=True)
+        if isinstance(error, ValueError) and not isinstance(error, OSError):  # a certificate's error is both
+            return Failure(f"the mail cannot be encoded ({type(error).__name__})", is_permanent=True)
         return Failure(f"the connection failed ({type(error).__name__})", stops_all=True)
 
     async def quit(self) -> None:

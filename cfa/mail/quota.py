@@ -17,7 +17,9 @@ _OWN_LIMIT = (
 _LIMIT_OF_ONE_MAIL = (
     r"\b[45]\.2\.[23]\b",  # a full mailbox, or a mail that is too long for it (RFC 3463)
     r"mailbox|inbox|storage|disk|over ?quota|quota exceeded",
-    r"receiving mail",  # Gmail, about one recipient's rate
+    r"receiving (e-?)?mail|user you are trying to contact",  # Gmail, about one recipient's rate
+    r"recipient's( \w+){0,4} (limit|rate)|recipient thread limit",  # the same from Microsoft 365
+    r"(for|to) (this|that) (recipient|address)",
     r"\bsize\b",
 )
 _ANY_LIMIT = (
