@@ -4,6 +4,7 @@ Each result is stored before the next mail leaves, so a crash repeats at most on
 """
 
 import asyncio
+import logging
 from collections import Counter
 from collections.abc import Callable
 from email.message import EmailMessage
@@ -14,6 +15,7 @@ from typing import NamedTuple
 from cfa.config import CfaConfig
 from cfa.customers.files import ReportFiles
 from cfa.customers.sent import ReportKey, SentReport, SentReports
+from cfa.customers.set_aside import SetAside
 from cfa.delivery.destinations.mail import message_id
 from cfa.mail.account import MailAccount
 from cfa.mail.connection import Failure
@@ -21,6 +23,8 @@ from cfa.mail.finishing import finish_before_cancel
 from cfa.mail.pace import FIRST_RETRY_SECONDS, GIVE_UP_SECONDS, MAX_RETRY_SECONDS
 from cfa.reports.publishing.edition import Edition
 from cfa.reports.publishing.receivers import build_mail
+
+logger = logging.getLogger("cfa.customers")
 
 REPORTS_PER_BATCH = 20
 POLL_SECONDS = 0.5
@@ -47,6 +51,7 @@ class ReportSender:
         self._account = account
         self._clock = clock
         self._deferrals: dict[str, _Deferral] = {}
+        self._set_aside = SetAside()
         self._batch: set[ReportKey] = set()
         self.results = Counter(sent=0, deferred=0, refused=0)
 
@@ -62,6 +67,7 @@ class ReportSender:
 
     async def send_due(self) -> None:
         """Send all that can be sent now."""
+        self._forget_finished()
         while self._account.may_send():
             # One time for the whole batch, or an address's wait could end between a report and its correction.
             now = self._clock()
@@ -69,6 +75,14 @@ class ReportSender:
             if not reports:
                 return
             await self._send_batch(reports, now)
+            self._forget_finished()
+
+    def _forget_finished(self) -> None:
+        """Drop the waits of what was sent or cancelled, so that a later report starts afresh."""
+        waiting = self._sent.waiting()
+        addresses = {address for report in waiting for address in report.sent.waiting}
+        self._deferrals = {address: each for address, each in self._deferrals.items() if address in addresses}
+        self._set_aside.keep_only({report.key for report in waiting})
 
     def _next_batch(self, now: float) -> list[SentReport]:
         """Return the rest of the current batch, or else the next batch of due reports.
@@ -84,22 +98,51 @@ class ReportSender:
         return reports
 
     def _due_addresses(self, report: SentReport, now: float) -> list[str]:
+        if self._set_aside.holds(report.key, now):
+            return []
         return [address for address in report.sent.waiting if not self._is_deferred(address, now)]
 
     def _is_deferred(self, address: str, now: float) -> bool:
         return address in self._deferrals and now < self._deferrals[address].retry_at
 
     async def _send_batch(self, reports: list[SentReport], now: float) -> None:
-        editions = await self._files.editions([report.key for report in reports])
-        for report, (edition, folder) in zip(reports, editions, strict=True):
-            for address in self._due_addresses(report, now):
-                if self._is_removed(report.customer, address):
-                    await self._sent.finish(report.key, address, REMOVED)
-                    continue
-                mail = await asyncio.to_thread(self._mail, report, edition, folder, address)
-                was_tried = await finish_before_cancel(self._send(report.key, mail, address))
-                if not was_tried:
+        editions = await self._editions([report.key for report in reports])
+        for report in reports:
+            if report.key in editions:
+                may_go_on = await self._send_report(report, *editions[report.key], now)
+                if not may_go_on:
                     return
+
+    async def _editions(self, keys: list[ReportKey]) -> dict[ReportKey, tuple[Edition, Path]]:
+        """Return the editions that can be written. One failure ends the whole process, so each half is then tried alone."""
+        try:
+            return dict(zip(keys, await self._files.editions(keys), strict=True))
+        except OSError as error:
+            if len(keys) == 1:
+                self._fail(keys[0], error)
+                return {}
+        middle = len(keys) // 2
+        return await self._editions(keys[:middle]) | await self._editions(keys[middle:])
+
+    async def _send_report(self, report: SentReport, edition: Edition, folder: Path, now: float) -> bool:
+        """Mail a report to its due addresses. Return False if the account may not go on."""
+        for address in self._due_addresses(report, now):
+            if self._is_removed(report.customer, address):
+                await self._finish(report.key, address, REMOVED)
+                continue
+            try:
+                mail = await asyncio.to_thread(self._mail, report, edition, folder, address)
+            except Exception as error:  # noqa: BLE001 -- the mail library raises many kinds for text that it cannot parse
+                self._fail(report.key, error)
+                continue
+            was_tried = await finish_before_cancel(self._send(report.key, mail, address))
+            if not was_tried:
+                return False
+        return True
+
+    def _fail(self, key: ReportKey, error: Exception) -> None:
+        logger.error("the report of %s for %s cannot be made: %r", key.customer, key.period, error)
+        self._set_aside.add(key, error, self._clock())
 
     def _is_removed(self, customer: str, address: str) -> bool:
         """Return whether an address has left a customer. A customer who has left is still owed the last report."""
@@ -135,7 +178,7 @@ class ReportSender:
 
     async def _finish(self, key: ReportKey, address: str, refusal: str | None) -> None:
         self._deferrals.pop(address, None)
-        await self._sent.finish(key, address, refusal)
+        await self._sent.finish(key, address, refusal, self._clock())
 
     def _is_given_up(self, address: str, failure: Failure) -> bool:
         """Return whether an address has been deferred for too long. A failure of the whole account gives up on none."""

@@ -39,6 +39,8 @@ class SentReport(msgspec.Struct, frozen=True):
 
     0.4.0 had other rules, so its reports have none until their period has been computed again.
     """
+    refused_at: float | None = None
+    """When an address was last refused. Earlier releases did not store it, and their refusals open no ticket."""
 
     @property
     def key(self) -> ReportKey:
@@ -93,6 +95,11 @@ class SentReports:
         reports = [report for report in self._reports.values() if report.sent.waiting]
         return sorted(reports, key=lambda report: (report.sent.version, report.sent.released_at))
 
+    def refused_since(self, since: float) -> list[SentReport]:
+        """Return the reports with an address that was refused after this time, the latest first."""
+        times = {key: each.refused_at for key, each in self._reports.items() if each.refused_at and each.sent.refused}
+        return [self._reports[key] for key in sorted(times, key=lambda key: -times[key]) if times[key] > since]
+
     def is_waiting(self, key: ReportKey, address: str) -> bool:
         """Return whether an address still waits for a report."""
         return address in self._reports[key].sent.waiting
@@ -145,15 +152,17 @@ class SentReports:
         stopped = [address for address in report.sent.cancelled if (report.key, address) != self._under_way]
         return replace(report, sent=replace(report.sent, waiting=_without(report.sent.waiting, stopped)))
 
-    async def finish(self, key: ReportKey, address: str, refusal: str | None) -> None:
-        """Record that the mail server has accepted a report for one address, or has refused it for good."""
-        sent = self._reports[key].sent
-        sent = replace(sent, waiting=_without(sent.waiting, [address]), cancelled=_without(sent.cancelled, [address]))
+    async def finish(self, key: ReportKey, address: str, refusal: str | None, at: float | None = None) -> None:
+        """Record that the mail server has accepted a report for one address, or has refused it for good ``at`` a time."""
+        report = self._reports[key]
+        sent = report.sent
+        sent = replace(sent, waiting=_without(sent.waiting, [address]))
         if refusal is None:
-            sent = replace(sent, delivered=(*sent.delivered, address))
-        else:
+            sent = replace(sent, delivered=(*sent.delivered, address), cancelled=_without(sent.cancelled, [address]))
+        elif address not in sent.cancelled:
             sent = replace(sent, refused=sent.refused | {address: refusal})
-        await self.update(replace(self._reports[key], sent=sent))
+            report = replace(report, refused_at=at)
+        await self.update(replace(report, sent=sent))
 
     async def update(self, report: SentReport) -> None:
         """Replace a record. Its document stays as it is."""

@@ -11,6 +11,7 @@ from cfa.customers.desk import Desk
 from cfa.customers.drafts import Drafts
 from cfa.customers.export_routes import export_customers
 from cfa.customers.files import ReportFiles
+from cfa.customers.refusals import RefusalTicket
 from cfa.customers.report_routes import ReportRoutes
 from cfa.customers.routes import CustomersApi
 from cfa.customers.sender import ReportSender
@@ -47,11 +48,13 @@ class Customers(Collector):
         files = ReportFiles(engine.config, self.sent)
         self.reports = ReportRoutes(self.api, self.sent, files)
         self._tickets = DraftTickets(database, engine.committer, clock)
+        self._refusals = RefusalTicket(engine.config, self.sent, clock)
         self._sender = ReportSender(engine.config, self.sent, files, account, clock) if account else None
 
     def tasks(self) -> dict[str, Work]:
         """Return the background tasks by name."""
         tasks: dict[str, Work] = {"customer-drafts": partial(self.closing.run, self._tickets.announce)}
+        tasks["customer-refusals"] = self._refusals.run
         if self._sender is not None:
             tasks["customer-reports"] = self._sender.run
         return tasks

@@ -119,6 +119,20 @@ WORDING = {
         "Subscribers' updates and customers' reports may be late or missing.",
         "check the mail server, its login and quota, and that it relays to outside addresses",
     ),
+    TroubleKind.REPORT_REFUSED: Wording(
+        "refused reports to customers",
+        "a customer's report was refused",
+        "It is not tried again until you send it.",
+        "correct or remove the address, then send the report again under Customers, which lists every refusal",
+        "none is left from the last 30 days",
+    ),
+    TroubleKind.REPORT_NOT_MADE: Wording(
+        "failed reports to customers",
+        "fivenines cannot make a customer's report",
+        "It is tried again, and holds up no other customer's.",
+        "remove the cause; if that is in the report itself, run `fivenines customers cancel NAME` and send it anew",
+        "none is left",
+    ),
     TroubleKind.DATA_DAMAGED: Wording(
         "damaged data of fivenines",
         "fivenines has set damaged data aside",

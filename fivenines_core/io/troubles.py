@@ -27,14 +27,26 @@ class TroubleBoard:
         self._lock = threading.Lock()
         self._reports: dict[tuple[TroubleKind, str], Trouble] = {}
 
-    def report(self, kind: TroubleKind, component: str, detail: str, *, may_have_moved: bool = False) -> None:
-        """Raise a trouble, or update its detail. An event with another detail counts as a new one."""
+    def report(
+        self,
+        kind: TroubleKind,
+        component: str,
+        detail: str,
+        *,
+        may_have_moved: bool = False,
+        since: float | None = None,
+    ) -> None:
+        """Raise a trouble, or update its detail. An event with another detail counts as a new one.
+
+        ``since`` is for a trouble whose time is stored, so that a restart does not make it news.
+        """
         detail = shorten(one_line(detail), MAX_DETAIL_CHARS)
         with self._lock:
             old = self._reports.get((kind, component))
             if old is not None and (old.is_over or (kind.is_event and old.detail != detail)):
                 old = None
-            since = old.since if old else self._clock()
+            if since is None:
+                since = old.since if old else self._clock()
             self._reports[kind, component] = Trouble(kind, component, detail, since, may_have_moved=may_have_moved)
         if old is None:
             logger.error("%s: %s: %s", component, kind.replace("_", " "), detail)

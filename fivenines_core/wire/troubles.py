@@ -28,6 +28,8 @@ class TroubleKind(StrEnum):
     TOKENS_UNUSABLE = "tokens_unusable"
     DESTINATION_UNUSABLE = "destination_unusable"
     SUBSCRIBER_MAIL_FAILED = "subscriber_mail_failed"
+    REPORT_REFUSED = "report_refused"
+    REPORT_NOT_MADE = "report_not_made"
     DATA_DAMAGED = "data_damaged"
     STATE_LOST = "state_lost"
 
@@ -39,7 +41,8 @@ class TroubleKind(StrEnum):
     @property
     def notifies_each_report(self) -> bool:
         """True if a further report is news although the ticket is open, as when another service is unwatched."""
-        return self.is_event or self in (TroubleKind.COUNTERS_UNREADABLE, TroubleKind.RELOAD_REJECTED)
+        lasting = (TroubleKind.COUNTERS_UNREADABLE, TroubleKind.RELOAD_REJECTED, TroubleKind.REPORT_REFUSED)
+        return self.is_event or self in lasting
 
 
 @dataclass(frozen=True, slots=True)

@@ -57,3 +57,29 @@ async def test_only_an_added_address_gets_an_unchanged_report(tmp_path):
         await office.send()
         (version,) = (await office.acme()).sent
         assert version.waiting == ("cfo@acme.example",)
+
+
+async def test_a_cancelled_report_that_reached_nobody_is_made_anew_without_a_correction(tmp_path):
+    automatic = SETTINGS.replace("manually", "automatically")
+    async with office_in(tmp_path, automatic) as office:
+        await office.closing.release_automatic()
+        assert (await office.desk.cancel(lambda _: True, "eve")).cancelled == {"acme": ("it@acme.example",)}
+        office.set_downtime(3600)
+        await office.start(automatic.replace("acme: {", "acme: {title: Acme Inc., "))
+        await office.closing.release_automatic()
+        assert ((await office.acme()).state, office.sent.waiting()) == ("cancelled", [])
+        assert (await office.send()).corrections == ()
+        report = unpack(await office.sent.document(ReportKey("acme", "2026-12", 2)))
+        assert (report.title, report.uptime[0].credit_percent, report.contract.replaces) == ("Acme Inc.", 10, None)
+
+
+async def test_a_cancelled_correction_leaves_the_first_report_standing(tmp_path):
+    async with office_in(tmp_path) as office:
+        await office.send()
+        await office.deliver()
+        office.set_downtime(3600)
+        await office.send()
+        await office.desk.cancel(lambda _: True, "eve")
+        assert (await office.acme()).state == "changed"
+        office.outages = []
+        assert (await office.send()).skipped["acme"] == "sent"
