@@ -5,6 +5,7 @@ import contextlib
 from collections import Counter
 from collections.abc import Awaitable, Callable, Iterator, Mapping
 from functools import partial
+from math import inf
 
 from cfa.config import CfaConfig
 from cfa.customers.desk import Desk
@@ -24,14 +25,19 @@ START_DELAY_SECONDS = 60.0
 """After a stop, the collector must first have read the missed time from logs or Prometheus."""
 
 
-def finished_periods(customer: Customer, history: TermsHistory, today: Period) -> Iterator[ContractPeriod]:
+def finished_periods(customer: Customer, history: TermsHistory, now: float, zone: str) -> Iterator[ContractPeriod]:
     """Yield a customer's latest periods. Those from before it was configured are sent only on request."""
-    contract = period_at(customer, history, today.start, today.zone)
+    contract = period_at(customer, history, now, zone)
     for _ in range(CATCH_UP_PERIODS):
-        contract = period_at(customer, history, contract.previous_end - 1, today.zone)
+        contract = period_at(customer, history, contract.previous_end - 1, zone)
         if not contract.has_begun or contract.period.end <= history.configured_at(customer.name):
             return
         yield contract
+
+
+def final_at(contract: ContractPeriod) -> float:
+    """Return when a period's figures are final. An outage at its end counts only if it goes on for ``min_outage``."""
+    return contract.period.end + contract.customer.sla.counting.min_outage_seconds + SEALED_SECONDS
 
 
 class Closing:
@@ -45,17 +51,19 @@ class Closing:
         self._desk = desk
         self._sent = sent
         self._clock = clock
-        self._today: Period | None = None
-        self._finished: list[ContractPeriod] = []
-        self._tried: set[Period] = set()
-        """The periods whose automatic reports have been released. Those that are left need a review."""
+        self._finished: dict[tuple[str, str], ContractPeriod] = {}
+        """By customer and period. It holds until the next period of any customer ends."""
+        self._found_at = -inf
+        self._next_end = -inf
+        self._tried: set[ContractPeriod] = set()
+        """The automatic reports that have had their turn. Those that were not released need a review."""
 
     async def run(
         self,
-        announce: Callable[[Mapping[str, int]], Awaitable[None]],
+        announce: Callable[[Mapping[str, int], Mapping[str, float]], Awaitable[None]],
         sleep: Callable[[float], Awaitable[None]] = asyncio.sleep,
     ) -> None:
-        """Run until cancelled. ``announce`` is told the number of waiting drafts by period, again and again."""
+        """Run until cancelled. ``announce`` is told ``waiting_drafts`` and ``ready_at``, again and again."""
         with contextlib.suppress(FeedUnavailable):  # the collector may still be starting
             await self.set_baselines()
         await sleep(START_DELAY_SECONDS)
@@ -64,7 +72,7 @@ class Closing:
             await self.release_automatic()
             # Until the automatic reports have been released, they would be counted as waiting drafts.
             if not self._automatic():
-                await announce(self.waiting_drafts())
+                await announce(self.waiting_drafts(), self.ready_at())
             await sleep(POLL_SECONDS)
 
     async def set_baselines(self) -> None:
@@ -78,38 +86,50 @@ class Closing:
         """Return the number of reports that have not been released, by the name of their period."""
         return dict(Counter(contract.period.name for contract in self._unsent()))
 
+    def ready_at(self) -> dict[str, float]:
+        """Return when the newest waiting draft became final, by period. Contracts may end it in different time zones."""
+        return {contract.period.name: final_at(contract) for contract in sorted(self._unsent(), key=final_at)}
+
     async def release_automatic(self) -> None:
         """Release the reports under ``send: automatically`` that need no review."""
-        for period, names in self._automatic().items():
-            computed = await self._desk.drafts(period)
+        for period, contracts in self._automatic().items():
+            computed = await self._desk.drafts(Period.parse(period, self._config.report_zone))
             # The desk may return drafts that it computed for the console before the period's counts were final.
-            is_final = computed.at >= period.end + SEALED_SECONDS
-            if is_final:
+            if final := [contract for contract in contracts if final_at(contract) <= computed.at]:
+                names = {contract.customer.name for contract in final}
                 await self._desk.release(computed, partial(_goes_automatically, names), by=None)
-                self._tried.add(period)
+                self._tried.update(final)
 
-    def _automatic(self) -> dict[Period, set[str]]:
-        """Return the customers whose reports have yet to be released automatically, by period."""
-        names: dict[Period, set[str]] = {}
+    def _automatic(self) -> dict[str, list[ContractPeriod]]:
+        """Return the reports that have yet to be released automatically, by the name of their period."""
+        contracts: dict[str, list[ContractPeriod]] = {}
         if self._config.customer_mail_server is None:
-            return names
+            return contracts
         # ``send: automatically`` must be set both now and in the period's contract. So turning it off holds back a
         # finished period's reports too, and turning it on sends no old drafts.
         still_automatic = {customer.name for customer in self._config.customers if customer.sla.send == "automatically"}
         for contract in self._unsent():
             is_automatic = contract.customer.sla.send == "automatically" and contract.customer.name in still_automatic
-            if is_automatic and contract.period not in self._tried:
-                names.setdefault(contract.period, set()).add(contract.customer.name)
-        return names
+            if is_automatic and contract not in self._tried:
+                contracts.setdefault(contract.period.name, []).append(contract)
+        return contracts
 
     def _unsent(self) -> list[ContractPeriod]:
-        # A period counts as finished only ``SEALED_SECONDS`` after its end, when its last counts are final.
-        today = Period.containing(self._clock() - SEALED_SECONDS, "day", self._config.report_zone)
-        if today != self._today:
-            self._today = today
-            with_address = [customer for customer in self._config.customers if customer.to]
-            self._finished = [each for one in with_address for each in finished_periods(one, self._history, today)]
-        return [each for each in self._finished if not self._sent.released(each.customer.name, each.period.name)]
+        now = self._clock()
+        if not self._found_at <= now < self._next_end:
+            self._find_finished(now)
+        return [each for key, each in self._finished.items() if final_at(each) <= now and not self._sent.released(*key)]
+
+    def _find_finished(self, now: float) -> None:
+        zone = self._config.report_zone
+        customers = [customer for customer in self._config.customers if customer.to]
+        self._finished = {
+            (customer.name, contract.period.name): contract
+            for customer in customers
+            for contract in finished_periods(customer, self._history, now, zone)
+        }
+        self._found_at = now
+        self._next_end = min((period_at(each, self._history, now, zone).period.end for each in customers), default=inf)
 
 
 def _goes_automatically(names: set[str], row: CustomerRow) -> bool:

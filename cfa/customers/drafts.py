@@ -95,7 +95,8 @@ class Drafts:
             raise
 
     def _is_current(self, computed: Computed, period: Period) -> bool:
-        has_late_counts = self._uptime.counts_valid_until(computed.at) < min(period.end, computed.at)
+        end = max((draft.row.end for draft in computed.drafts), default=period.end)
+        has_late_counts = self._uptime.counts_valid_until(computed.at) < min(end, computed.at)
         is_fresh = computed.at <= self._clock() < computed.expires_at
         return is_fresh and not has_late_counts and computed.reading_past == self._reading_past()
 
@@ -122,7 +123,9 @@ class Drafts:
             if not contracts:
                 return Computed(now, [], now)
             reading_past = self._reading_past()
-            since = min(contract.period.start for contract in contracts) - SURROUNDING_SECONDS
+            # An outage that began before the period may be long enough to count.
+            starts = (each.period.start - each.customer.sla.counting.min_outage_seconds for each in contracts)
+            since = min(starts) - SURROUNDING_SECONDS
             incidents = await load_incidents(self._database, config.inventory, since, now, titled_from=inf)
             figures = CustomerFigures(config, await self._uptime.record(since), now, incidents)
             output = await run_in_child("drafts", figures, contracts, program="cfa.customers.jobs")

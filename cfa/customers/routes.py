@@ -100,7 +100,8 @@ class CustomersApi:
             period = Period.parse(typed, zone) if typed else Period.containing(self._clock(), "month", zone)
         except ValueError as error:
             raise RequestRejected(400, "bad_value", str(error)) from error
-        if period.start > self._clock():
+        zones = {zone, *(customer.sla.time_zone or zone for customer in self._config.customers)}
+        if all(period.in_zone(each).start > self._clock() for each in zones):
             raise RequestRejected(400, "bad_value", f"{period.name} has not begun")
         return period
 

@@ -66,3 +66,34 @@ async def test_switching_after_the_months_end_sends_nothing(tmp_path, before, af
     async with office_in(tmp_path, before) as office:
         await office.start(after)
         assert await close(office) == ([], {"2026-12": 1})
+
+
+ZONES = AUTOMATIC.replace(
+    "customers:",
+    """  east: {target: 99.9 %, send: automatically, time_zone: Asia/Tokyo}
+  west: {target: 99.9 %, send: automatically, time_zone: America/New_York, interval: 1m}
+  patient: {target: 99.9 %, send: automatically, down_at: 5 %, min_outage: 30m}
+customers:
+  tokyo: {sla: east, services: [shop], to: it@tokyo.example}
+  york: {sla: west, services: [shop], to: it@york.example}
+  slow: {sla: patient, services: [shop], to: it@slow.example}""",
+)
+
+
+async def test_each_report_goes_when_its_own_period_is_final(tmp_path):
+    async with office_in(tmp_path, ZONES) as office:
+        for name, hours in (("tokyo", -9), ("acme", 0), ("slow", 0.5), ("york", 5)):
+            office.now = CLOSED_AT + hours * 3600 - 1
+            assert await close(office) == ([], {})
+            office.now += 1
+            assert await close(office) == (["2026-12"], {})
+            assert office.sent.waiting()[0].customer == name
+            await office.deliver()
+
+
+async def test_a_month_that_has_begun_only_in_the_east_can_be_listed(tmp_path):
+    async with office_in(tmp_path, ZONES) as office:
+        office.now = DECEMBER.end - 3600
+        computed = await office.desk.drafts(Period.parse("2027-01"))
+        watched = {draft.row.name: draft.row.lines[0].watched_seconds for draft in computed.drafts}
+        assert (watched["tokyo"], watched["acme"], watched["york"]) == (8 * 3600, 0, 0)

@@ -4,7 +4,7 @@ import asyncio
 
 import pytest
 
-from cfa.customers import closing
+from cfa.customers import closing, refusals
 from tests.cfa.customers.closed_month import closed_month
 from tests.cfa.subscriptions.support import text_of
 
@@ -16,6 +16,7 @@ TEAM = "ops@example.org"
 async def site(tmp_path, monkeypatch):
     monkeypatch.setattr(closing, "START_DELAY_SECONDS", 0)
     monkeypatch.setattr(closing, "POLL_SECONDS", 0.05)
+    monkeypatch.setattr(refusals, "POLL_SECONDS", 0.05)
     async with closed_month(tmp_path) as site:
         yield site
 
@@ -70,3 +71,33 @@ async def test_a_ticket_that_was_resolved_by_hand_stays_closed_but_the_next_mont
             await asyncio.sleep(0.05)
     states = {each["scope"]["drafts"]: each["state"] for each in await tickets(site)}
     assert states == {site.month.name: "closed", site.this_month.name: "open"}
+
+
+async def test_drafts_that_become_final_after_the_ticket_has_closed_get_another(site, monkeypatch):
+    await mails(site, 1)
+    (ticket,) = await tickets(site)
+    await site.call("POST", f"/v1/incidents/{ticket['id']}/resolve", {"by": "ada"})
+    await mails(site, 2)
+    later = site.now()
+    monkeypatch.setattr(closing, "final_at", lambda _: later)
+    assert (await mails(site, 3))[2].startswith("TICKET")
+
+
+async def mail_about(site, words):
+    async with asyncio.timeout(90):
+        while True:
+            for text in map(text_of, site.mails_to(TEAM)):
+                if words in text:
+                    return text
+            await asyncio.sleep(0.05)
+
+
+async def test_a_refused_address_has_a_ticket_until_the_report_is_sent_again(site, monkeypatch):
+    monkeypatch.setattr("cfa.detectors.rules.troubles.RECOVERY_SECONDS", 0)
+    site.mailbox.refuses_for["cfo@cedar.example"] = "550 5.1.1 no such user"
+    await site.send("cedar")
+    text = await mail_about(site, "TICKET a customer's report was refused")
+    assert f"cedar, {site.month.name}, to cfo@cedar.example: the recipient was refused (SMTP 550 5.1.1)" in text
+    site.mailbox.refuses_for.clear()
+    await site.send("cedar")
+    await mail_about(site, "none is left")
