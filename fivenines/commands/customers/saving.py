@@ -16,7 +16,10 @@ from fivenines.commands.shared.progress import spinner
 VersionOption = Annotated[
     int | None, typer.Option("--version", min=1, help="A report as it was sent: 1 is the first, 2 its correction.")
 ]
-OutOption = Annotated[Path | None, typer.Option("--out", help="A .html, .pdf or .json file. Default: NAME-MONTH.html.")]
+OutOption = Annotated[
+    Path | None,
+    typer.Option("--out", help="A .html, .pdf or .json file, or the proof as .xlsx or .csv. Default: NAME-MONTH.html."),
+]
 
 
 def report(
@@ -38,7 +41,7 @@ def report(
     instance = find_instance(config)
     period = period_or_last_month(month, instance.time_zone)
     out = out or _default_file(name, period, version)
-    file_format = format_of(out, ("html", "pdf", "json"))
+    file_format = format_of(out, ("html", "pdf", "json", "xlsx", "csv"))
     client = reading_client(instance, cfa, COMPUTING_TIMEOUT_SECONDS)
     with exit_on_error("customers report"), spinner("Computing the report"):
         content = client.customer_report(name, period, file_format, version)

@@ -1,5 +1,6 @@
 """The command ``fivenines customers send``: show the reports that would go, send them, and follow the mail (shell)."""
 
+import textwrap
 import time
 from collections import defaultdict
 from collections.abc import Collection, Sequence
@@ -11,7 +12,7 @@ import typer
 from dashboards.console.wording import plural
 from fivenines.clients.alarm_engine import AlarmEngineClient, EngineUnreachable, RequestRejected
 from fivenines.commands.customers.options import FinishedMonthOption, period_or_last_month
-from fivenines.commands.customers.table import customer_lines, refusal_lines
+from fivenines.commands.customers.table import WIDTH, customer_lines, refusal_lines
 from fivenines.commands.shared.config_options import ConfigOption
 from fivenines.commands.shared.confirming import YesOption, confirm_or_exit
 from fivenines.commands.shared.connecting import COMPUTING_TIMEOUT_SECONDS, find_instance, operator_client
@@ -21,7 +22,7 @@ from fivenines.commands.shared.name_checks import suggest_names
 from fivenines.commands.shared.options_operators import ByOption, CfaOption, operator_name
 from fivenines.commands.shared.output import FINDING, fail
 from fivenines.commands.shared.progress import progress_bar, spinner
-from fivenines_core.model.customer_wording import EXPLANATIONS
+from fivenines_core.model.customer_wording import EXPLANATIONS, silence
 from fivenines_core.model.plain_text import one_line
 from fivenines_core.wire.api_customers import SENDABLE, CustomerList, CustomerRow, SendBody
 
@@ -99,9 +100,20 @@ def _print_plan(going: CustomerList) -> None:
     addresses = [address for row in rows for address in row.recipients]
     corrections = [row.name for row in rows if row.to_correct]
     typer.echo("\n".join(customer_lines(going)))
+    _print_silences(rows)
     typer.echo(f"\n{plural(len(rows), 'report')} for {going.period} would go to {_some_of(addresses)}.")
     if corrections:
         typer.echo(f"Marked as a correction: {_some_of(corrections)}.")
+
+
+def _print_silences(rows: Sequence[CustomerRow]) -> None:
+    """Print each silence once, since a service's customers share it."""
+    by_text = defaultdict(list)
+    for row in rows:
+        if row.longest_silence:
+            by_text[silence(row)].append(row.name)
+    for text, names in by_text.items():
+        typer.echo(textwrap.fill(one_line(f"{text} This concerns {_some_of(names)}."), WIDTH))
 
 
 def _follow(client: AlarmEngineClient, period: str, names: Collection[str], seconds: float) -> list[CustomerRow]:
@@ -110,11 +122,10 @@ def _follow(client: AlarmEngineClient, period: str, names: Collection[str], seco
     with progress_bar("Sending") as set_progress:
         while True:
             try:
-                rows = [row for row in client.customers(period).customers if row.name in names and row.sent]
+                rows = [row for row in client.customers(period).customers if row.name in names]
             except (EngineUnreachable, RequestRejected) as error:
                 fail(f"The reports are stored and will be sent, but their progress is unknown: {error}", FINDING)
-            # ``sent`` lists a report's released versions, oldest first, including one that still waits to be mailed.
-            waiting = [row for row in rows if row.sent[-1].waiting]
+            waiting = [row for row in rows if row.can_be_cancelled]
             if not waiting or time.monotonic() >= deadline:
                 return rows
             set_progress(1 - len(waiting) / len(rows))
@@ -122,16 +133,25 @@ def _follow(client: AlarmEngineClient, period: str, names: Collection[str], seco
 
 
 def _print_outcome(rows: Sequence[CustomerRow], period: str) -> None:
-    sent = [row for row in rows if not row.unreached and not row.sent[-1].waiting]
-    waiting = [row.name for row in rows if row.sent[-1].waiting]
+    cancelled = [row.name for row in rows if _was_cancelled(row)]
+    waiting = [row.name for row in rows if row.can_be_cancelled]
+    sent = [row for row in rows if not row.unreached and row.name not in (*cancelled, *waiting)]
     typer.echo(f"Sent {len(sent):,} of {len(rows):,}.")
     for line in refusal_lines(rows):
         typer.echo(line)
+    if cancelled:
+        typer.echo(f"Cancelled meanwhile: {_some_of(cancelled)}.")
     if waiting:
         typer.echo(f"Still waiting for the mail server: {_some_of(waiting)}.")
         typer.echo(f"Sending goes on. To see how far it is: fivenines customers --month {period}")
+        typer.echo(f"To stop it: fivenines customers cancel --month {period}")
     if len(sent) < len(rows):
         raise typer.Exit(FINDING)
+
+
+def _was_cancelled(row: CustomerRow) -> bool:
+    """Return whether the report was cancelled, or its correction, which leaves it outdated."""
+    return row.state == "cancelled" or (row.is_outdated and bool(row.withdrawn))
 
 
 def _some_of(names: Sequence[str]) -> str:

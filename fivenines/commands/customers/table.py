@@ -26,8 +26,9 @@ def customer_lines(listed: CustomerList) -> Iterator[str]:
     for line in lines:
         if line.lacks_requests:
             yield one_line(f"{line.service}: {customer_wording.NO_REQUESTS}.")
-    if any(row.state == "changed" for row in listed.customers):
-        yield f"changed: {customer_wording.EXPLANATIONS['changed']}"
+    for state in ("changed", "cancelled"):
+        if any(row.state == state for row in listed.customers):
+            yield f"{state}: {customer_wording.EXPLANATIONS[state]}"
     if any(row.credit_differs and row.state == "sent" for row in listed.customers):
         yield "credit differs: Since the upgrade, the figures give another credit."
         yield f"To send a correction: fivenines customers send NAME --month {listed.period}"
@@ -73,7 +74,7 @@ def _table(rows: Sequence[tuple[str, ...]]) -> Iterator[str]:
 def refusal_lines(rows: Sequence[CustomerRow]) -> Iterator[str]:
     """Yield each address that was not reached, with the reason."""
     for row in rows:
-        if row.state in ("sending", "refused"):
+        if row.sent and row.state in ("sending", "refused", "cancelled"):
             for address, reason in row.sent[-1].refused.items():
                 yield one_line(f"Refused: {address} of {row.name}: {reason}")
 

@@ -48,6 +48,7 @@ SECTIONS = {
         "report": "commands.reporting.report:report",
         "customers": "commands.customers.listing:app",
         "customers send": "commands.customers.sending:send",
+        "customers cancel": "commands.customers.cancelling:cancel",
         "customers report": "commands.customers.saving:report",
         "trends": "commands.reporting.trends:trends",
         "ledger": "commands.reporting.ledger:ledger",

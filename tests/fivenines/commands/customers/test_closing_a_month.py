@@ -1,5 +1,6 @@
 """The commands list, export, save and send the customers' reports."""
 
+import asyncio
 import csv
 import json
 import re
@@ -73,3 +74,28 @@ async def test_sending_names_what_was_refused_and_what_still_waits(tmp_path):
         said = (await run(site, f"customers send acme dune {options} --wait 0", status=1)).stdout
         assert "Left out: dune" in said
         assert "Still waiting for the mail server: acme." in said
+
+
+async def test_a_cancelled_report_stays_so_until_it_is_sent_to_those_who_lack_it(tmp_path):
+    customers = {"acme": CUSTOMERS["acme"] | {"sla": "days", "to": ["it@acme.example", "cfo@acme.example"]}}
+    slas = {"days": {"target": "99.9 %", "down_at": "5 %", "credits": {"99.9 %": "3 days"}}}
+    mailbox = Mailbox(refuses_for={"it@acme.example": "452 4.2.2 full"})
+    async with closed_month(tmp_path, mailbox, customers=customers, slas=slas) as site:
+        month = f"--month {site.month.name}"
+        plan = (await run(site, f"customers send {month} --yes --wait 0", status=1)).stdout
+        assert "3 days" in plan
+        assert "Longest silence: api had no requests for" in plan
+        async with asyncio.timeout(90):
+            while not (await site.rows())["acme"]["sent"][0]["delivered"]:
+                await asyncio.sleep(0.05)
+        assert "acmee" in (await run(site, f"customers cancel acmee {month}", status=2)).stderr
+        assert (await site.engine("POST", "/v1/customers/cancel", None, {"by": "eve", "period": "2026"})).status == 401
+        await run(site, f"customers cancel --month {site.this_month.name}", status=1)
+        said = (await run(site, f"customers cancel {month} --by eve")).stdout
+        assert "Cancelled:\n  acme: it@acme.example\nAlready delivered:\n  acme: cfo@acme.example" in said
+
+        mailbox.refuses_for.clear()
+        await site.restart()
+        assert "1 cancelled" in (await run(site, f"customers {month}")).stdout
+        assert "would go to it@acme.example." in (await run(site, f"customers send {month} --yes")).stdout
+        assert len(site.mails_to("it@acme.example")) == len(site.mails_to("cfo@acme.example")) == 1
