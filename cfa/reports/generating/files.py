@@ -15,7 +15,8 @@ from cfa.reports.model.period import Period
 from cfa.reports.model.public_fields import from_document, to_document
 from cfa.reports.model.report import Report
 from cfa.reports.rendering.page import render
-from cfa.reports.rendering.sheets import write_csv, write_parquet, write_xlsx
+from cfa.reports.rendering.sheets import csv_bytes, table_columns, write_csv, write_parquet, write_xlsx
+from cfa.reports.rendering.workbook import workbook_bytes
 from cfa.uptime.book import UptimeRecord
 from fivenines_core.io.http_client import http_session
 
@@ -107,6 +108,9 @@ def write_report(report: Report, formats: Sequence[str], out_dir: Path, logo_fil
     table_writers = {"csv": write_csv, "xlsx": write_xlsx, "parquet": write_parquet}
     paths: list[Path] = []
     for name in (known for known in FORMATS if known in formats):
+        if name == "xlsx" and report.public and report.proof:
+            paths.append(Path(f"{stem}-workbook.xlsx"))
+            paths[-1].write_bytes(workbook_bytes(report))
         if name in table_writers:
             paths += table_writers[name](report, stem)
         else:
@@ -118,8 +122,15 @@ def write_report(report: Report, formats: Sequence[str], out_dir: Path, logo_fil
     return paths
 
 
-def encode(report: Report, file_format: str, logo_file: Path | None) -> bytes:
-    """Return the report as ``json``, ``pdf`` or ``html``. Only a public report shows the logo."""
+def encode(report: Report, file_format: str, logo_file: Path | None = None) -> bytes:
+    """Return the report as ``json``, ``pdf`` or ``html``, or its proof as ``xlsx`` (the workbook) or ``csv``.
+
+    Only a public report shows the logo.
+    """
+    if file_format == "xlsx":
+        return workbook_bytes(report)
+    if file_format == "csv":
+        return csv_bytes(table_columns(report, "proof"))
     if file_format == "json":
         return _encode_json(to_document(report))
     if file_format == "pdf":

@@ -6,6 +6,7 @@ import io
 import re
 from collections.abc import Iterator
 from dataclasses import dataclass, fields
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -45,18 +46,24 @@ class SheetColumn:
 def _build_tables(report: Report) -> Iterator[tuple[str, list[SheetColumn]]]:
     """Yield each table's name and columns, even if it has no rows."""
     for name, table in TABLES.items():
-        rows = getattr(report, table.attribute)
-        if report.public and not rows and name not in ("uptime", "outages"):
+        if report.public and not getattr(report, table.attribute) and name not in ("uptime", "outages"):
             continue
-        hints = {field.name: field.type for field in fields(table.row_type)}
-        columns = []
-        for column in table.columns:
-            field = column.removesuffix(UTC_SUFFIX)
-            # A withheld column stays, without values, because programs may read the others by position.
-            is_withheld = report.public and name in PUBLIC_COLUMNS and field not in PUBLIC_COLUMNS[name]
-            values = [None if is_withheld else getattr(row, field) for row in rows]
-            columns.append(_build_column(column, _kind_of(hints[field]), values))
-        yield name, columns
+        yield name, table_columns(report, name)
+
+
+def table_columns(report: Report, name: str) -> list[SheetColumn]:
+    """Return the columns of one of the report's tables."""
+    table = TABLES[name]
+    rows = getattr(report, table.attribute)
+    hints = {field.name: field.type for field in fields(table.row_type)}
+    columns = []
+    for column in table.columns:
+        field = column.removesuffix(UTC_SUFFIX)
+        # A withheld column stays, without values, because programs may read the others by position.
+        is_withheld = report.public and name in PUBLIC_COLUMNS and field not in PUBLIC_COLUMNS[name]
+        values = [None if is_withheld else getattr(row, field) for row in rows]
+        columns.append(_build_column(column, _kind_of(hints[field]), values))
+    return columns
 
 
 def _kind_of(hint: object) -> type:
@@ -163,21 +170,22 @@ def xlsx_bytes(title: str, columns: list[SheetColumn]) -> bytes:
 def _number_format(column: SheetColumn) -> str:
     if column.name in RATIO_COLUMNS:
         return "0.00000%"
-    if column.name == "credit_percent":  # 2.25 must not appear as 2.3
+    if column.name in ("credit_percent", "credit_days"):  # 2.25 must not appear as 2.3
         return "General"
     by_kind = {str: "@", int: "#,##0", float: "0.0", dt.datetime: "yyyy-mm-dd hh:mm:ss"}
     return by_kind.get(column.kind, "General")
 
 
+def write_text(sheet: Any, row: int, column: int, text: str, *style: Any) -> None:
+    """Write a cell that stays text whatever it holds, with or without a format."""
+    if text.startswith("<r>") and text.endswith("</r>"):  # XlsxWriter would mistake it for its own markup
+        sheet.write_rich_string(row, column, text[0], text[1], text[2:], *style)
+    else:
+        sheet.write_string(row, column, text, *style)
+
+
 def _write_sheet(book: Any, title: str, columns: list[SheetColumn], rows: range) -> None:
     sheet = book.add_worksheet(title)
-
-    def write_text(row: int, column_index: int, value: str) -> None:
-        if value.startswith("<r>") and value.endswith("</r>"):  # XlsxWriter would mistake it for its own markup
-            sheet.write_rich_string(row, column_index, value[0], value[1], value[2:])
-        else:
-            sheet.write_string(row, column_index, value)
-
     for position, column in enumerate(columns):
         cell_format = book.add_format({"num_format": _number_format(column)})
         width = max([len(column.name) + 2, *(len(str(value)) for value in column.values[:100])])
@@ -185,7 +193,7 @@ def _write_sheet(book: Any, title: str, columns: list[SheetColumn], rows: range)
     sheet.write_row(0, 0, [column.name for column in columns], book.add_format({"bold": True, "bg_color": "#e9ecef"}))
     sheet.freeze_panes(1, 0)
     sheet.autofilter(0, 0, len(rows), len(columns) - 1)
-    writers = {str: write_text, bool: sheet.write_boolean, dt.datetime: sheet.write_datetime}
+    writers = {str: partial(write_text, sheet), bool: sheet.write_boolean, dt.datetime: sheet.write_datetime}
     cells = [
         (position, writers.get(column.kind, sheet.write_number), column.values)
         for position, column in enumerate(columns)

@@ -1,0 +1,138 @@
+"""Write the workbook whose formulas lead from a report's proof to its downtime, uptime and credit (shell)."""
+
+import io
+from collections.abc import Iterable, Sequence
+from functools import cache
+from math import ceil
+from typing import Any
+
+from cfa.reports.model.report import Report
+from cfa.reports.rendering.public_blocks import Block, uptime_block
+from cfa.reports.rendering.public_document import build_document
+from cfa.reports.rendering.public_durations import Durations
+from cfa.reports.rendering.sheets import write_text
+from cfa.reports.rendering.workbook_cells import HEADER_ROWS, Cell, Entry, Formula, Table
+from cfa.reports.rendering.workbook_rows import line_sheets
+from cfa.reports.rendering.workbook_summary import line_entries, term_entries
+
+SUMMARY = "Summary"
+SUMMARY_WIDTHS = (36, 17, 56)
+LINE_POINTS = 15
+A4 = 9
+HEADING_COLOUR = "#e9ecef"
+FORMULA_COLOUR = "#e7f1fb"
+HOW_TO_READ = (
+    "Blue cells are formulas. Change a number on one of the next sheets, and the figures here follow. "
+    "Do not sort or delete rows, since formulas refer to their places."
+)
+
+
+def workbook_bytes(report: Report) -> bytes:
+    """Return the XLSX file. Raises ``ValueError`` for a report without a proof."""
+    import xlsxwriter  # noqa: PLC0415 -- slow to load
+
+    contract = report.contract
+    if contract is None or not report.proof:
+        raise ValueError("this report has no workbook: only one under a contract has the rows for it")
+    document = build_document(report, most=0)
+    durations = Durations(report)
+    proofs = {proof.service: proof for proof in report.proof}
+    data = io.BytesIO()
+    with xlsxwriter.Workbook(data, {"constant_memory": True, "remove_timezone": True}) as book:
+        summary = _Sheet(book, SUMMARY, SUMMARY_WIDTHS)
+        summary.title(f"{document.supplier} {document.title}".strip())
+        for label, text in (*document.facts, *document.notices, ("Figures as of", document.computed_at)):
+            summary.paragraph(f"{label}: {text}")
+        summary.paragraph(HOW_TO_READ)
+
+        for number, line in enumerate(report.uptime, 1):
+            block = uptime_block(report, line, durations, most=0)
+            sheets = line_sheets(number, block.title, proofs[line.service], contract.counting, report.span)
+            summary.heading(block.title)
+            summary.entries(line_entries(number, line, sheets, contract))
+            summary.paragraph(_as_reported(block))
+            _write_table(book, block.title, sheets.rows)
+            if sheets.slots:
+                _write_table(book, block.title, sheets.slots)
+
+        summary.heading("Terms of the contract")
+        summary.entries(term_entries(contract, report.counted_seconds))
+        summary.heading("How this was counted")
+        for sentence in report.accounting:
+            summary.paragraph(sentence)
+    return data.getvalue()
+
+
+def _as_reported(block: Block) -> str:
+    """Return the report's own words, which stay as they are when a reader changes a row."""
+    figures = (f"{figure.label}: {figure.value}." for figure in block.figures)
+    return " ".join((f"The report says: {block.verdict}.", *figures, *block.notes))
+
+
+def _write_table(book: Any, title: str, table: Table) -> None:
+    sheet = _Sheet(book, table.name, [column.width for column in table.columns.values()])
+    sheet.title(title)
+    sheet.paragraph(table.explanation)
+    sheet.table(table)
+
+
+class _Sheet:
+    """A worksheet that is written from top to bottom. Only a :class:`Formula` becomes a formula."""
+
+    def __init__(self, book: Any, name: str, widths: Sequence[int]) -> None:
+        self._book = book
+        self._widths = widths
+        self._row = 0
+        self._style = cache(lambda **properties: book.add_format(properties))
+        self._sheet = book.add_worksheet(name)
+        self._sheet.set_paper(A4)
+        self._sheet.fit_to_pages(1, 0)
+        for position, width in enumerate(widths):
+            self._sheet.set_column(position, position, width)
+
+    def title(self, text: str) -> None:
+        self._across(text, self._style(bold=True, font_size=14, valign="vcenter"), lines=2)
+
+    def heading(self, text: str) -> None:
+        self._row += 1
+        self._across(text, self._style(bold=True, bg_color=HEADING_COLOUR), lines=1)
+
+    def paragraph(self, text: str) -> None:
+        # Merged cells do not grow with their text.
+        self._across(text, self._style(text_wrap=True, valign="top"), lines=ceil(len(text) / sum(self._widths)))
+
+    def _across(self, text: str, style: Any, lines: int) -> None:
+        self._sheet.set_row(self._row, lines * LINE_POINTS)
+        self._sheet.merge_range(self._row, 0, self._row, len(self._widths) - 1, "", style)
+        write_text(self._sheet, self._row, 0, text, style)
+        self._row += 1
+
+    def entries(self, entries: Iterable[Entry]) -> None:
+        for entry in entries:
+            write_text(self._sheet, self._row, 0, entry.label)
+            self._cell(1, entry.cell, num_format=entry.number_format, align="right")
+            write_text(self._sheet, self._row, 2, entry.remark, self._style(font_color="#5c646d", indent=1))
+            self._book.define_name(entry.name, f"={SUMMARY}!$B${self._row + 1}")
+            self._row += 1
+
+    def table(self, table: Table) -> None:
+        columns = list(table.columns.values())
+        self._sheet.set_landscape()
+        self._sheet.freeze_panes(HEADER_ROWS, 0)
+        self._sheet.repeat_rows(self._row)
+        self._sheet.set_row(self._row, 3 * LINE_POINTS)
+        style = self._style(bold=True, bg_color=HEADING_COLOUR, text_wrap=True, align="center", valign="vcenter")
+        self._sheet.write_row(self._row, 0, [column.heading for column in columns], style)
+        for cells in table.rows():
+            self._row += 1
+            for position, cell in enumerate(cells):
+                self._cell(position, cell, num_format=columns[position].number_format)
+
+    def _cell(self, position: int, cell: Cell, **properties: str) -> None:
+        if isinstance(cell, Formula):
+            style = self._style(bg_color=FORMULA_COLOUR, **properties)
+            self._sheet.write_formula(self._row, position, cell.text, style, cell.value)
+        elif isinstance(cell, str):
+            write_text(self._sheet, self._row, position, cell, self._style(**properties))
+        else:
+            self._sheet.write(self._row, position, cell, self._style(**properties))

@@ -1,0 +1,92 @@
+"""Describe the cells and the sheets of a customer's workbook (pure)."""
+
+import datetime as dt
+from collections.abc import Iterator, Mapping, Sequence
+from string import ascii_uppercase
+from typing import NamedTuple
+
+from cfa.reports.model.period import Period
+
+PLAIN = "General"
+SECONDS = "#,##0.000"
+SHARE = "0.0######%"
+HEADER_ROWS = 3
+"""A table begins with its title, its explanation and the headings of its columns."""
+
+
+class Formula(NamedTuple):
+    """A formula, and its result for the viewers that do not calculate."""
+
+    text: str
+    value: float | str
+
+
+Cell = Formula | float | str | dt.datetime
+
+
+class Entry(NamedTuple):
+    """A row of the summary. Formulas refer to its cell by its ``name``."""
+
+    label: str
+    name: str
+    cell: Cell
+    number_format: str = PLAIN
+    remark: str = ""
+
+
+class Column(NamedTuple):
+    """A column of a table."""
+
+    heading: str
+    cells: Sequence[Cell]
+    number_format: str = PLAIN
+    width: int = 12
+
+
+class Table(NamedTuple):
+    """A sheet of columns.
+
+    In its formulas, ``{key}`` is the same row's cell in that column. ``{key_above}`` and ``{key_below}`` are next to it.
+    """
+
+    name: str
+    explanation: str
+    columns: Mapping[str, Column]
+
+    def whole_column(self, key: str) -> str:
+        """Return a reference to a column, which also covers the rows that a reader adds."""
+        letter = self._letter(key)
+        return f"'{self.name}'!{letter}:{letter}"
+
+    def cells_of(self, key: str, first: int, last: int) -> str:
+        """Return a reference to the cells of a column from one index to another."""
+        letter = self._letter(key)
+        return f"'{self.name}'!{letter}{HEADER_ROWS + 1 + first}:{letter}{HEADER_ROWS + 1 + last}"
+
+    def rows(self) -> Iterator[list[Cell]]:
+        """Yield the rows, with addresses in their formulas."""
+        rows = zip(*(column.cells for column in self.columns.values()), strict=True)
+        for number, cells in enumerate(rows, HEADER_ROWS + 1):
+            addresses = {}
+            for key, letter in zip(self.columns, ascii_uppercase, strict=False):
+                addresses[key] = f"{letter}{number}"
+                addresses[f"{key}_above"] = f"{letter}{number - 1}"
+                addresses[f"{key}_below"] = f"{letter}{number + 1}"
+            yield [_with_addresses(cell, addresses) for cell in cells]
+
+    def _letter(self, key: str) -> str:
+        return ascii_uppercase[list(self.columns).index(key)]
+
+
+def _with_addresses(cell: Cell, addresses: Mapping[str, str]) -> Cell:
+    return Formula(cell.text.format_map(addresses), cell.value) if isinstance(cell, Formula) else cell
+
+
+def calculated(heading: str, text: str, values: Sequence[float], number_format: str = PLAIN) -> Column:
+    """Return a column that has the same formula in every row."""
+    return Column(heading, [Formula(text, value) for value in values], number_format)
+
+
+def local_times(starts: Sequence[int], period: Period) -> Column:
+    """Return times as text with their offset from UTC, which tells them apart when the clocks go back."""
+    return Column(f"Start ({period.zone})", [period.local(at).isoformat(" ") for at in starts], width=26)

@@ -1,0 +1,175 @@
+"""Lay out one line's proof, with formulas that do what :mod:`cfa.contracts.costs` does (pure).
+
+The names in the formulas, such as ``Down_at``, are those of cells on the summary sheet.
+"""
+
+import datetime as dt
+import re
+from collections.abc import Sequence
+from dataclasses import replace
+from typing import NamedTuple
+
+import numpy as np
+
+from cfa.contracts.costs import SHARE_DIGITS, downtime_seconds, failed_seconds, series_of
+from cfa.contracts.intervals import Counts, Grid
+from cfa.contracts.proof import Proof
+from cfa.reports.model.period import Period
+from cfa.reports.rendering.workbook_cells import SECONDS, SHARE, Column, Entry, Formula, Table, calculated, local_times
+from cfa.reports.rendering.workbook_sources import Sources
+from cfa.uptime.requests.downtime import Array
+from fivenines_core.model.contracts import Counting
+
+SHEET_NAME_CHARACTERS = 31
+
+
+class LineSheets(NamedTuple):
+    """The sheets of one service or part, and the ``totals`` that their formulas need on the summary sheet."""
+
+    rows: Table
+    slots: Table | None = None
+    totals: Sequence[Entry] = ()
+
+
+class _Rule(NamedTuple):
+    """The columns that lead from what was measured to a row's ``cost``, which is a formula."""
+
+    columns: dict[str, Column]
+    cost: str
+    explanation: str
+
+
+def line_sheets(number: int, title: str, proof: Proof, counting: Counting, period: Period) -> LineSheets:
+    """Return the sheets of the report's line with this ``number``."""
+    name = _sheet_name(f"{number} {title}")
+    if not proof.start:
+        return LineSheets(_table(name, proof, period, _Rule({}, "0", "No failure was recorded.")))
+    if counting.interval is None:
+        sources = Sources(_sheet_name(f"Slots {number} {title}"), proof, period)
+        return LineSheets(_table(name, proof, period, _by_worst_source(sources)), sources.slots)
+    if proof.period_requests is None:
+        return LineSheets(_table(name, proof, period, _by_interval(proof, counting)))
+    of_requests = _seconds_of_period(proof, counting)
+    rows = _table(name, proof, period, _by_period(number, proof, of_requests))
+    return LineSheets(rows, totals=_period_totals(number, proof, of_requests, rows))
+
+
+def _sheet_name(text: str) -> str:
+    """Keep only letters and digits, since the name is quoted in formulas. Excel counts its length in UTF-16."""
+    words = " ".join(re.findall(r"\w+", text))
+    return words.encode("utf-16-le")[: 2 * SHEET_NAME_CHARACTERS].decode("utf-16-le", "ignore").strip()
+
+
+def _table(name: str, proof: Proof, period: Period, rule: _Rule) -> Table:
+    in_utc = [dt.datetime.fromtimestamp(at, dt.UTC) for at in proof.start]
+    columns = {
+        "local": local_times(proof.start, period),
+        "utc": Column("Start (UTC)", in_utc, "yyyy-mm-dd hh:mm", width=17),
+        "length": Column("Length (s)", proof.seconds),
+    }
+    if proof.requests:
+        columns["requests"] = Column("Requests", proof.requests)
+        columns["failed"] = Column("Failed requests", proof.failed_requests)
+        columns["excused"] = Column("Of those, excused", proof.excused_requests)
+    columns |= rule.columns
+    columns["counts"] = Column("In the time that counts (1 = yes)", list(map(int, proof.is_counted)))
+    columns["cost"] = calculated("Downtime (s)", "{counts}*" + rule.cost, proof.downtime_seconds, SECONDS)
+    columns["excuse"] = Column("Excuse", proof.excuse, width=36)
+    return Table(name, rule.explanation, columns)
+
+
+def _by_worst_source(sources: Sources) -> _Rule:
+    columns = sources.columns()
+    cells = ",".join("{" + key + "}" for key in columns)
+    return _Rule(columns, f"MAX({cells})", sources.explanation())
+
+
+def _by_interval(proof: Proof, counting: Counting) -> _Rule:
+    grid = Grid(np.array(proof.start), np.add(proof.start, proof.seconds))
+    failed = np.array(proof.checks_seconds)
+    share = "{checks}/{length}"
+    explanation = "Each row is an interval with a failure."
+    if proof.requests:
+        counts = Counts(np.array(proof.requests), _unexcused(proof))
+        failed = np.maximum(failed, failed_seconds(grid, counts, counting))
+        has_enough = "AND({requests}>0,{requests}>=Min_requests*{length}/Interval_seconds)"
+        share = "MAX(IF(" + has_enough + ",({failed}-{excused})/{requests},0)," + share + ")"
+        explanation += " Its failed share is that of its requests, or that of its time if that is higher."
+    else:
+        explanation += " Its failed time is its length multiplied by the share that failed without an excuse."
+    if max(proof.seconds) > counting.row_seconds:
+        explanation += " Five minutes for which no finer counts were kept are one row, and count as five equal minutes."
+
+    columns = {
+        "checks": _failed_time(proof),
+        "share": calculated("Failed share", share, (failed / grid.seconds).tolist(), SHARE),
+    }
+    if counting.down_at is None:
+        return _Rule(columns, "{share}*{length}", explanation)
+
+    down_seconds = downtime_seconds(grid, failed, replace(counting, min_outage_seconds=0))
+    comparison = ">" if counting.down_at.must_exceed else ">="
+    is_down = f"IF(ROUND({{share}},{SHARE_DIGITS}){comparison}Down_at,1,0)"
+    columns["down"] = calculated("Down (1 = yes)", is_down, np.sign(down_seconds).tolist())
+    if not counting.min_outage_seconds:
+        return _Rule(columns, "{down}*{length}", explanation)
+    columns |= _series(grid, down_seconds)
+    return _Rule(columns, "IF({series}>=Min_outage,{length},0)*{down}", explanation)
+
+
+def _series(grid: Grid, down_seconds: Array) -> dict[str, Column]:
+    """Return the length of each row's series. One column adds it up downwards, and the other hands it back up."""
+    series = series_of(grid, down_seconds > 0)
+    began_at = grid.start[series.searchsorted(series)]
+    so_far = (grid.end - began_at) * (down_seconds > 0)
+    whole = np.bincount(series, down_seconds)[series]
+    # N() reads the heading above the first row as 0.
+    follows = "ROUND(({utc}-N({utc_above}))*86400,0)=N({length_above})"
+    adds_up = "{down}*({length}+IF(" + follows + ",N({so_far_above}),0))"
+    hands_back = "IF({so_far_below}>{length_below},{series_below},{so_far})"
+    return {
+        "so_far": calculated("Series so far (s)", adds_up, so_far.tolist()),
+        "series": calculated("Whole series (s)", hands_back, whole.tolist()),
+    }
+
+
+def _by_period(number: int, proof: Proof, of_requests: Sequence[float]) -> _Rule:
+    seconds = (
+        f"IF(Requests_{number}>=MAX(1,Min_requests),({{failed}}-{{excused}})*Elapsed_{number}/Requests_{number},0)"
+    )
+    columns = {
+        "checks": _failed_time(proof),
+        "by_requests": calculated("By requests (s)", seconds, of_requests, SECONDS),
+    }
+    explanation = (
+        "Each row is five minutes with a failure. Every failed request without an excuse costs the same share of the "
+        "period. If the outages that hit everybody add up to more in the whole period, they count instead."
+    )
+    return _Rule(columns, f"IF(By_requests_{number}>For_everybody_{number},{{by_requests}},{{checks}})", explanation)
+
+
+def _seconds_of_period(proof: Proof, counting: Counting) -> list[float]:
+    requests = proof.period_requests or 0
+    seconds_each = (proof.elapsed_seconds or 0.0) / requests if requests >= max(1, counting.min_requests) else 0.0
+    return [failed * seconds_each for failed in _unexcused(proof).tolist()]
+
+
+def _period_totals(number: int, proof: Proof, of_requests: Sequence[float], rows: Table) -> list[Entry]:
+    def total(key: str, seconds: Sequence[float]) -> Formula:
+        text = f"SUMIF({rows.whole_column('counts')},1,{rows.whole_column(key)})"
+        return Formula(text, float(np.dot(seconds, proof.is_counted)))
+
+    return [
+        Entry("Requests in the time that counts", f"Requests_{number}", proof.period_requests or 0, "#,##0"),
+        Entry("Time that they stand for (s)", f"Elapsed_{number}", proof.elapsed_seconds or 0.0, SECONDS),
+        Entry("Down by requests (s)", f"By_requests_{number}", total("by_requests", of_requests), SECONDS),
+        Entry("Down for everybody (s)", f"For_everybody_{number}", total("checks", proof.checks_seconds), SECONDS),
+    ]
+
+
+def _failed_time(proof: Proof) -> Column:
+    return Column("Down for everybody (s)" if proof.requests else "Failed time (s)", proof.checks_seconds, SECONDS)
+
+
+def _unexcused(proof: Proof) -> Array:
+    return np.subtract(proof.failed_requests, proof.excused_requests)
