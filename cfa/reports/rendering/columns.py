@@ -5,6 +5,7 @@ Programs may read the columns by position, so a new one goes at the end of its t
 
 from typing import NamedTuple
 
+from cfa.contracts.proof import ProofRow
 from cfa.reports.model.incidents import Outage, ReportedIncident
 from cfa.reports.model.report import (
     AvailabilityFigure,
@@ -14,6 +15,7 @@ from cfa.reports.model.report import (
     JobRuns,
     LatencyLine,
     LocationLine,
+    Report,
     ServiceUptime,
     TotalLine,
 )
@@ -226,6 +228,8 @@ TABLES = {
             "estimated_downtime_seconds",
             "failed_requests",
             "has_only_failures",
+            "credit_days",
+            "requests",
         ),
     ),
     "runs": ExportedTable(
@@ -273,5 +277,37 @@ TABLES = {
             "reason",
         ),
     ),
+    "proof": ExportedTable(
+        attribute="proof_rows",
+        row_type=ProofRow,
+        columns=(
+            "service",
+            "start",
+            "start_utc",
+            "seconds",
+            "requests",
+            "failed_requests",
+            "excused_requests",
+            "checks_seconds",
+            "servers_seconds",
+            "clients_seconds",
+            "excuse",
+            "is_counted",
+            "downtime_seconds",
+        ),
+    ),
 }
 """The tables, by the name of their sheet and the suffix of their files."""
+
+
+def tables_of(report: Report) -> dict[str, ExportedTable]:
+    """Return the tables that a report exports."""
+    return {name: table for name, table in TABLES.items() if _is_exported(name, report)}
+
+
+def _is_exported(name: str, report: Report) -> bool:
+    if name == "proof":
+        return bool(report.proof)
+    if report.public or report.contract:  # an empty table of incidents would be taken for a statement
+        return name in ("uptime", "outages") or bool(getattr(report, TABLES[name].attribute))
+    return True
