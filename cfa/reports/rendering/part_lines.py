@@ -4,6 +4,7 @@ from collections.abc import Collection, Iterator
 
 from cfa.parts.summary import MAX_NAMED, summary_of
 from cfa.reports.model.report import Downtime, Report, ServiceUptime
+from cfa.reports.rendering.wording import counts_checks
 from fivenines_core.model.formatting import join_names
 from fivenines_core.model.part_wording import common_label, plural_label
 from fivenines_core.model.subject import part_of
@@ -36,10 +37,16 @@ def named_parts_lines(report: Report) -> Iterator[tuple[str, str]]:
 def basis_of_part(line: ServiceUptime) -> str:
     """Return a sentence on what a part's figures rest on."""
     part = part_of(line.service)
+    if line.uptime_from == ("checks",):
+        return "Only the checks of the service are considered."
+    if line.has_requests and not counts_checks(line):
+        return f"Only the requests for “{part}” are considered."
     if line.has_requests:
         return f"Only the requests for “{part}” are considered, together with any checks of the service."
     if line.uptime is None:
         return f"No requests for “{part}” were counted, so there is no figure."
+    if not counts_checks(line):
+        return f"No requests for “{part}” were counted."
     return f"No requests for “{part}” were counted, so the figure is that of the service's checks alone."
 
 

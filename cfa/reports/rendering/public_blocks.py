@@ -44,15 +44,14 @@ def uptime_block(report: Report, line: ServiceUptime, durations: Durations, most
     """Return the block of a service that is judged by its downtime. Lists are cut short after ``most`` events."""
     tone = _TONES.get(line.uptime_verdict, "open")
     verdict = _verdict(report, tone)
-    # Only a tenant or a route has ``has_requests``. Without requests, its figures are those of its service's checks.
-    if line.has_requests is False and tone != "open":
+    if wording.rests_on_checks_alone(line) and tone != "open":
         verdict += " by checks alone"
     return Block(
         title=report.title_of(line.service),
         verdict=verdict,
         tone=tone,
         figures=list(_figures(report, line, durations)),
-        notes=list(_notes(line, durations)),
+        notes=list(_notes(report, line, durations)),
         counted=counted_events(report, line, durations, most),
         uncounted=uncounted_events(report, line, durations, most),
     )
@@ -90,16 +89,18 @@ def _figures(report: Report, line: ServiceUptime, durations: Durations) -> Itera
     downtime = NO_DATA if line.downtime_seconds is None else durations.downtime(line.downtime_seconds)
     yield Figure(f"Uptime{mark}", uptime, f"{wording.goal(report)} {wording.percent(line.objective)}")
     yield Figure(f"Downtime{mark}", downtime, f"{durations.allowed(line.objective)} allowed")
-    if line.credit_percent:
+    credit = wording.credit_amount(line)
+    if credit:
         remark = "rests on estimated downtime" if line.credit_rests_on_estimate else ""
         yield Figure("Credit", wording.credit(line), remark)
     elif line.credit_is_minimum:
         yield Figure("Credit", "None so far" if is_running(report) else "Not known")
-    elif line.credit_percent is not None:
+    elif credit is not None:
         yield Figure("Credit", "None")
 
 
-def _notes(line: ServiceUptime, durations: Durations) -> Iterator[str]:
+def _notes(report: Report, line: ServiceUptime, durations: Durations) -> Iterator[str]:
+    interval = report.contract.counting.interval if report.contract else None
     if line.has_requests is not None:
         yield basis_of_part(line)
     if line.uptime is None or line.downtime_seconds is None:
@@ -107,9 +108,32 @@ def _notes(line: ServiceUptime, durations: Durations) -> Iterator[str]:
         return
     if line.has_only_failures:
         yield "No request succeeded in this period, so the downtime may have been longer than the requests show."
+    elif line.requests:
+        when = "the time that counts" if interval == "period" else "the whole period"
+        yield f"Requests in {when}: {line.requests:,}."
+        yield f"Failed in the time that counts, without an excuse: {line.failed_requests or 0:,}."
     elif line.failed_requests:
         yield f"Of these requests, {line.failed_requests:,} failed."
+    if interval:
+        yield from _unwatched_time_is_up(report, line)
+    else:
+        yield from _only_watched_time_counts(line, durations)
+    if line.estimated_downtime_seconds:
+        yield f"Of the downtime, {durations.downtime(line.estimated_downtime_seconds)} is estimated."
+    elif line.uptime_estimated:
+        yield "For some of the time there is no exact record, and the downtime is estimated from counts."
 
+
+def _unwatched_time_is_up(report: Report, line: ServiceUptime) -> Iterator[str]:
+    seconds = report.counted_seconds - line.watched_seconds
+    if seconds >= 1:
+        cause = "is still to come or could not be measured" if is_running(report) else "could not be measured"
+        yield f"Of the time that counts, {wording.exact(seconds)} {cause}. The uptime takes that time to be up."
+
+
+def _only_watched_time_counts(line: ServiceUptime, durations: Durations) -> Iterator[str]:
+    assert line.uptime is not None
+    assert line.downtime_seconds is not None
     # Uptime is a share of the watched time, while the time allowed is a share of the whole period. So the uptime can be
     # below the objective or a credit tier although the downtime is within what that allows.
     seemingly_missed = [
@@ -129,7 +153,3 @@ def _notes(line: ServiceUptime, durations: Durations) -> Iterator[str]:
             f"Over that shorter time the uptime is below {limit}. What decides is the downtime, which is within the "
             f"{durations.allowed(max(seemingly_missed))} that {limit} allows in the whole period."
         )
-    if line.estimated_downtime_seconds:
-        yield f"Of the downtime, {durations.downtime(line.estimated_downtime_seconds)} is estimated."
-    elif line.uptime_estimated:
-        yield "For some of the time there is no exact record, and the downtime is estimated from counts."

@@ -3,15 +3,21 @@
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
-from cfa.reports.model.report import Report
+from cfa.reports.model.report import Report, ServiceUptime
 from cfa.reports.rendering import layout, wording
 from cfa.reports.rendering.heartbeats import job_lines
 from cfa.reports.rendering.public_blocks import Block, is_running, requests_block, uptime_block
 from cfa.reports.rendering.public_durations import Durations
+from fivenines_core.model.contracts import CreditTier
 from fivenines_core.model.formatting import sample_note
 from fivenines_core.wire.api_customers import CustomerLine
 
 Labelled = tuple[str, str]
+MULTIPLE_NOTE = (
+    "The downtime's share is its percentage of the time that counts. A multiple of it is rounded to two decimals, and "
+    "is at most 100 %."
+)
+WORKBOOK_NOTE = "The workbook (XLSX) for this report lists the failures, with formulas that lead to these figures."
 
 
 class Document(NamedTuple):
@@ -51,9 +57,18 @@ def build_document(report: Report, most: int) -> Document:
         jobs=jobs[:most],
         left_out=len(blocks[most:]) + len(jobs[most:]),
         tiers=list(_tiers(report, durations)),
-        method=report.accounting if report.uptime else (),
+        method=list(_method(report)),
         computed_at=_time(report.computed_at, report),
     )
+
+
+def _method(report: Report) -> Iterator[str]:
+    if report.uptime:
+        yield from report.accounting
+    if report.contract and any(tier.multiple for tier in report.contract.credits):
+        yield MULTIPLE_NOTE
+    if report.proof:
+        yield WORKBOOK_NOTE
 
 
 def _title(report: Report) -> str:
@@ -97,20 +112,34 @@ def _replaced_figures(report: Report, replaced: Sequence[CustomerLine]) -> Itera
     present = {line.service: line for line in report.uptime}
     for old in replaced:
         new = present.get(old.service)
-        if new is None or (old.downtime_seconds, old.credit_percent) == (new.downtime_seconds, new.credit_percent):
+        if new is None or _stated(old) == _stated(new):
             continue
         stated = "no data" if old.downtime_seconds is None else f"{wording.exact(old.downtime_seconds)} of downtime"
-        if old.credit_percent is not None:
-            stated += f" and a credit of {wording.credit(old)}" if old.credit_percent else " and no credit"
+        if old.credit is not None:
+            stated += f" and a credit of {wording.credit(old)}" if old.credit else " and no credit"
         yield f"For {report.title_of(old.service)}, that report had {stated}."
 
 
+def _stated(line: CustomerLine | ServiceUptime) -> tuple[float | None, ...]:
+    return line.downtime_seconds, line.credit_percent, line.credit_days
+
+
 def _tiers(report: Report, durations: Durations) -> Iterator[Labelled]:
-    if report.contract is None or not durations.period_seconds:
+    contract = report.contract
+    if contract is None or not durations.period_seconds:
         return
-    for tier in report.contract.credits:
-        condition = f"Below {wording.percent(tier.below)} (more than {durations.allowed(tier.below)} of downtime)"
-        yield condition, f"{tier.percent:g} %"
+    for tier in contract.credits:
+        downtime = "any downtime" if tier.below == 1 else f"more than {durations.allowed(tier.below)} of downtime"
+        yield f"Below {wording.percent(tier.below)} ({downtime})", _credit_of(tier)
+    if (most := contract.max_credit) is not None:
+        is_in_days = any(tier.days for tier in contract.credits)
+        yield "At most, for each service", wording.days(most) if is_in_days else f"{most:g} %"
+
+
+def _credit_of(tier: CreditTier) -> str:
+    if tier.multiple:
+        return f"{tier.multiple:g} × the downtime's share"
+    return wording.days(tier.days) if tier.days else f"{tier.percent:g} %"
 
 
 def _date(at: float, report: Report) -> str:

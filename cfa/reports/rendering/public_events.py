@@ -3,12 +3,14 @@
 from collections.abc import Sequence
 from typing import NamedTuple
 
+from cfa.contracts.interval_figure import MAX_OUTAGES
 from cfa.reports.model.period import Period
 from cfa.reports.model.report import Downtime, Report, ServiceUptime
 from cfa.reports.rendering import wording
 from cfa.reports.rendering.accounts import is_partial, is_scattered
 from cfa.reports.rendering.public_durations import Durations
 from fivenines_core.model import uptime_wording
+from fivenines_core.model.contracts import Counting
 
 
 class Event(NamedTuple):
@@ -30,7 +32,7 @@ def counted_events(report: Report, line: ServiceUptime, durations: Durations, mo
     seconds = [row.downtime_seconds for row in listed]
     summed = {
         wording.counted(len(by_length[most:]), "shorter outage"): by_length[most:],
-        "Scattered failed requests": list(filter(is_scattered, rows)),
+        _name_of_the_rest(report, len(by_length)): list(filter(is_scattered, rows)),
     }
     for what, group in summed.items():
         if group:
@@ -39,6 +41,16 @@ def counted_events(report: Report, line: ServiceUptime, durations: Durations, mo
     # The durations are filled in last, because they are rounded together so that they add up to the total.
     texts = durations.pieces(seconds, line.downtime_seconds or 0.0)
     return [event._replace(duration=text) for event, text in zip(events, texts, strict=True)]
+
+
+def _name_of_the_rest(report: Report, outage_count: int) -> str:
+    """Name the downtime that is in no outage. A contract by intervals lists only its longest outages."""
+    counting = report.contract.counting if report.contract else Counting()
+    if counting.down_at:
+        return "Further down minutes" if counting.interval == "1m" else "Further down intervals"
+    if counting.interval and outage_count == MAX_OUTAGES:
+        return "Further failures"
+    return "Scattered failed requests"
 
 
 def _outage(row: Downtime, report: Report) -> Event:

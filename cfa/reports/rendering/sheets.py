@@ -12,7 +12,7 @@ from typing import Any
 
 from cfa.reports.model.public_fields import PUBLIC_COLUMNS
 from cfa.reports.model.report import Report
-from cfa.reports.rendering.columns import TABLES, UTC_SUFFIX
+from cfa.reports.rendering.columns import TABLES, UTC_SUFFIX, tables_of
 
 RATIO_COLUMNS = (
     "ratio",
@@ -45,9 +45,7 @@ class SheetColumn:
 
 def _build_tables(report: Report) -> Iterator[tuple[str, list[SheetColumn]]]:
     """Yield each table's name and columns, even if it has no rows."""
-    for name, table in TABLES.items():
-        if report.public and not getattr(report, table.attribute) and name not in ("uptime", "outages"):
-            continue
+    for name in tables_of(report):
         yield name, table_columns(report, name)
 
 

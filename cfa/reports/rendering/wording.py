@@ -98,7 +98,17 @@ def uptime_verdict(line: ServiceUptime) -> str:
     if line.uptime_verdict == "not_enough_watched":
         return _watched(line)
     verdict = f"{line.uptime_verdict} {percent(line.objective)}"
-    return f"{verdict} by checks alone" if line.has_requests is False else verdict
+    return f"{verdict} by checks alone" if rests_on_checks_alone(line) else verdict
+
+
+def counts_checks(line: ServiceUptime) -> bool:
+    """Return False if a contract leaves the checks out. Without a contract, a line names no sources."""
+    return not line.uptime_from or "checks" in line.uptime_from
+
+
+def rests_on_checks_alone(line: ServiceUptime) -> bool:
+    """Return whether a tenant or a route has the figures of its service's checks, because it had no requests."""
+    return line.has_requests is False and counts_checks(line)
 
 
 def _watched(line: ServiceUptime) -> str:

@@ -89,4 +89,4 @@ def calculated(heading: str, text: str, values: Sequence[float], number_format: 
 
 def local_times(starts: Sequence[int], period: Period) -> Column:
     """Return times as text with their offset from UTC, which tells them apart when the clocks go back."""
-    return Column(f"Start ({period.zone})", [period.local(at).isoformat(" ") for at in starts], width=26)
+    return Column(f"Start, local time ({period.zone})", [period.local(at).isoformat(" ") for at in starts], width=26)

@@ -15,7 +15,7 @@ from cfa.contracts.costs import SHARE_DIGITS, downtime_seconds, failed_seconds, 
 from cfa.contracts.intervals import Counts, Grid
 from cfa.contracts.proof import Proof
 from cfa.reports.model.period import Period
-from cfa.reports.rendering.workbook_cells import SECONDS, SHARE, Column, Entry, Formula, Table, calculated, local_times
+from cfa.reports.rendering.workbook_cells import SECONDS, Column, Entry, Formula, Table, calculated, local_times
 from cfa.reports.rendering.workbook_sources import Sources
 from cfa.uptime.requests.downtime import Array
 from fivenines_core.model.contracts import Counting
@@ -102,7 +102,7 @@ def _by_interval(proof: Proof, counting: Counting) -> _Rule:
 
     columns = {
         "checks": _failed_time(proof),
-        "share": calculated("Failed share", share, (failed / grid.seconds).tolist(), SHARE),
+        "share": calculated("Failed share", share, (failed / grid.seconds).tolist(), "0.0000%"),
     }
     if counting.down_at is None:
         return _Rule(columns, "{share}*{length}", explanation)

@@ -23,7 +23,7 @@ def term_entries(contract: ContractTerms, counted_seconds: float) -> Iterator[En
     for number, tier in enumerate(contract.credits, 1):
         yield Entry(f"Tier {number}: uptime below", f"Tier_{number}_below", tier.below, SHARE)
         if tier.multiple:
-            remark = "times the downtime's share of the time that counts"
+            remark = "times the downtime's share in %, rounded to two decimals"
             yield Entry(f"Tier {number}: credit", f"Tier_{number}_credit", tier.multiple, remark=remark)
         else:
             yield Entry(f"Tier {number}: credit ({unit})", f"Tier_{number}_credit", tier.days or tier.percent)

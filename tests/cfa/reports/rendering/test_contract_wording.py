@@ -1,0 +1,74 @@
+"""What a customer reads is true under their own contract."""
+
+from dataclasses import replace
+
+import msgspec
+
+from cfa.reports.rendering.public_page import public_text
+from cfa.uptime.record import WatchedTime
+from fivenines_core.model.contracts import Counting
+from fivenines_core.wire.api_customers import CustomerLine
+from tests.cfa.reports.sample_contracts import (
+    AS_MULTIPLE,
+    BY_MINUTES,
+    HOUR,
+    IN_DAYS,
+    down_in,
+    excluded,
+    report_under,
+    sla,
+)
+from tests.cfa.uptime.logged import DAY
+from tests.cfa.uptime.uptime_support import START
+
+
+async def text_under(terms, *spans, **options):
+    return public_text(await report_under(terms, down_in(*spans), **options), most=100)
+
+
+async def test_a_credit_in_days_with_a_limit():
+    text = await text_under(sla(credits=IN_DAYS, max_credit=5), (600, 1800))
+    assert "Credit: 5 days" in text
+    assert "Below 99.9 % (more than 1 min 26 s of downtime): 1 day\n" in text
+    assert "At most, for each service: 5 days" in text
+
+
+async def test_a_multiple_under_a_target_of_100_percent():
+    text = await text_under(sla(target=1.0, credits=AS_MULTIPLE), (600, 720))
+    assert "Downtime: 2 min, 0 s allowed\n  Credit: 1.39 %" in text
+    assert "Below 100 % (any downtime): 10 × the downtime's share" in text
+    assert "rounded to two decimals" in text
+
+
+async def test_a_correction_names_the_earlier_days():
+    report = await report_under(sla(credits=IN_DAYS), down_in((600, 720)))
+    old = msgspec.to_builtins(report.uptime[0]) | {"credit_days": 7, "time_left_seconds": 0}
+    contract = replace(report.contract, version=2, replaces=START, replaced_lines=(msgspec.convert(old, CustomerLine),))
+    assert "had 2 min of downtime and a credit of 7 days." in public_text(replace(report, contract=contract), most=100)
+
+
+async def test_the_requests_and_the_workbook_are_named():
+    text = await text_under(sla(), (600, 780), windows=[excluded(600, 660)])
+    assert "Requests in the whole period: 1,440.\n  Failed in the time that counts, without an excuse: 12." in text
+    assert "The workbook (XLSX) for this report" in text
+    assert "Requests in the time that counts: 360." in await text_under(
+        sla(Counting(interval="period", hours="09:00-10:00"))
+    )
+
+
+async def test_unread_time_is_stated_and_is_up():
+    spans = [(START, START + DAY - HOUR)]
+    text = await text_under(sla(), watched=WatchedTime(spans, {"shop": spans}, {"shop": spans}))
+    assert "1 h could not be measured. The uptime takes that time to be up." in text
+    assert "The figures cover" not in text
+
+
+async def test_only_the_contracts_sources_are_named():
+    of_requests = sla(replace(BY_MINUTES, uptime_from=("servers",)))
+    assert "checks" not in await text_under(of_requests, names=("shop/acme", "shop/idle"))
+    assert "Only the checks of the service are considered." in await text_under(sla(Counting(uptime_from=("checks",))))
+
+
+async def test_down_minutes_beyond_the_listed_outages_are_not_called_scattered():
+    text = await text_under(sla(), *((start, start + 10) for start in range(0, 53 * 120, 120)))
+    assert "Further down minutes, 3 min, 3 failed requests" in text
