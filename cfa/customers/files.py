@@ -56,7 +56,7 @@ class ReportFiles:
         return await asyncio.to_thread(_read_all, reports)
 
     async def render(self, document: bytes, file_format: str) -> bytes:
-        """Return a packed report as HTML, PDF or JSON, and store nothing. Raises ``ReportFailed``."""
+        """Return a packed report in one format, and store nothing. Raises ``ReportFailed``."""
         async with self._rendering:
             return await run_in_child("render", document, file_format, self._logo_file, program=JOBS)
 

@@ -32,7 +32,7 @@ def drafts(figures: CustomerFigures, contracts: Sequence[ContractPeriod]) -> Non
 
 
 def render(document: bytes, file_format: str, logo_file: Path | None) -> None:
-    """Print a packed report as HTML, PDF or JSON."""
+    """Print a packed report as HTML, PDF or JSON, or its proof as XLSX or CSV."""
     check_formats([file_format])
     sys.stdout.buffer.write(encode(unpack(document), file_format, logo_file))
 
@@ -47,6 +47,8 @@ def editions(reports: Sequence[Released], logo_file: Path | None) -> None:
 
 def _write_edition(released: Released, formats: Sequence[str], logo_file: Path | None) -> None:
     report = unpack(released.document)
+    if report.proof:  # a report that release 0.4.0 has queued has none
+        formats = [*formats, "xlsx"]
     shutil.rmtree(released.folder, ignore_errors=True)
     make_folder(released.folder)
     names = {file_format: file_name(report, file_format) for file_format in formats}

@@ -15,7 +15,8 @@ from cfa.reports.model.period import Period
 from cfa.reports.publishing.edition import media_type
 from fivenines_core.io.responses import RequestRejected
 
-FORMATS = ("html", "pdf", "json")
+PROOF_FORMATS = ("xlsx", "csv")
+FORMATS = ("html", "pdf", "json", *PROOF_FORMATS)
 MAX_REQUESTS = 16
 """Reports are rendered one at a time, so further readers would wait too long."""
 
@@ -36,7 +37,7 @@ class ReportRoutes:
             raise RequestRejected(400, "bad_value", "name a customer with customer=NAME")
         file_format = request.query.get("format", "html")
         if file_format not in FORMATS:
-            raise RequestRejected(400, "bad_value", "format must be html, pdf or json")
+            raise RequestRejected(400, "bad_value", "format must be html, pdf, json, xlsx or csv")
         period = self._api.period(request.query.get("period"))
         if self._requests.locked():
             raise RequestRejected(503, "busy", "other reports are being made; try again in a moment")
@@ -63,10 +64,10 @@ class ReportRoutes:
         computed = await self._api.drafts(period)
         has_left = all(draft.row.name != customer for draft in computed.drafts)
         if has_left and (versions := self._sent.versions(customer, period.name)):
-            return await self._as_sent(ReportKey(customer, period.name, len(versions)), file_format)
+            return await self._as_sent(ReportKey(customer, period.name, versions[-1].version), file_format)
         (draft,) = self._api.only([customer], computed, period).drafts
-        if draft.row.state in ("sending", "sent", "refused"):
-            return await self._as_sent(ReportKey(customer, draft.row.period, len(draft.row.sent)), file_format)
+        if draft.row.sent and draft.row.state not in ("running", "changed"):
+            return await self._as_sent(ReportKey(customer, draft.row.period, draft.row.sent[-1].version), file_format)
         return await self._rendered(next_document(draft), file_format)
 
     async def _as_sent(self, key: ReportKey, file_format: str) -> web.Response:
@@ -80,11 +81,16 @@ class ReportRoutes:
         if file_format == "pdf" and find_spec("weasyprint") is None:
             detail = "PDF needs WeasyPrint on the alarm engine's machine: python -m pip install 'weasyprint>=66'"
             raise RequestRejected(501, "no_pdf", detail)
+        report = await asyncio.to_thread(unpack, document)
+        if file_format in PROOF_FORMATS and not report.proof:
+            detail = "this version was sent by fivenines 0.4.0, which kept no workbook: ask for html, pdf or json"
+            raise RequestRejected(404, "no_workbook", detail)
         body = await self._files.render(document, file_format)
-        return _response(file_name(unpack(document), file_format), body)
+        return _response(file_name(report, file_format), body)
 
 
 def _response(name: str, body: bytes) -> web.Response:
-    headers = {"Content-Disposition": f'inline; filename="{name}"'}
-    charset = "utf-8" if name.endswith(".html") else None
+    disposition = "attachment" if name.endswith(PROOF_FORMATS) else "inline"
+    headers = {"Content-Disposition": f'{disposition}; filename="{name}"'}
+    charset = "utf-8" if name.endswith((".html", ".csv")) else None
     return web.Response(body=body, content_type=media_type(name), charset=charset, headers=headers)

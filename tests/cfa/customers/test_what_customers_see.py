@@ -143,11 +143,11 @@ async def test_no_draft_report_or_correction_shows_anybody_else(site, tmp_path):
 
     for name in ("acme", "birch"):
         await site.exclude(site.shared, f"api/{name}", public_reason=reason_of(name))
-    await look("draft", "html", "json")
+    await look("draft", "html", "json", "csv")
     await send(1)
     await site.exclude(site.of_everybody, public_reason="A wrong check")
     await send(2)
-    await look("correction", "json")
+    await look("correction", "json", "csv")
 
     for name, own in seen.items():
         for number, mail in enumerate(site.mails_to(f"it@{name}.example")):
@@ -155,6 +155,9 @@ async def test_no_draft_report_or_correction_shows_anybody_else(site, tmp_path):
         report = from_document(json.loads(own["correction.json"]))
         own |= {file.name: text_of(file) for file in write_report(report, ("csv", "xlsx"), tmp_path / name)}
         assert ".pdf" in own["mail 0"]
+        assert "-correction-v2.xlsx" in own["mail 1"]
+        for where in ("mail 1", "correction.csv", f"fivenines-{site.month.name}-workbook.xlsx"):
+            assert "Excluded: A wrong check" in own[where]
         assert "A wrong check" in own["mail 1"]
         assert (reason_of(name) in own["draft.json"]) == (name != "oakwood")
         assert leaks(name, own) == []
