@@ -12,16 +12,25 @@ import pandas as pd
 
 from cfa.config import CfaConfig
 from cfa.parts.reading import read_part_counts
+from cfa.reports.contracts.periods import periods_for
 from cfa.reports.generating.build import ReportTerms
 from cfa.reports.generating.compute import read_days
 from cfa.reports.generating.customers import CustomerFigures, record_needed_from
 from cfa.reports.model.period import Period
+from cfa.reports.model.report import Report
 from cfa.services.reading import read_shares
 from cfa.uptime.book import UptimeBook
 from cfa.uptime.part_book import PartUptime, divided_services, part_uptimes
 from cfa.uptime.terms import TermsHistory
 from fivenines.analysis.frames import CountFrames, outage_frame
-from fivenines.analysis.uptime_frames import customer_frame, downtime_frame, part_frame, steps_of, uptime_frame
+from fivenines.analysis.uptime_frames import (
+    customer_frame,
+    downtime_frame,
+    part_frame,
+    proof_frame,
+    steps_of,
+    uptime_frame,
+)
 from fivenines.clients.records import Records
 from fivenines_core.model.inventory import BUDGET_SECONDS
 from fivenines_core.model.late_counts import MAX_UNREAD_SECONDS
@@ -72,11 +81,14 @@ class Dataset:
 
         ``month`` may also be a week, a quarter or a year. The default is the running month.
         """
-        now = self._clock()
-        period = Period.parse(month, self.time_zone) if month else Period.containing(now, "month", self.time_zone)
-        if period.start > now:
-            raise ValueError(f"{period.name} has not begun")
-        return customer_frame(_run(self._read_customers(period, now)), self.time_zone)
+        return customer_frame(_run(self._read_customers(self._month(month))), self.time_zone)
+
+    def proof(self, customer: str, month: str | None = None) -> pd.DataFrame:
+        """Return a customer's intervals with a failure, which add up to their downtime in :meth:`customers`.
+
+        Its times are in the contract's time zone.
+        """
+        return proof_frame(_run(self._read_report(customer, self._month(month))))
 
     def downtime(
         self, period: str | None = None, *, start: Time | None = None, end: Time | None = None
@@ -127,11 +139,35 @@ class Dataset:
         _, end = step
         return TermsHistory(book.record.terms, book.inventory.renames).config_at(self._records.config, end)
 
-    async def _read_customers(self, period: Period, now: float) -> list[CustomerRow]:
+    def _month(self, month: str | None) -> Period:
+        now = self._clock()
+        period = Period.parse(month, self.time_zone) if month else Period.containing(now, "month", self.time_zone)
+        if period.start > now:
+            raise ValueError(f"{period.name} has not begun")
+        return period
+
+    async def _read_figures(self, period: Period) -> CustomerFigures:
         config = self._records.config
+        now = self._clock()
         record = await self._records.read_record(record_needed_from(config, period) - MAX_UNREAD_SECONDS, now)
+        return CustomerFigures(config, record, now)
+
+    async def _read_customers(self, period: Period) -> list[CustomerRow]:
+        figures = await self._read_figures(period)
         async with self._records.open_ledger() as ledger:
-            return await CustomerFigures(config, record, now).rows(ledger, period)
+            return await figures.rows(ledger, period)
+
+    async def _read_report(self, customer: str, period: Period) -> Report:
+        figures = await self._read_figures(period)
+        named = [each for each in figures.config.customers if each.name == customer]
+        contracts = periods_for(named, figures.history, period, figures.now)
+        if not contracts:
+            raise ValueError(
+                f"no customer {customer!r} has a contract in {period.name}: customers() lists those who do"
+            )
+        async with self._records.open_ledger() as ledger:
+            (report,) = [report async for _, report in figures.reports(ledger, contracts)]
+        return report
 
     async def _read_book(self, start: float, end: float) -> UptimeBook:
         """Read the services' timelines of uptime, from the alarm engine's record of outages and the ledger's counts."""

@@ -7,6 +7,7 @@ import pandas as pd
 
 from cfa.reports.figures.summary import ObjectiveOf
 from cfa.reports.model.period import Period
+from cfa.reports.model.report import Report
 from cfa.uptime.book import UptimeBook
 from cfa.uptime.part_book import PartUptime
 from fivenines.analysis.frames import PERIOD_FORMATS, typed_frame
@@ -78,6 +79,22 @@ LINE_COLUMNS = {
     "estimated_downtime_seconds": "float64",
     "failed_requests": "Int64",
     "has_only_failures": "bool",
+    "credit_days": "float64",
+    "requests": "Int64",
+}
+PROOF_COLUMNS = {
+    "service": "string",
+    "start": "time",
+    "seconds": "int64",
+    "requests": "float64",
+    "failed_requests": "float64",
+    "excused_requests": "float64",
+    "checks_seconds": "float64",
+    "servers_seconds": "float64",
+    "clients_seconds": "float64",
+    "excuse": "string",
+    "is_counted": "bool",
+    "downtime_seconds": "float64",
 }
 
 
@@ -121,10 +138,20 @@ def customer_frame(customers: list[CustomerRow], zone: str) -> pd.DataFrame:
     rows = []
     for customer in customers:
         contract = [getattr(customer, name) for name in CONTRACT_COLUMNS]
+        silence = customer.longest_silence
+        silent_seconds = silence.end - silence.start if silence else None
         for line in customer.lines:
             figures = [getattr(line, name) for name in LINE_COLUMNS]
-            rows.append([customer.name, *contract, *figures])
-    return typed_frame(rows, {"customer": "string"} | CONTRACT_COLUMNS | LINE_COLUMNS, zone)
+            rows.append([customer.name, *contract, *figures, customer.time_zone, silent_seconds])
+    columns = {"customer": "string"} | CONTRACT_COLUMNS | LINE_COLUMNS
+    columns |= {"time_zone": "string", "longest_silence_seconds": "float64"}
+    return typed_frame(rows, columns, zone)
+
+
+def proof_frame(report: Report) -> pd.DataFrame:
+    """Return the rows that add up to the downtime of each line of a customer's report."""
+    rows = [[getattr(row, name) for name in PROOF_COLUMNS] for row in report.proof_rows]
+    return typed_frame(rows, PROOF_COLUMNS, report.time_zone)
 
 
 def downtime_frame(book: UptimeBook, start: float, end: float, zone: str) -> pd.DataFrame:

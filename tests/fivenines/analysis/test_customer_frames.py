@@ -20,6 +20,12 @@ async def test_a_finished_month_has_its_exclusions_and_its_own_objective(tmp_pat
     assert lines.loc["api/acme", "credit_percent"] == 10
     assert lines.loc["api/birch", "excluded_downtime_seconds"] == pytest.approx(600, abs=1)
     assert lines.loc["api/birch", "downtime_seconds"] == listed["birch"]["lines"][0]["downtime_seconds"]
+    assert lines.loc["api/birch", "requests"] == listed["birch"]["lines"][0]["requests"]
+    proof = data.proof("birch", site.month.name)
+    assert proof["downtime_seconds"].sum() == pytest.approx(lines.loc["api/birch", "downtime_seconds"], abs=0.001)
+    assert proof["excused_requests"].sum() == 6000
+    with pytest.raises(ValueError, match="no customer 'zebra' has a contract"):
+        data.proof("zebra")
     for method in (data.uptime, data.parts):
         months = method(start=site.month.start, every="month").query("service == 'api'")
         assert months["objective"].unique().tolist() == pytest.approx([0.9999, 0.99])
