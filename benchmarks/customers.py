@@ -2,6 +2,7 @@
 
 ``fivenines up`` starts an hour after the end of a month in which each tenant was counted in every interval, and goes on
 scraping them. ``BENCH_CUSTOMERS`` changes their number, and ``BENCH_ERRORS=0.001`` lets that share of all requests fail.
+The month is closed twice: under our own figure, and under contracts by minutes.
 """
 
 import asyncio
@@ -37,6 +38,7 @@ MONTH = Period.parse("2026-10")
 STARTS_AT = MONTH.end + 3600
 PHASES = ("idle", "drafts", "sending")
 """Each has a service of that name, which fails as it begins."""
+BY_MINUTES = {name: terms | {"down_at": "over 5 %", "min_outage": "2m"} for name, terms in SLAS.items()}
 WARM_UP_SECONDS = 30
 PATIENCE_SECONDS = 3600
 
@@ -63,7 +65,7 @@ def write_customers(path: Path) -> None:
 class Installation:
     """The settings, the watched services, their webhooks, and the running program."""
 
-    def __init__(self, folder: Path, mail_address: str, stack: contextlib.ExitStack) -> None:
+    def __init__(self, folder: Path, mail_address: str, slas: dict[str, Any], stack: contextlib.ExitStack) -> None:
         self._folder = folder
         self._stack = stack
         self._hooks = {phase: stack.enter_context(site()) for phase in PHASES}
@@ -83,6 +85,7 @@ class Installation:
             }
         settings["notify"] = {"webhook": stack.enter_context(site()).url()}
         settings["customer_mail"] = {"server": mail_address, "security": "plain", "from": "sla@example.org"}
+        settings["slas"] = slas
         settings["customers"] = str(folder / "customers.csv")
         write_customers(folder / "customers.csv")
         self._config_file = folder / "fivenines.yaml"
@@ -152,12 +155,13 @@ async def send_all(client: aiohttp.ClientSession, mailbox: Mailbox) -> None:
     assert len({address for (address,) in mailbox.reached}) == len(TENANTS)
 
 
-async def close_month(folder: Path) -> dict[str, float]:
-    """Return the figures of all phases."""
+async def close_month(slas: dict[str, Any]) -> dict[str, float]:
+    """Return the figures of all phases, measured in a temporary folder."""
     mailbox = Mailbox()
     async with contextlib.AsyncExitStack() as stack:
+        folder = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="fivenines-customers-")))
         host, port = await stack.enter_async_context(mail_server(mailbox, folder))
-        installation = Installation(folder, f"{host}:{port}", stack.enter_context(contextlib.ExitStack()))
+        installation = Installation(folder, f"{host}:{port}", slas, stack.enter_context(contextlib.ExitStack()))
         await installation.start()
         timeout = aiohttp.ClientTimeout(PATIENCE_SECONDS)
         client = aiohttp.ClientSession(installation.engine_url, headers=TOKEN, timeout=timeout, raise_for_status=True)
@@ -168,8 +172,10 @@ async def close_month(folder: Path) -> dict[str, float]:
 
 
 def run() -> Result:
-    """Measure in a temporary folder."""
-    with tempfile.TemporaryDirectory(prefix="fivenines-customers-") as folder:
-        figures = asyncio.run(close_month(Path(folder)))
-    goal = "nothing: the goal is all drafts in two minutes and 1 GB, and no later page"
+    """Measure both kinds of contract."""
+    figures = asyncio.run(close_month(SLAS))
+    by_minutes = asyncio.run(close_month(BY_MINUTES))
+    figures |= {f"by_minutes_{name}": value for name, value in by_minutes.items()}
+    figures["by_minutes_drafts_ratio"] = by_minutes["drafts_s"] / figures["drafts_s"]
+    goal = "nothing: the goal is all drafts in two minutes, by minutes in twice their time, in 1 GB, and no later page"
     return Result(name="customers", figures=figures, ratio=None, against=goal)
