@@ -1,4 +1,4 @@
-"""The period that a report covers: a day, an ISO week, or a calendar month, quarter or year, in a time zone (pure)."""
+"""The period that a report covers: a day, an ISO week, a month, a quarter, a year or a range of days (pure)."""
 
 import datetime as dt
 import re
@@ -22,6 +22,7 @@ EXAMPLES: dict[Unit, str] = {
     "year": "2026",
     "day": "2026-11-16",
 }
+MAX_RANGE_DAYS = 366
 _RANGE = "-to-"
 _FORMS = (
     "a week such as 2026-W47, a month such as 2026-11, a quarter such as 2026-Q4, a year such as 2026, "
@@ -42,6 +43,8 @@ class Period:
     def parse(cls, text: str, zone: str = "UTC") -> Self:
         """Parse the name of a period. Raise ``ValueError`` that lists the accepted forms."""
         name = re.sub(r"[-/\s]+", "-", text.strip().upper())
+        if match := re.fullmatch(r"(\d+-\d+-\d+)-TO-(\d+-\d+-\d+)", name):
+            return cls.of_days(match[1], match[2], zone)
         try:
             if match := re.fullmatch(r"([1-9]\d{3})-?W-?(\d\d?)", name, flags=re.ASCII):
                 first = dt.date.fromisocalendar(int(match[1]), int(match[2]), 1)
@@ -64,6 +67,18 @@ class Period:
         except (ValueError, OverflowError) as error:
             raise ValueError(f"{text!r} does not exist: write {_FORMS} ({error})") from error
         raise ValueError(f"{text!r} is not a period: write {_FORMS}")
+
+    @classmethod
+    def of_days(cls, first_day: str, last_day: str, zone: str = "UTC") -> Self:
+        """Return the days from one such as ``2026-11-15`` to another, both included. Raises ``ValueError``."""
+        first = cls.parse(first_day, zone)
+        last = cls.parse(last_day, zone)
+        days = (dt.date.fromisoformat(last.name) - dt.date.fromisoformat(first.name)).days + 1
+        if days < 1:
+            raise ValueError(f"the last day, {last.name}, is before the first, {first.name}; swap them")
+        if days > MAX_RANGE_DAYS:
+            raise ValueError(f"{first.name} to {last.name} has {days:,} days; choose at most {MAX_RANGE_DAYS}")
+        return cls.covering(first.start, last.start, zone)
 
     @classmethod
     def containing(cls, at: float, unit: Unit, zone: str = "UTC") -> Self:
@@ -120,6 +135,8 @@ class Period:
         """Return text such as ``2026-W47, Mon 16 Nov to Sun 22 Nov 2026 (UTC)``."""
         first, last = self.local(self.start), self.local(self.end - 1)
         begin = "" if first.date() == last.date() else f"{first:%a %d %b} to "
+        if self.unit == "range" and first.year != last.year:
+            begin = f"{first:%a %d %b %Y} to "
         days = f"{begin}{last:%a %d %b %Y} ({self.zone})"
         return days if self.unit == "range" else f"{self.name}, {days}"
 

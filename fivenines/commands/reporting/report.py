@@ -1,7 +1,6 @@
 """The command ``fivenines report``: write, and optionally send, the availability report of a period (shell)."""
 
 import asyncio
-import re
 import tempfile
 import time
 from collections.abc import Callable
@@ -14,11 +13,11 @@ import typer
 
 from cfa.config import CfaConfig
 from cfa.config.report import ReportConfig
-from cfa.reports.model.period import EXAMPLES, SEALED_SECONDS, Period, Unit
+from cfa.reports.model.period import SEALED_SECONDS, Period
 from cfa.reports.model.report import Report
 from cfa.reports.publishing.schedule import period_at
 from fivenines.clients.alarm_engine import AlarmEngineClient
-from fivenines.commands.reporting import log_options
+from fivenines.commands.reporting import log_options, period_options
 from fivenines.commands.shared.flag_kinds import names_option, warn
 from fivenines.commands.shared.options import REGION, ConfigOption, RegionOption, fail, load_effective_config
 from fivenines.commands.shared.progress import spinner
@@ -28,16 +27,6 @@ from fivenines.config.status_pages import name_problem, part_doubt
 from fivenines_core.model.listening import listener_url
 from fivenines_core.model.part_name import counted_form
 
-WeekOption = Annotated[
-    str | None,
-    typer.Option(
-        "--week",
-        help="A week such as 2026-W47, a month such as 2026-11, or a day such as 2026-11-16. Default: the last complete week, or the last complete period of the chosen report.",
-    ),
-]
-MonthOption = Annotated[str | None, typer.Option("--month", help="A calendar month such as 2026-11.")]
-QuarterOption = Annotated[str | None, typer.Option("--quarter", help="A calendar quarter such as 2026-Q4.")]
-YearOption = Annotated[str | None, typer.Option("--year", help="A calendar year such as 2026.")]
 ServicesOption = Annotated[
     list[str] | None, names_option("--service", "Limit the report to these services, or to parts such as api/acme.")
 ]
@@ -54,10 +43,12 @@ ChoiceOption = Annotated[
 def report(
     further_logs: log_options.FurtherLogs = None,
     *,
-    week: WeekOption = None,
-    month: MonthOption = None,
-    quarter: QuarterOption = None,
-    year: YearOption = None,
+    week: period_options.WeekOption = None,
+    month: period_options.MonthOption = None,
+    quarter: period_options.QuarterOption = None,
+    year: period_options.YearOption = None,
+    first_day: period_options.FromOption = None,
+    last_day: period_options.ToOption = None,
     services: ServicesOption = None,
     public: PublicOption = False,
     choice: ChoiceOption = None,
@@ -89,16 +80,23 @@ def report(
 ) -> None:
     """Write an availability report for a week, a month or a day.
 
-    The report shows how available each service was to its customers. It may also cover a quarter or a year.
+    The report shows how available each service was to its customers. It may also cover a quarter, a year or any days.
 
     Example: fivenines report --format html,csv --out reports
+
+    Example: fivenines report --from 2026-11-15 --to 2026-12-14
 
     Example: fivenines report --log '/var/log/nginx/access.log*' --part host
     """
     from cfa.reports.generating.files import check_formats  # noqa: PLC0415
 
     format_names = " ".join(formats or ["html", "csv"]).lower().split()
-    period_in = partial(_parse_period, {"week": week, "month": month, "quarter": quarter, "year": year})
+    period_in = partial(
+        period_options.parse_period,
+        {"week": week, "month": month, "quarter": quarter, "year": year},
+        first_day,
+        last_day,
+    )
     of_logs = log_options.LogOptions(
         files=[*(log or ()), *(further_logs or ())],
         part=part,
@@ -195,38 +193,6 @@ def _choose_report(cfa: CfaConfig, choice: str | None, *, send: bool) -> ReportC
         )
         raise ValueError(f"choose one report:{lines}" if lines else "no report is configured; leave out --report")
     return found[0]
-
-
-def _parse_period(options: dict[Unit, str | None], zone: str) -> Period | None:
-    """Return the period that one of the options names, if any does. ``--week`` takes every kind of period."""
-    given = {unit: text for unit, text in options.items() if text is not None}
-    if not given:
-        return None
-    if len(given) > 1:
-        raise ValueError("give either " + " or ".join(f"--{unit}" for unit in given))
-    unit, text = given.popitem()
-    if unit == "week":
-        return _parse_week(text, zone)
-    period = Period.parse(text, zone)
-    if unit != period.unit:
-        raise ValueError(f"{text!r} is not a {unit}: write it like {EXAMPLES[unit]}, or use --week")
-    return period
-
-
-def _parse_week(text: str, zone: str) -> Period:
-    """Parse ``--week``. ``2026-47`` is a week, but ``2026-11`` stays a month, because releases have documented that."""
-    match = re.fullmatch(r"(?P<year>\d{4})[-/\s]+(?P<number>\d\d?)", text.strip())
-    if match is None:
-        return Period.parse(text, zone)
-    week = f"{match['year']}-W{match['number']}"
-    if int(match["number"]) > 12:
-        try:
-            return Period.parse(week, zone)
-        except ValueError:
-            raise ValueError(f"{text!r} does not exist: that year has no week {match['number']}") from None
-    month = Period.parse(text, zone)
-    warn("--week", f"{text} is read as a month; write --month {month.name}, or --week {week} for the week")
-    return month
 
 
 def _load_report(
