@@ -41,15 +41,13 @@ def _customer(row: CustomerRow) -> tuple[str, str]:
 
 def _at_risk(line: CustomerLine, target: float) -> str:
     verdict = "missed" if line.uptime_verdict == "missed" else "is close to missing"
-    facts = [
-        f"down {wording.exact(line.downtime_seconds)}",
-        f"{wording.exact(floor(line.downtime_allowed_seconds))} allowed",
-    ]
+    allowed = wording.exact(floor(line.downtime_allowed_seconds)) if line.downtime_allowed_seconds else "none"
+    facts = [f"down {wording.exact(line.downtime_seconds)}", f"{allowed} allowed"]
     if line.uptime_estimated:
         facts.insert(1, uptime_wording.estimated(line.estimated_downtime_seconds, line.downtime_seconds))
     if line.has_only_failures:
         facts.insert(0, uptime_wording.all_failed(line.failed_requests))
-    if line.credit_percent:
+    if line.credit:
         facts.append(f"credit {wording.credit(line)}")
     return f"{line.service} {verdict} {wording.percent(target)} ({', '.join(facts)})"
 

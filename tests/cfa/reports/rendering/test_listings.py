@@ -1,0 +1,26 @@
+"""The weekly report's list of customers at risk."""
+
+from cfa.reports.generating.compute import compute_report
+from cfa.reports.rendering.listings import build_listings
+from cfa.uptime.book import UptimeRecord
+from cfa.uptime.record import WatchedTime
+from fivenines.config import parse
+from tests.cfa.reports import sample_tenants as sample
+from tests.cfa.reports.sample_tenants import MONTH
+from tests.cfa.sample_company import Ledger
+
+CONTRACT = """
+slas: {always: {target: 100 %, credits: {100 %: 3 days}}}
+customers: {acme: {sla: always, services: [api]}}
+"""
+
+
+async def test_a_customer_may_be_owed_days_under_a_target_of_100_percent():
+    config = parse(sample.SETTINGS + CONTRACT, "fivenines.yaml").cfa
+    spans = [(MONTH.start, MONTH.end)]
+    record = UptimeRecord(watched=WatchedTime(spans, {"api": spans})).with_outages([sample.OUTAGES[1]])
+    report = await compute_report(config, MONTH, Ledger([]), [], MONTH.end, record=record)
+
+    (listing,) = build_listings(report, most=10)
+
+    assert listing.lines == [(f"acme, {MONTH.name}", "api missed 100 % (down 4 min, none allowed, credit 3 days).")]
