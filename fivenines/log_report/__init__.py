@@ -1,1 +1,1 @@
-"""Write the usual report from access logs alone, for ``fivenines report --log``. It keeps no state."""
+"""Write reports and statements from access logs alone, for ``fivenines report --log``. It keeps no state."""

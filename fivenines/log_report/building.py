@@ -20,21 +20,30 @@ from fivenines_core.wire.counts import OUTCOMES
 from fivenines_core.wire.exclusion import LedgerExclusion
 from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
 from fivenines_core.wire.series import Series
+from fivenines_core.wire.slots import BAD_MINUTE_SHARE
 from fivenines_core.wire.totals import KINDS, Totals, key_of, merge_totals
+from fivenines_core.wire.traffic import TrafficSource
 
 DAYS_MAX = 366
 """Unless a period is given, older lines are left out. A single wrong date would otherwise make a report of decades."""
 
 
 class LogLedger:
-    """The counts of one service's clients. It has no latencies."""
+    """The counts of one service's clients or servers. It has no latencies."""
 
-    def __init__(self, service: str, parts: Iterable[str], sums: IntervalSums) -> None:
+    def __init__(
+        self,
+        service: str,
+        parts: Iterable[str],
+        sums: IntervalSums,
+        source: TrafficSource = "clients",
+        kept_share: float = BAD_MINUTE_SHARE,
+    ) -> None:
+        vantage = Vantage.CUSTOMER if source == "clients" else Vantage.SERVER
+        self._kept_share = kept_share
         self._sums = sums
         self._series = [
-            Series(
-                vantage=Vantage.CUSTOMER, host="log", zone="", operation=OperationClass.CHECK, table=f"{service}/{part}"
-            )
+            Series(vantage=vantage, host="log", zone="", operation=OperationClass.CHECK, table=f"{service}/{part}")
             for part in parts
         ]
         self._keys = {
@@ -45,7 +54,9 @@ class LogLedger:
         """Return the sums of the intervals that begin in ``[start, end)``."""
         sums = self._sums.between(start, end)
         if kind == "slots":
-            return slot_totals(self._sums.slots_of(sums.start[sums.failed > 0]), self._series)
+            return slot_totals(
+                self._sums.slots_of(sums.start[sums.failed > 0]), self._series, kept_share=self._kept_share
+            )
         if kind not in self._keys or not len(sums.start):
             return Totals.empty(kind)
         counts = np.zeros((len(KINDS[kind]), len(sums.start)), np.int64)
@@ -71,13 +82,18 @@ def covered_period(sums: IntervalSums, zone: str) -> Period:
     return Period.covering(first_at, sums.last_at, zone)
 
 
+def record_of(service: str, sums: IntervalSums) -> UptimeRecord:
+    """Return what an alarm engine would have recorded, had it followed the log."""
+    watched = sums.watched()
+    return UptimeRecord(watched=WatchedTime(traffic={service: watched}, logged_until={service: watched[-1][1]}))
+
+
 async def build_report(
     config: CfaConfig, parts: Iterable[str], sums: IntervalSums, period: Period, now: float
 ) -> Report:
     """Compute the report of the configuration's only service."""
     (service,) = config.inventory.services
-    watched = sums.watched()
-    record = UptimeRecord(watched=WatchedTime(traffic={service: watched}, logged_until={service: watched[-1][1]}))
+    record = record_of(service, sums)
     # It is computed as on the next day, because nothing in a log expires as the alarm engine's records do.
     order = Order(config, config.default_report, period, min(now, period.end + DAY_SECONDS), record=record)
     report = await order.compute(LogLedger(service, parts, sums))
@@ -86,5 +102,5 @@ async def build_report(
         computed_at=now,
         from_logs=True,
         accounting=ACCOUNTING,
-        missing=tuple(limits_of_figures(report, watched)),
+        missing=tuple(limits_of_figures(report, sums.watched())),
     )

@@ -40,15 +40,15 @@ def _with_reasons(counts: dict[str, int]) -> str:
     return f"{sum(counts.values()):,} ({reasons})" if reasons else "0"
 
 
-def caveats(reading: LogReading, period: Period, now: float) -> Iterator[str]:
-    """Yield what the reader should know before trusting the figures."""
+def caveats(reading: LogReading, period: Period, zone: str, now: float) -> Iterator[str]:
+    """Yield what the reader should know before trusting the figures. ``zone`` is that of times without an offset."""
     if untimed := reading.lines_with(Verdict.GAVE_UP_UNTIMED):
         share = describe_untimed(untimed, reading.lines_with(*FAILURES))
         yield f"""{share} To leave them out, add --excluded 'status="499"'."""
     if reading.unnamed_seconds:
         yield f"The first {duration(reading.unnamed_seconds)} are left out, since no request in them has a part. Without --part, they count."
     if reading.judge.times.has_assumed_zone:
-        yield f"The log's times have no offset, and are taken to be in {period.zone}. --time-zone sets that."
+        yield f"The log's times have no offset, and are taken to be in {zone}. --time-zone sets that."
     if reading.judge.places.has_overflowed:
         yield f"Parts beyond the first {HIGHEST_PARTS_MAX:,} count as other. Use --part-pattern to match only real ones."
     if reading.sums.first_at < period.start or reading.sums.last_at >= min(period.end, now):

@@ -8,7 +8,13 @@ from collections.abc import Iterator, Sequence
 from itertools import pairwise
 
 from cfa.reports.figures.accounting import REQUEST_NOTES
+from cfa.reports.model.period import Period
 from cfa.reports.model.report import Report
+from cfa.reports.rendering.tenants import tenant_rows
+from collector.logs.interval_sums import IntervalSums
+from fivenines.log_report.counted_log import Statement
+from fivenines.log_report.terms import covered_share
+from fivenines_core.model.contracts import Sla
 from fivenines_core.model.formatting import duration, failed_percent, uptime_percent
 from fivenines_core.model.spans import Span, clip, length
 from fivenines_core.wire.traffic import OTHER
@@ -20,11 +26,20 @@ UNDERSTATED_FAILURES = 10
 """The report warns that a tenant's downtime may be too low if it has at least ``UNDERSTATED_FAILURES`` failed requests,
 and their share exceeds both ``UNDERSTATED_SHARE`` and ``UNDERSTATED_FACTOR`` times its share of downtime.
 """
+NOTABLE_GAP = 0.01
+FAILED_REQUESTS = (
+    "All figures come from access logs. A request has failed if it got a 5xx status or no response. 4xx "
+    "responses count neither way."
+)
+ONLY_THE_LOG = "The logs show no checks, planned work or excluded time, so none were taken into account."
+NO_SILENCE = "Longest silence: every five-minute interval that counts has a request."
+STATEMENTS_DIFFER = (
+    "The report has fivenines' own figure, and each customer's statement has that of their contract. Both count the "
+    "lines by this command's options, not by the service's settings."
+)
+_CONTRACT_COLUMNS = ("Uptime", "Verdict", "Down", "Credit", "Failed requests")
 ACCOUNTING = (
-    (
-        "All figures come from access logs. A request has failed if it got a 5xx status or no response. 4xx "
-        "responses count neither way."
-    ),
+    FAILED_REQUESTS,
     *REQUEST_NOTES,
     (
         "A run of failures of the whole service counts for every tenant, if three tenants fail in it that had a success "
@@ -62,9 +77,42 @@ def limits_of_figures(report: Report, watched: Sequence[Span]) -> Iterator[str]:
             f"{line.part} {failed_percent(line.failed_requests / line.requests)}" for line in understated[:WORST_PARTS]
         ]
         yield f"Downtime may be too low for tenants that are often idle. A far larger share of their requests failed: {', '.join(shares)}."
+    yield from without_a_part(report)
+
+
+def without_a_part(report: Report) -> Iterator[str]:
+    """Yield a note if some requests belong to no tenant."""
     for line in report.parts:
         if line.part == OTHER:
             yield f"Requests without a {line.label}, or without a match of the pattern, count as other: {line.requests:,}."
+
+
+def uncovered_time(sums: IntervalSums, period: Period) -> Iterator[str]:
+    """Yield a note if the log begins well after the period does, or ends well before."""
+    if covered_share(sums, period) < 1 - NOTABLE_GAP:
+        first, last = (f"{period.local(at):%d %b %Y %H:%M}" for at in (sums.first_at, sums.last_at))
+        yield f"The logs reach from {first} to {last}. The rest of the period was not watched."
+
+
+def no_credit(sla: Sla, period: Period) -> str:
+    """Say why a period earns no credit."""
+    return (
+        f"No credit is given for {period.name}, because the SLA {sla.name} is settled by the {sla.every}. "
+        f"Choose one with --{sla.every}."
+    )
+
+
+def worst_tenants(report: Report) -> list[tuple[str, ...]]:
+    """Return a table of the first tenants in a report under a contract."""
+    return [(f"Worst of {len(report.parts):,}", *_CONTRACT_COLUMNS), *tenant_rows(report, WORST_PARTS)]
+
+
+def worst_customers(statements: Sequence[Statement]) -> list[tuple[str, ...]]:
+    """Return a table of the lines in the first statements."""
+    rows: list[tuple[str, ...]] = [(f"Customers, worst of {len(statements):,}", "Period", "For", *_CONTRACT_COLUMNS)]
+    for row, report in statements[:WORST_PARTS]:
+        rows += [(row.name, row.period, *cells) for cells in tenant_rows(report, WORST_PARTS)]
+    return rows
 
 
 def worst_parts(report: Report) -> list[tuple[str, ...]]:

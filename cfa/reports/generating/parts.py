@@ -5,12 +5,12 @@ The rest of the report reads the ledger with the small parts of large services a
 """
 
 from collections.abc import Iterator
-from dataclasses import replace
+from dataclasses import asdict, replace
 
 from cfa.parts.reading import read_part_counts
 from cfa.reports.figures.failing_parts import with_failing_parts
 from cfa.reports.figures.summary import ReportBins, TimeBins
-from cfa.reports.model.report import Report
+from cfa.reports.model.report import Report, ReportedPart
 from cfa.services.chunks import chunk_seconds, split
 from cfa.services.ledgers import LedgerSource
 from cfa.uptime.book import UptimeBook
@@ -41,7 +41,7 @@ async def with_parts(report: Report, book: UptimeBook, ledger: LedgerSource) -> 
     """Return the report with the uptime of each part of its services."""
     services = {line.service for line in report.uptime}.intersection(divided_services(book.inventory))
     counts = await read_part_counts(ledger, book, services, report.start, min(report.end, book.at))
-    parts = tuple(part_uptimes(book, counts, (report.start, report.end)))
+    parts = tuple(ReportedPart(**asdict(line)) for line in part_uptimes(book, counts, (report.start, report.end)))
     with_totals = {line.scope for line in report.totals if line.scope_kind == "part"}
     without_figures = len(with_totals - {figure.scope for figure in report.figures})
     left_out = report.left_out | {"part": without_figures} if without_figures else report.left_out

@@ -289,6 +289,21 @@ class ServiceUptime(Uptime):
     uptime_from: tuple[EvidenceSource, ...] = ()
     """Under a contract, the sources that count."""
 
+    @property
+    def credit(self) -> float | None:
+        """The credit in its contract's unit, or None if the contract gives none."""
+        return self.credit_percent if self.credit_days is None else self.credit_days
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ReportedPart(PartUptime):
+    """A part's figures. In a report that :attr:`~Report.judges_tenants`, they are the contract's, with its credit."""
+
+    credit_percent: float | None = None
+    credit_is_minimum: bool = False
+    credit_rests_on_estimate: bool = False
+    credit_days: float | None = None
+
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ContractTerms:
@@ -420,7 +435,7 @@ class Report:
     public: bool = False
     names_from_data: tuple[str, ...] = ()
     sources: tuple[SourceHistory, ...] = ()
-    parts: tuple[PartUptime, ...] = ()
+    parts: tuple[ReportedPart, ...] = ()
     services: tuple[str, ...] = ()
     missing: tuple[str, ...] = ()
     from_logs: bool = False
@@ -435,6 +450,11 @@ class Report:
     def proof_rows(self) -> list[ProofRow]:
         """The ``proof`` of all lines as one table."""
         return [row for proof in self.proof for row in proof.rows()]
+
+    @property
+    def judges_tenants(self) -> bool:
+        """True if it has all tenants of a log under one contract, and no other figures."""
+        return self.from_logs and self.contract is not None
 
     @property
     def counted_seconds(self) -> float:

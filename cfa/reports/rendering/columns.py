@@ -16,11 +16,11 @@ from cfa.reports.model.report import (
     LatencyLine,
     LocationLine,
     Report,
+    ReportedPart,
     ServiceUptime,
     TotalLine,
 )
 from cfa.reports.model.trend_model import WeekTrend
-from cfa.uptime.part_book import PartUptime
 from cfa.uptime.timeline import ExclusionRow
 
 UTC_SUFFIX = "_utc"
@@ -239,7 +239,7 @@ TABLES = {
     ),
     "parts": ExportedTable(
         attribute="parts",
-        row_type=PartUptime,
+        row_type=ReportedPart,
         columns=(
             "service",
             "label",
@@ -259,6 +259,10 @@ TABLES = {
             "excluded_downtime_seconds",
             "estimated_downtime_seconds",
             "has_only_failures",
+            "credit_percent",
+            "credit_is_minimum",
+            "credit_rests_on_estimate",
+            "credit_days",
         ),
     ),
     "exclusions": ExportedTable(

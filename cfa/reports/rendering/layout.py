@@ -25,6 +25,7 @@ from cfa.reports.model.report import (
 from cfa.reports.rendering import trend_wording, wording
 from cfa.reports.rendering.accounts import Account
 from cfa.reports.rendering.heartbeats import jobs_outcome
+from cfa.reports.rendering.tenants import tenants_outcome
 from fivenines_core.model.formatting import join_names
 from fivenines_core.model.subject import STORE, WHOLE_STORE, service_of
 
@@ -209,7 +210,7 @@ def _services_outcome(report: Report) -> str:
 
 
 def _credits_outcome(report: Report) -> str:
-    owed = [line for line in report.uptime if line.credit_percent]
+    owed = [line for line in report.uptime if line.credit]
     if not owed:
         return ""
     if len(owed) > 1:
@@ -233,6 +234,8 @@ def verdicts(report: Report) -> str:
 
 def one_line_summary(report: Report) -> str:
     """Summarise the report in one line, for the mail's subject and the list of reports."""
+    if report.judges_tenants:
+        return tenants_outcome(report)
     if report.contract:
         return verdicts(report)
     current = [line for line in report.uptime if not line.removed]

@@ -2,6 +2,7 @@
 
 import datetime as dt
 import re
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
@@ -16,8 +17,10 @@ from cfa.reports.rendering.accounts import build_accounts
 from cfa.reports.rendering.heartbeats import job_lines
 from cfa.reports.rendering.listings import build_listings
 from cfa.reports.rendering.overview import MAX_CHARS, build_overview
+from cfa.reports.rendering.public_document import build_document
 from cfa.reports.rendering.public_page import public_html, public_text
 from cfa.reports.rendering.source_chart import STROKES, source_chart
+from cfa.reports.rendering.tenants import tenant_rows, tenants_outcome
 from cfa.reports.rendering.trend_charts import hours_chart, weeks_chart
 from fivenines_core.model.formatting import WHAT_IT_SEES, sample_note
 from fivenines_core.model.plain_text import one_line, shorten
@@ -46,6 +49,8 @@ def render(
     """
     if report.public:
         return public_html(report, max_rows, logo_file)
+    if report.judges_tenants:
+        return _render_tenants(report, max_rows)
     headlines = layout.build_headlines(report)
     pageless = [] if max_services is None else [one for one in headlines if one.figure.of_service][max_services:]
     sources = layout.sources_with_data(report)
@@ -170,6 +175,15 @@ def _render_template(template: str, report: Report, **values: Any) -> str:
             lists={kind: lines for kind in ("service", "table") if (lines := layout.ranked_totals(report, kind))},
             **values,
         )
+    )
+
+
+def _render_tenants(report: Report, most: int) -> str:
+    template = _environment(report).get_template("tenants.html.j2")
+    # The tiers are worded as in each tenant's own statement.
+    statement = build_document(replace(report, uptime=report.uptime[:1]), most)
+    return template.render(
+        report=report, most=most, outcome=tenants_outcome(report), rows=tenant_rows(report, most), tiers=statement.tiers
     )
 
 

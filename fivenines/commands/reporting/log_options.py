@@ -32,6 +32,14 @@ NameOption = Annotated[str | None, _option("--name", help="The service's name in
 ObjectiveOption = Annotated[
     str | None, _option("--objective", metavar="PERCENT", help="The availability target. Default: 99.99.")
 ]
+SlaOption = Annotated[
+    str | None,
+    _option(
+        "--sla",
+        metavar="NAME",
+        help="Give each tenant's verdict and credit under this contract of the configuration's slas.",
+    ),
+]
 TimeZoneOption = Annotated[
     str | None, _option("--time-zone", help="The zone of the report, and of times without an offset. Default: UTC.")
 ]
@@ -48,4 +56,5 @@ class LogOptions:
     log_format: str | None
     name: str | None
     objective: str | None
+    sla: str | None
     time_zone: str | None

@@ -76,6 +76,7 @@ def report(
     log_format: log_options.LogFormatOption = None,
     name: log_options.NameOption = None,
     objective: log_options.ObjectiveOption = None,
+    sla: log_options.SlaOption = None,
     time_zone: log_options.TimeZoneOption = None,
 ) -> None:
     """Write an availability report for a week, a month or a day.
@@ -87,6 +88,8 @@ def report(
     Example: fivenines report --from 2026-11-15 --to 2026-12-14
 
     Example: fivenines report --log '/var/log/nginx/access.log*' --part host
+
+    Example: fivenines report --log 'access.log*' --part host --sla premium
     """
     from cfa.reports.generating.files import check_formats  # noqa: PLC0415
 
@@ -105,14 +108,15 @@ def report(
         log_format=log_format,
         name=name,
         objective=objective,
+        sla=sla,
         time_zone=time_zone,
     )
     if log:
-        if any((services, public, choice, history, send, config)):
+        if any((services, public, choice, history, send)):
             fail(
-                "fivenines report: --log uses no configuration; leave out --service, --public, --report, --history, --send and --config"
+                "fivenines report: --log uses no configuration except contracts; leave out --service, --public, --report, --history and --send"
             )
-        _write_report_of_logs(of_logs, period_in, format_names, out or Path("reports"))
+        _write_report_of_logs(of_logs, config, period_in, format_names, out or Path("reports"))
         return
     _refuse_options_of_logs(of_logs)
     settings = load_effective_config(config)
@@ -136,17 +140,36 @@ def report(
 
 
 def _write_report_of_logs(
-    options: log_options.LogOptions, period_in: Callable[[str], Period | None], formats: list[str], out: Path
+    options: log_options.LogOptions,
+    config: Path | None,
+    period_in: Callable[[str], Period | None],
+    formats: list[str],
+    out: Path,
 ) -> None:
     from cfa.reports.generating.files import check_formats  # noqa: PLC0415
-    from fivenines.commands.reporting.report_of_logs import report_of_logs  # noqa: PLC0415
+    from fivenines.commands.reporting.contracts_of_logs import load_contracts, named_sla  # noqa: PLC0415
+    from fivenines.commands.reporting.report_of_logs import report_of_logs, report_under_sla  # noqa: PLC0415
+    from fivenines.log_report.statement_files import safe_name, write_statements  # noqa: PLC0415
 
+    key = options.name or "log"
     try:
         check_formats(formats)
-        content = report_of_logs(options, period_in)
+        settings = load_contracts(config, is_needed=config is not None or options.sla is not None)
+        if options.sla is None:
+            content, statements = report_of_logs(options, settings.cfa, period_in)
+            statement_formats = ["html", "xlsx", *(each for each in formats if each in ("pdf", "json"))]
+        else:
+            content, statements = report_under_sla(options, settings.cfa, named_sla(options.sla, settings), period_in)
+            statement_formats = ["xlsx"] if "xlsx" in formats else []
+            key = f"{key}-{safe_name(options.sla)}"
     except (ValueError, OSError) as error:
         fail(f"fivenines report: {error}")
-    _write_files(content, options.name or "log", formats, out)
+    _write_files(content, key, formats, out)
+    if statements and statement_formats:
+        folder = out.expanduser() / f"statements-{key}"
+        with writing_to("report", folder), spinner("Writing the statements"):
+            write_statements(statements, statement_formats, folder, settings.cfa.supplier.logo_file)
+        typer.echo(f"The statements are in {folder}", err=True)
 
 
 def _refuse_options_of_logs(options: log_options.LogOptions) -> None:

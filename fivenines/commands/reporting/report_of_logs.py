@@ -4,52 +4,108 @@ import asyncio
 import json
 import re
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
+from typing import NamedTuple
 from zoneinfo import ZoneInfo
 
 import typer
 
+from cfa.config import CfaConfig
 from cfa.reports.model.period import Period
 from cfa.reports.model.report import Report
 from collector.config.selector import format_matchers
 from collector.logs.files import LogFileError, find_files
 from collector.logs.judging import NO_TIME_LIMIT, Judge
 from collector.logs.parsing import LogParser, formats_for
+from fivenines.commands.reporting.contracts_of_logs import print_table, statements_of_customers
 from fivenines.commands.reporting.log_options import LogOptions
-from fivenines.commands.shared.output import align_columns
 from fivenines.commands.shared.progress import progress_bar, spinner
 from fivenines.config import Config, ConfigError, parse
 from fivenines.discovery.log_doubts import health_checks_in
 from fivenines.discovery.log_sample import LogSample
 from fivenines.log_report import wording
 from fivenines.log_report.building import build_report, covered_period
+from fivenines.log_report.counted_log import WHOLE_LOG, CountedLog, Statement
 from fivenines.log_report.line_account import account_of_lines, caveats
 from fivenines.log_report.reading import LogReading
 from fivenines.log_report.remedies import HEALTH_CHECKS_HARM
-from fivenines_core.wire.traffic import HIGHEST_PARTS_MAX
+from fivenines.log_report.statements import statements_of
+from fivenines.log_report.tenants import contracts_of_tenants, report_of_tenants
+from fivenines.log_report.terms import default_period
+from fivenines_core.model.contracts import Sla
+from fivenines_core.wire.traffic import HIGHEST_PARTS_MAX, OTHER
 
 
-def report_of_logs(options: LogOptions, period_in: Callable[[str], Period | None]) -> Report:
-    """Return the report. ``period_in`` gives the chosen period in a time zone, if any. Raises ``ValueError``."""
+class LogReports(NamedTuple):
+    """The operator's report, and what can be passed on to each tenant or customer."""
+
+    report: Report
+    statements: Sequence[Statement]
+
+
+def report_of_logs(options: LogOptions, settings: CfaConfig, period_in: Callable[[str], Period | None]) -> LogReports:
+    """Return the usual report, and the statements of any customers in the ``settings``. Raises ``ValueError``.
+
+    ``period_in`` gives the chosen period in a time zone, if any.
+    """
     now = time.time()
     config = _as_config(options)
     zone = config.cfa.report_zone
     chosen = period_in(zone)
     reading = _read(options, config, now)
-    typer.echo("\n".join(account_of_lines(reading)), err=True)
-    covered = covered_period(reading.sums, zone)
-    period = chosen or covered
-    if not any(period.start <= start < period.end for start in reading.sums.starts()):
-        raise ValueError(f"the logs have no request in {period.name}; they cover {covered}")
-    for caveat in (*caveats(reading, period, now), *_counted_health_checks(reading, config, now)):
-        typer.echo(caveat, err=True)
+    period = chosen or covered_period(reading.sums, zone)
+    _check_reading(reading, config, period, now)
     with spinner("Computing the report"):
         report = asyncio.run(build_report(config.cfa, reading.judge.parts, reading.sums, period, now))
     for note in report.missing:
         typer.echo(note, err=True)
-    if table := align_columns(wording.worst_parts(report)):
-        typer.echo("\n".join(["", *table, ""]), err=True)
-    return report
+    print_table(wording.worst_parts(report))
+    if not settings.customers:
+        return LogReports(report, [])
+    zone_of_contracts = zone if options.time_zone else settings.report_zone
+    statements = statements_of_customers(
+        _counted(reading, config), settings, name=options.name, chosen=chosen, zone=zone_of_contracts, now=now
+    )
+    return LogReports(report, statements)
+
+
+def report_under_sla(
+    options: LogOptions, settings: CfaConfig, sla: Sla, period_in: Callable[[str], Period | None]
+) -> LogReports:
+    """Return the report of all tenants under one contract, and the statement of each. Raises ``ValueError``."""
+    if options.objective:
+        raise ValueError("an SLA has its own target; leave out --objective")
+    now = time.time()
+    config = _as_config(options)
+    usual_zone = config.cfa.report_zone if options.time_zone else settings.report_zone
+    zone = sla.time_zone or usual_zone
+    chosen = period_in(zone)
+    reading = _read(options, config, now)
+    period = chosen or default_period(reading.sums, sla.every, zone, now)
+    _check_reading(reading, config, period, now)
+    log = _counted(reading, config)
+    with spinner("Computing the report"):
+        statements = asyncio.run(statements_of(log, list(contracts_of_tenants(log, sla, period)), settings, now))
+    report = report_of_tenants(log, sla, config.collector.logs[0].part or "", statements)
+    for note in report.missing:
+        typer.echo(note, err=True)
+    print_table(wording.worst_tenants(report))
+    return LogReports(report, [each for each in statements if each.row.name != OTHER])
+
+
+def _counted(reading: LogReading, config: Config) -> CountedLog:
+    (log,) = config.collector.logs
+    return CountedLog(log.service, list(reading.judge.parts) if log.part else [WHOLE_LOG], reading.sums)
+
+
+def _check_reading(reading: LogReading, config: Config, period: Period, now: float) -> None:
+    """Refuse a period without requests, and print the caveats of any other."""
+    if not any(period.start <= start < period.end for start in reading.sums.starts()):
+        covered = covered_period(reading.sums, period.zone)
+        raise ValueError(f"the logs have no request in {period.name}; they cover {covered}")
+    zone = config.cfa.report_zone
+    for caveat in (*caveats(reading, period, zone, now), *_counted_health_checks(reading, config, now)):
+        typer.echo(caveat, err=True)
 
 
 def _counted_health_checks(reading: LogReading, config: Config, now: float) -> Iterator[str]:
@@ -87,4 +143,5 @@ def _read(options: LogOptions, config: Config, now: float) -> LogReading:
             reading.read(find_files(options.files), now, show_progress)
     except LogFileError as error:
         raise ValueError(str(error)) from error
+    typer.echo("\n".join(account_of_lines(reading)), err=True)
     return reading

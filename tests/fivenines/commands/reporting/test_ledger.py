@@ -156,6 +156,16 @@ def test_without_a_week_the_report_is_of_the_last_complete_one(
 
 
 @pytest.mark.slow
+def test_a_range_of_days_is_read_from_the_history(fivenines: Callable[..., tuple[int, str]], tmp_path: Path) -> None:
+    arguments = ["report", "--format", "csv,html", "--history", str(tmp_path / "collector" / "history")]
+    CliRunner().invoke(app, [*arguments, "--week", "2025-W48"])
+    CliRunner().invoke(app, [*arguments, "--from", "2025-11-23", "--to", "2025-11-30"])
+    totals = Path("reports/fivenines-2025-11-23-to-2025-11-30-totals.csv").read_text()
+    assert "region" in totals
+    assert totals == Path("reports/fivenines-2025-W48-totals.csv").read_text()
+
+
+@pytest.mark.slow
 def test_a_report_that_cannot_be_made_says_what_to_do(
     fivenines: Callable[..., tuple[int, str]], tmp_path: Path
 ) -> None:

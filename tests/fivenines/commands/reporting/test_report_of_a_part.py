@@ -56,6 +56,8 @@ async def test_a_tenant_has_the_same_figure_on_demand_and_in_its_configured_repo
             )
             quarter = Period.containing(DAY.start, "quarter")
             assert await downtime("--report", "Seven", "--quarter", quarter.name) == {"shop/t7": (150, True)}
+            days = ("--from", Period.containing(DAY.start - 1, "day").name, "--to", DAY.name)
+            assert await downtime("--public", "--service", "shop/t7", *days) == {"shop/t7": (150, True)}
             for query in ("public=true", "service=shop&public=yes", "service=shop/other", "service=shop/", "service="):
                 assert (await get(config, f"/v1/report?week={DAY.name}&{query}"))[0] == 400
 

@@ -1,0 +1,76 @@
+"""Word the figures of tenants under a contract, alike for the terminal and the page of a log's report (pure)."""
+
+from collections import Counter
+from typing import NamedTuple
+
+from cfa.reports.model.report import Report, ServiceUptime
+from cfa.reports.rendering import wording
+from cfa.reports.rendering.public_durations import Durations
+from fivenines_core.model.customer_wording import NOTHING
+from fivenines_core.model.subject import part_of
+from fivenines_core.wire.traffic import OTHER
+
+NO_VERDICT = "no verdict"
+
+
+class TenantRow(NamedTuple):
+    """One line's cells."""
+
+    name: str
+    uptime: str
+    verdict: str
+    downtime: str
+    credit: str
+    failed: str
+
+
+def tenant_rows(report: Report, most: int) -> list[TenantRow]:
+    """Return the cells of the report's first lines."""
+    durations = Durations(report)
+    return [
+        TenantRow(
+            name=part_of(line.service),
+            uptime=wording.uptime(line, *durations.limits(line)),
+            verdict=_verdict(line, report),
+            downtime=_downtime(line, durations),
+            credit=_credit(line),
+            failed=f"{line.failed_requests:,} of {line.requests:,}" if line.requests else NOTHING,
+        )
+        for line in report.uptime[:most]
+    ]
+
+
+def tenants_outcome(report: Report) -> str:
+    """Return text such as ``Target 99.9 %, which allows 43 min 12 s: 1 missed, 139 met; 1 credit due``."""
+    lines = [line for line in report.uptime if part_of(line.service) != OTHER] or report.uptime
+    verdicts = Counter(_verdict(line, report) for line in lines)
+    counts = [
+        f"{count:,} with {verdict}" if verdict == NO_VERDICT else f"{count:,} {verdict}"
+        for verdict, count in verdicts.items()
+    ]
+    allowed = Durations(report).allowed(report.objective)
+    outcome = f"Target {wording.percent(report.objective)}, which allows {allowed}: {', '.join(counts)}"
+    if owed := sum(bool(line.credit) for line in lines):
+        outcome += f"; {wording.counted(owed, 'credit')} due"
+    return outcome
+
+
+def _verdict(line: ServiceUptime, report: Report) -> str:
+    if line.uptime_verdict == "met":
+        return "met so far" if report.until < report.end else "met"
+    return "missed" if line.uptime_verdict == "missed" else NO_VERDICT
+
+
+def _downtime(line: ServiceUptime, durations: Durations) -> str:
+    if line.downtime_seconds is None:
+        return NOTHING
+    downtime = durations.downtime(line.downtime_seconds)
+    return f"{downtime} (estimated)" if line.uptime_estimated else downtime
+
+
+def _credit(line: ServiceUptime) -> str:
+    if line.credit is None:
+        return NOTHING
+    if line.credit:
+        return wording.credit(line)
+    return "not known" if line.credit_is_minimum else "none"

@@ -1,0 +1,40 @@
+"""Define what a log is judged from under contracts, and the result for each customer (pure)."""
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+from typing import NamedTuple
+
+import numpy as np
+
+from cfa.reports.model.period import Period
+from cfa.reports.model.report import Report
+from collector.logs.interval_sums import IntervalSums
+from fivenines_core.wire.api_customers import CustomerRow
+
+WHOLE_LOG = "all"
+"""A log without tenants is judged as this one part, because only a part's proof has the counts of requests."""
+
+
+class Statement(NamedTuple):
+    """A customer's figures and public report."""
+
+    row: CustomerRow
+    report: Report
+
+
+@dataclass(frozen=True, slots=True)
+class CountedLog:
+    """The sums of a service's log. ``parts`` has the name for each of their part numbers."""
+
+    service: str
+    parts: Sequence[str]
+    sums: IntervalSums
+
+    def parts_in(self, period: Period) -> list[str]:
+        """Return the parts that have requests in a period."""
+        return [self.parts[number] for number in np.unique(self.sums.between(period.start, period.end).part)]
+
+    def lines_in(self, period: Period) -> set[str]:
+        """Return the names that have requests in a period, such as ``api`` and ``api/acme``."""
+        parts = {f"{self.service}/{part}" for part in self.parts_in(period)}
+        return {self.service, *parts} if parts else set()

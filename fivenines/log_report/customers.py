@@ -1,0 +1,68 @@
+"""Choose the configured customers about whom a log says something, each with their period (pure)."""
+
+from collections.abc import Collection, Iterator, Sequence
+from dataclasses import replace
+from functools import cache, partial
+
+from cfa.config import CfaConfig
+from cfa.reports.contracts.periods import ContractPeriod
+from cfa.reports.model.period import Period
+from fivenines.log_report import wording
+from fivenines.log_report.counted_log import CountedLog, Statement
+from fivenines.log_report.terms import contract_for, counts_requests, default_period
+from fivenines_core.model import customer_wording
+from fivenines_core.model.contracts import Customer
+from fivenines_core.model.formatting import join_names
+from fivenines_core.model.status_page import is_part
+from fivenines_core.model.subject import owner_of, part_of
+from fivenines_core.wire.traffic import ALL_SOURCES
+
+MAX_NAMED = 10
+
+
+def service_with(parts: Collection[str], customers: Sequence[Customer]) -> str | None:
+    """Return the service in which customers have some of these parts, if there is exactly one."""
+    names = (name for customer in customers for name in customer.services if is_part(name))
+    services = {owner_of(name) for name in names if part_of(name) in parts}
+    return services.pop() if len(services) == 1 else None
+
+
+def contracts_of_customers(
+    log: CountedLog, settings: CfaConfig, chosen: Period | None, zone: str, now: float
+) -> Iterator[ContractPeriod]:
+    """Yield the contracts, limited to the lines that the log has requests for. ``zone`` is for those without their own."""
+    usual_period = cache(partial(default_period, log.sums))
+    lines_in = cache(log.lines_in)
+    sources = settings.inventory.services[log.service].uptime_from
+    for customer in settings.customers:
+        sla = customer.sla
+        if sla.counting.uptime_from is None and set(sources) != set(ALL_SOURCES):
+            sla = replace(sla, counting=replace(sla.counting, uptime_from=tuple(sources)))
+        own_zone = sla.time_zone or zone
+        period = chosen.in_zone(own_zone) if chosen else usual_period(sla.every, own_zone, now)
+        lines = tuple(name for name in customer.services if name in lines_in(period))
+        contract = contract_for(
+            replace(customer, sla=sla, services=lines), period, earns_credit=period.unit == sla.every
+        )
+        if lines and counts_requests(sla) and contract.has_begun:
+            yield contract
+
+
+def notes_on(statements: Sequence[Statement], customers: Sequence[Customer]) -> Iterator[str]:
+    """Yield what the operator should know before passing the statements on. A note may come more than once."""
+    by_name = {each.row.name: each for each in statements}
+    left_out: list[str] = []
+    for customer in customers:
+        if customer.name not in by_name:
+            left_out.append(customer.name)
+            continue
+        row, report = by_name[customer.name]
+        left_out += [f"{name} of {customer.name}" for name in customer.services if name not in report.services]
+        if customer.sla.credits and report.span.unit != customer.sla.every:
+            yield wording.no_credit(customer.sla, report.span)
+        if silence := customer_wording.silence(row):
+            yield silence
+    if more := left_out[MAX_NAMED:]:
+        left_out[MAX_NAMED:] = [f"{len(more):,} more"]
+    if left_out:
+        yield f"No statement covers {join_names(left_out)}: the logs have no request that counts under the contract."

@@ -1,0 +1,50 @@
+"""Compute customers' statements from the sums of a log, as the alarm engine does from its ledger (shell)."""
+
+import json
+from collections.abc import Sequence
+from dataclasses import replace
+
+from cfa.config import CfaConfig
+from cfa.reports.contracts.periods import ContractPeriod
+from cfa.reports.generating.customers import CustomerFigures
+from cfa.reports.model.period import Period
+from collector.logs.interval_sums import DAY_SECONDS
+from fivenines.config import parse
+from fivenines.log_report.building import LogLedger, record_of
+from fivenines.log_report.counted_log import CountedLog, Statement
+from fivenines.log_report.terms import source_for
+from fivenines.log_report.wording import FAILED_REQUESTS, ONLY_THE_LOG, uncovered_time
+from fivenines_core.model.kept_slots import kept_share
+from fivenines_core.wire.traffic import TrafficSource
+
+_SECTIONS: dict[TrafficSource, str] = {"clients": "clients", "servers": "counters"}
+
+
+async def statements_of(
+    log: CountedLog, contracts: Sequence[ContractPeriod], settings: CfaConfig, now: float
+) -> list[Statement]:
+    """Return a statement for each contract. The ``settings`` give the supplier and the title."""
+    record = record_of(log.service, log.sums)
+    share = kept_share({contract.customer.sla for contract in contracts})
+    statements = []
+    for source, period in dict.fromkeys(map(_source_and_period, contracts)):
+        alike = [contract for contract in contracts if _source_and_period(contract) == (source, period)]
+        # It is computed as on the next day, because nothing in a log expires as the alarm engine's records do.
+        figures = CustomerFigures(_config_of(log.service, source, settings), record, min(now, period.end + DAY_SECONDS))
+        ledger = LogLedger(log.service, log.parts, log.sums, source, share)
+        async for row, report in figures.reports(ledger, alike):
+            accounting = (FAILED_REQUESTS, ONLY_THE_LOG, *report.accounting)
+            missing = (*uncovered_time(log.sums, period), *report.missing)
+            statements.append(Statement(row, replace(report, computed_at=now, accounting=accounting, missing=missing)))
+    return statements
+
+
+def _source_and_period(contract: ContractPeriod) -> tuple[TrafficSource, Period]:
+    return source_for(contract.customer.sla), contract.period
+
+
+def _config_of(service: str, source: TrafficSource, settings: CfaConfig) -> CfaConfig:
+    """Return a configuration in which the log is the only source. Its lines are counted, so any ``part`` will do."""
+    written = {"title": settings.inventory.title_of(service), _SECTIONS[source]: {"log": "pushed", "part": "tenant"}}
+    config = parse(json.dumps({"services": {service: written}}, ensure_ascii=False), "")
+    return config.cfa.model_copy(update={"supplier": settings.supplier})
