@@ -49,13 +49,8 @@ def report_of_tenants(log: CountedLog, sla: Sla, label: str, statements: Sequenc
 
 def _as_part(line: ServiceUptime, label: str) -> ReportedPart:
     shared = {field.name: getattr(line, field.name) for field in fields(ReportedPart) if hasattr(line, field.name)}
-    own = {
-        "service": owner_of(line.service),
-        "label": label,
-        "part": part_of(line.service),
-        "requests": line.requests or 0,
-    }
-    return ReportedPart(**shared | own)
+    part = ReportedPart(**shared, label=label, part=part_of(line.service))
+    return replace(part, service=owner_of(line.service))
 
 
 def _notes(log: CountedLog, sla: Sla, report: Report, any_statement: Statement) -> Iterator[str]:

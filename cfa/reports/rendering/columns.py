@@ -230,6 +230,7 @@ TABLES = {
             "has_only_failures",
             "credit_days",
             "requests",
+            "uptime_from",
         ),
     ),
     "runs": ExportedTable(

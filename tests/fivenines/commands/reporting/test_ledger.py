@@ -161,7 +161,7 @@ def test_a_range_of_days_is_read_from_the_history(fivenines: Callable[..., tuple
     CliRunner().invoke(app, [*arguments, "--week", "2025-W48"])
     CliRunner().invoke(app, [*arguments, "--from", "2025-11-23", "--to", "2025-11-30"])
     totals = Path("reports/fivenines-2025-11-23-to-2025-11-30-totals.csv").read_text()
-    assert "region" in totals
+    assert "orders,60,6,0.9" in totals
     assert totals == Path("reports/fivenines-2025-W48-totals.csv").read_text()
 
 
