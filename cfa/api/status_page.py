@@ -1,6 +1,7 @@
 """Serve ``GET /v1/status-page``: everything that one status page shows, and nothing else (shell)."""
 
 import asyncio
+from collections.abc import Callable
 from datetime import datetime
 from typing import NamedTuple
 
@@ -21,6 +22,7 @@ from cfa.parts.published import PublishedCounts
 from cfa.state.database import EngineDatabase
 from fivenines_core.io.responses import json_response
 from fivenines_core.model.status_page import StatusPage, main_page, parts_on
+from fivenines_core.wire.public_status import Summary
 from fivenines_core.wire.service_points import MAX_SERVICES
 
 SHARED_SECONDS = 1.0
@@ -43,6 +45,8 @@ class StatusPageApi:
         self._counts = counts
         self._pages = {page.name: page for page in engine.config.status_pages}
         self.part_counts = PublishedCounts(services.uptime, parts_on(self._pages.values()))
+        self.by_contract: Callable[[StatusPage, Summary], Summary] | None = None
+        """Puts a contract's figures in place of our own. It is set if any contract has its own definition."""
         self._last_action = 0
         self._incidents: dict[str, Incident] = {}
         self._read_at = 0.0
@@ -78,6 +82,8 @@ class StatusPageApi:
         counts = await self._counts.get(services, situation.calendar, situation.at)
         content = page_content(page, situation, counts)
         summary = replace(content.summary, counted_at=self._counted_at(page, situation, services))
+        if self.by_contract:
+            summary = self.by_contract(page, summary)
         return PageContent(summary, content.open_alerts)
 
     def _counted_at(self, page: StatusPage, situation: Situation, services: list[str]) -> datetime | None:

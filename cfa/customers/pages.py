@@ -5,6 +5,7 @@ import re
 from dataclasses import replace
 
 from cfa.config import CfaConfig
+from fivenines_core.model.contracts import Counting, Customer
 from fivenines_core.model.status_page import ServiceGroup, StatusPage
 
 SECRET_CHARACTERS = 20
@@ -22,6 +23,11 @@ def with_customer_pages(config: CfaConfig, key: str) -> CfaConfig:
             page = StatusPage(name=page_name(customer.name, key), title=f"Status for {customer.title}", groups=groups)
         pages[page.name] = replace(page, customer=customer.name, target=customer.sla.target)
     return config.model_copy(update={"status_pages": tuple(pages.values())})
+
+
+def has_contract_figures(customer: Customer) -> bool:
+    """Return whether a customer's contract counts downtime or days in its own way, which their page must then follow."""
+    return customer.sla.counting != Counting() or customer.sla.time_zone is not None
 
 
 def page_name(customer: str, key: str) -> str:

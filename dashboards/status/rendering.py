@@ -4,6 +4,8 @@ from functools import cache
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from msgspec import UNSET
+
 from dashboards.status import wording
 from dashboards.status.source import Snapshot
 from fivenines_core.model.formatting import objective_percent
@@ -91,9 +93,9 @@ def render_badge(service: Service, kind: str) -> bytes:
     else:
         is_met = service.uptime_meets_objective if service.has_uptime else service.meets_objective
         colour = "operational" if is_met else "disrupted"
-        value = wording.headline_figure(service, ratio) + (
-            f" {wording.period(service)}" if service.watched_since else ""
-        )
+        value = wording.headline_figure(service, ratio)
+        if service.watched_since or service.period is not UNSET:
+            value += f" {wording.period(service)}"
         value += " (estimated)" if service.uptime_estimated and not service.has_only_failures else ""
     badge = templates().get_template("badge.svg").render(name=service.title, colour=colour, value=value)
     return wording.printable(badge).encode()

@@ -7,6 +7,8 @@ from collections.abc import Iterable, Mapping, Sequence
 from datetime import date, datetime
 from zoneinfo import ZoneInfo
 
+from msgspec import UNSET
+
 from fivenines_core.model import uptime_wording
 from fivenines_core.model.formatting import duration, join_names, local_time, uptime_percent
 from fivenines_core.wire.public_status import Day, Exclusion, Incident, Maintenance, Notice, Outage, Service, Summary
@@ -17,6 +19,7 @@ STATES: Mapping[str, str] = {
     "disrupted": "Disrupted",
     "maintenance": "Maintenance",
     "no_data": "No data",
+    "not_counted": "Not counted",
     "notice": "See notice",
     "ongoing": "Ongoing",
     "unknown": "May have ended",
@@ -71,6 +74,11 @@ def incident_period(summary: Summary) -> str:
 
 def period(service: Service) -> str:
     """Name the time that a service's figures cover."""
+    if service.period is not UNSET:
+        days = f"for {short_date(service.period.first_day)} – {short_date(service.period.last_day)}"
+        if service.watched_since and service.watched_since > service.period.first_day:
+            return f"{days}, watched since {short_date(service.watched_since)}"
+        return days
     return "in the last 30 days" if service.watched_since is None else f"since {short_date(service.watched_since)}"
 
 
@@ -132,7 +140,7 @@ def downtime_text(service: Service) -> str:
 
 def day_text(day: Day, service: Service) -> str:
     """Describe one day's bar."""
-    if day.uptime == 0:
+    if day.uptime == 0 and service.period is UNSET:  # by a contract, a day can be down although most requests worked
         figure = f", {uptime_wording.all_failed()}, {_downtime(day.downtime_seconds)}"
     elif service.has_uptime:
         figure = (

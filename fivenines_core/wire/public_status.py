@@ -11,6 +11,8 @@ import msgspec
 
 State = Literal["disrupted", "degraded", "no_data", "maintenance", "operational"]
 STATES_WORST_FIRST: tuple[State, ...] = ("disrupted", "degraded", "no_data", "maintenance", "operational")
+DayState = Literal[State, "not_counted"]
+"""A day is ``not_counted`` if the customer's contract has counted none of it."""
 IncidentState = Literal["ongoing", "resolved", "closed"]
 """``closed`` is an end without a sign of recovery."""
 LimitedTo = Literal["some_customers", "some_requests"]
@@ -21,7 +23,7 @@ class Day(msgspec.Struct, frozen=True, gc=False):
     """One service's calendar day."""
 
     date: date
-    state: State
+    state: DayState
     availability: float | None
     uptime: float | None = None
     downtime_seconds: float | None = None
@@ -36,6 +38,13 @@ class Exclusion(msgspec.Struct, frozen=True, kw_only=True):
     public_reason: str
 
 
+class ContractDays(msgspec.Struct, frozen=True):
+    """One period of a contract. It may end in the future."""
+
+    first_day: date
+    last_day: date
+
+
 class Service(msgspec.Struct, frozen=True, kw_only=True):
     """A published service. Its figures cover 30 days, or the time from ``watched_since`` if that is set.
 
@@ -43,6 +52,7 @@ class Service(msgspec.Struct, frozen=True, kw_only=True):
     The downtime leaves out ``planned_downtime_seconds`` for maintenance, and ``excluded_downtime_seconds`` for the
     ``exclusions``. ``has_notice`` is true while a notice names it.
     ``limited_to`` is set while it is degraded because only some of its tenants or routes fail.
+    ``period`` is present only if the figures follow a contract's own definition, and they then cover that period.
     """
 
     name: str
@@ -64,6 +74,7 @@ class Service(msgspec.Struct, frozen=True, kw_only=True):
     meets_objective: bool | None = None
     watched_since: date | None = None
     days: tuple[Day, ...] = ()
+    period: ContractDays | msgspec.UnsetType = msgspec.UNSET
 
 
 class Outage(msgspec.Struct, frozen=True, kw_only=True):
@@ -128,6 +139,7 @@ class Summary(msgspec.Struct, frozen=True, kw_only=True):
     ``state`` is that of the worst service. The totals are larger than their lists if those were cut off.
     ``target`` is that of the customer's contract. If it is set, it takes the place of every service's objective.
     ``counted_at`` is the time of the oldest counts behind the figures, or null if none have been read.
+    ``method`` is present only if the figures follow a contract's own definition, which it puts into words.
     """
 
     title: str = ""
@@ -142,3 +154,4 @@ class Summary(msgspec.Struct, frozen=True, kw_only=True):
     incidents_total: int = 0
     maintenance: tuple[Maintenance, ...] = ()
     notices: tuple[Notice, ...] = ()
+    method: str | msgspec.UnsetType = msgspec.UNSET

@@ -11,7 +11,7 @@ from tests.ports import free_port
 OPTIONAL = {
     "canary": "dynamodb joining probes.function reporting.jetstream",
     "cfa": "bulk deployments detectors.counters detectors.table_probes fire_drills openapi pagerduty reports "
-    "standby subscriptions",
+    "contract_pages standby subscriptions",
     "cluster": "api contract node storage",
     "collector": "audit bulk.storage clients.metric_receivers export gateway.routes history jetstream logs scrape",
     "dashboards": "boards rules subscribing",

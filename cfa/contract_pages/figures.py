@@ -1,0 +1,90 @@
+"""Work out what a status page shows of one period of a contract (pure)."""
+
+from collections.abc import Iterator
+from itertools import pairwise
+
+import msgspec
+
+from cfa.api.public.days import DISRUPTION_SECONDS, calendar_until
+from cfa.api.public.exclusions import exclusion_entry
+from cfa.contracts import method
+from cfa.contracts.figure import Figure
+from cfa.reports.contracts.judging import judge_line
+from cfa.reports.contracts.lines import Lines
+from cfa.reports.contracts.periods import ContractPeriod
+from cfa.reports.model.report import ServiceUptime
+from fivenines_core.model.spans import clip
+from fivenines_core.wire import public_status as public
+
+
+class LineFigures(msgspec.Struct, frozen=True):
+    """A service or part in one period. ``total`` is its line in the report, and ``days`` are only those that count."""
+
+    total: ServiceUptime
+    days: list[public.Day]
+    exclusions: list[public.Exclusion]
+
+
+class PeriodFigures(msgspec.Struct, frozen=True):
+    """A customer's services and parts in one period, by name, and the sentences on how they were counted."""
+
+    period: public.ContractDays
+    lines: dict[str, LineFigures]
+    method: str
+
+
+def period_figures(contract: ContractPeriod, lines: Lines) -> PeriodFigures:
+    """Return the figures of all the customer's services and parts."""
+    period = contract.period
+    days = public.ContractDays(period.local(contract.start).date(), period.local(period.end - 1).date())
+    by_name = {name: _line(name, contract, lines) for name in contract.customer.services}
+    return PeriodFigures(days, by_name, " ".join(_method(contract, lines, days)))
+
+
+def _line(name: str, contract: ContractPeriod, lines: Lines) -> LineFigures:
+    figure = lines.figure(name, contract)
+    # A customer must not learn of the planned work on another tenant.
+    of_everybody = lines.common_figure(name, contract)
+    return LineFigures(
+        total=judge_line(name, figure, contract, lines),
+        days=list(_days(figure, of_everybody, contract, lines.book.at)),
+        exclusions=[exclusion_entry(row) for row in figure.exclusions()],
+    )
+
+
+def _days(figure: Figure, of_everybody: Figure | None, contract: ContractPeriod, now: float) -> Iterator[public.Day]:
+    target = contract.customer.sla.target
+    calendar = calendar_until(now, contract.period.zone)
+    outages = [row for row in figure.outage_rows() if row.downtime_seconds >= DISRUPTION_SECONDS]
+    disrupted = calendar.touched_by((row.began_at, row.ended_at) for row in outages)
+    counted = calendar.touched_by(clip(figure.time.spans, figure.time.start, now))
+    for index, (start, end) in enumerate(pairwise(calendar.midnights)):
+        if index not in counted:
+            continue
+        day = figure.uptime(start, end, target)
+        excused = of_everybody.uptime(start, end, target) if of_everybody else day
+        state: public.State
+        if day.uptime is None:
+            state = "no_data"
+        elif index in disrupted and day.downtime_seconds:
+            state = "disrupted"
+        elif day.uptime_verdict == "missed":
+            state = "degraded"
+        elif excused.planned_downtime_seconds:
+            state = "maintenance"
+        else:
+            state = "operational"
+        yield public.Day(calendar.dates[index], state, None, day.uptime, day.downtime_seconds)
+
+
+def _method(contract: ContractPeriod, lines: Lines, days: public.ContractDays) -> Iterator[str]:
+    sla = contract.customer.sla
+    counting = sla.counting
+    yield f"Uptime and downtime are counted as your contract defines them, for each {sla.every}."
+    if counting.interval:
+        sources = {source for name in contract.customer.services for source in lines.sources(name, counting)}
+        yield from method.interval_rule(counting, sources)
+    elif counting.uptime_from == ("checks",):
+        yield method.BY_CHECKS
+    holidays = [day for day in counting.holidays if days.first_day <= day <= days.last_day]
+    yield from method.limits(counting, contract.time.seconds, holidays, contract.period.zone)
