@@ -22,8 +22,8 @@ def changes_of_customer(
             yield Change(
                 service=name,
                 period=contract.period.name,
-                before=_figures(old, old.credit_percent),
-                after=_figures(new, new.credit_percent),
+                before=_figures(old, old.credit_percent, old.credit_days),
+                after=_figures(new, new.credit_percent, new.credit_days),
                 customer=contract.customer.name,
                 customer_title=contract.customer.title,
             )
@@ -39,17 +39,17 @@ def changes_of_services(period: Period, names: Iterable[str], before: Lines, aft
             yield Change(service=name, period=period.name, before=_figures(old), after=_figures(new))
 
 
-def _figures(line: Uptime, credit_percent: float | None = None) -> Figures:
+def _figures(line: Uptime, credit_percent: float | None = None, credit_days: float | None = None) -> Figures:
     return Figures(
         uptime=line.uptime,
         uptime_verdict=line.uptime_verdict,
         downtime_seconds=line.downtime_seconds,
         credit_percent=credit_percent,
+        credit_days=credit_days,
     )
 
 
 def weightiest_first(change: Change) -> tuple[bool, bool, float, str, str]:
     """Return a key that puts customers first, among them those whose credit changes, and then the largest change."""
-    has_same_credit = change.before.credit_percent == change.after.credit_percent
     seconds = abs((change.before.downtime_seconds or 0.0) - (change.after.downtime_seconds or 0.0))
-    return change.customer is None, has_same_credit, -seconds, change.service, change.customer or ""
+    return change.customer is None, change.has_same_credit, -seconds, change.service, change.customer or ""

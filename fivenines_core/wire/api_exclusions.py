@@ -21,12 +21,13 @@ class IncidentExclusions(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Figures(msgspec.Struct, frozen=True, kw_only=True):
-    """A line's figures. ``credit_percent`` is None without a contract that has credits."""
+    """A line's figures. A contract with credits gives either ``credit_percent`` or ``credit_days``."""
 
     uptime: float | None
     uptime_verdict: str | None
     downtime_seconds: float | None
     credit_percent: float | None = None
+    credit_days: float | None = None
 
 
 class Change(msgspec.Struct, frozen=True, kw_only=True):
@@ -42,6 +43,12 @@ class Change(msgspec.Struct, frozen=True, kw_only=True):
     customer: str | None = None
     customer_title: str | None = None
     was_sent: bool = False
+
+    @property
+    def has_same_credit(self) -> bool:
+        """True if the credit stays as it is, in whichever unit."""
+        before, after = self.before, self.after
+        return before.credit_percent == after.credit_percent and before.credit_days == after.credit_days
 
 
 class Preview(msgspec.Struct, frozen=True, kw_only=True):

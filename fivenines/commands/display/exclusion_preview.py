@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 
 from fivenines.commands.display.views import format_percent
-from fivenines_core.model.customer_wording import credit_percent
+from fivenines_core.model.customer_wording import credit_amount
 from fivenines_core.model.formatting import duration
 from fivenines_core.model.plain_text import one_line
 from fivenines_core.wire.api_exclusions import Change, Figures, Preview
@@ -19,7 +19,7 @@ def preview_text(preview: Preview) -> str:
     for change in preview.changes[:MAX_CHANGES]:
         lines += _change_lines(change)
     if rest := preview.changes[MAX_CHANGES:]:
-        credits_changed = sum(each.before.credit_percent != each.after.credit_percent for each in rest)
+        credits_changed = sum(not each.has_same_credit for each in rest)
         lines.append(f"  and {len(rest):,} more, {credits_changed:,} of them with another credit")
     if periods := sorted({change.period for change in preview.changes if change.was_sent}):
         lines.append("A report that was sent stays as it is. To send the corrections afterwards:")
@@ -37,8 +37,8 @@ def _change_lines(change: Change) -> Iterator[str]:
     yield f"  {one_line(subject)}"
     yield f"    downtime  {_downtime(before)} → {_downtime(after)}"
     yield f"    uptime    {_uptime(before)} → {_uptime(after)}"
-    if before.credit_percent != after.credit_percent:
-        yield f"    credit    {credit_percent(before.credit_percent)} → {credit_percent(after.credit_percent)}"
+    if not change.has_same_credit:
+        yield f"    credit    {_credit(before)} → {_credit(after)}"
 
 
 def _downtime(figures: Figures) -> str:
@@ -49,3 +49,7 @@ def _downtime(figures: Figures) -> str:
 def _uptime(figures: Figures) -> str:
     text = format_percent(figures.uptime)
     return f"{text} ({figures.uptime_verdict})" if figures.uptime_verdict in ("met", "missed") else text
+
+
+def _credit(figures: Figures) -> str:
+    return credit_amount(figures.credit_percent, figures.credit_days)

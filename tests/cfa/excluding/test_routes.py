@@ -1,8 +1,12 @@
 """An exclusion does what its preview says, outlasts a restart, and can be undone."""
 
+import msgspec
 import pytest
 
-from tests.cfa.customers.closed_month import closed_month
+from fivenines.commands.display.exclusion_preview import preview_text
+from fivenines_core.model.outage_id import outage_id
+from fivenines_core.wire.api_exclusions import Preview
+from tests.cfa.customers.closed_month import SLAS, closed_month
 
 pytestmark = pytest.mark.slow
 
@@ -35,3 +39,25 @@ async def test_a_public_reason_for_one_tenants_outage_must_say_whom_it_is_for(tm
         assert reply.status == 422
         assert "--for api/NAME" in reply.text
         assert await site.call("GET", f"{path}/exclusions") == {"exclusions": []}
+
+
+async def test_a_contracts_interval_can_be_excluded_where_our_own_figure_has_no_outage(tmp_path):
+    strict = {"target": "99.9 %", "interval": "5m", "down_at": "0.01 %"}
+    async with closed_month(tmp_path, slas=SLAS | {"premium": strict}) as site:
+        report = await site.call("GET", f"/v1/customers/report?customer=cedar&period={site.month.name}&format=json")
+        start = report["proof"][0]["start"][0]
+        name = outage_id("api/cedar", start, start + 300)
+        assert (await site.call("GET", f"/v1/outages/{name}"))["outages"] == []
+
+        change, *_ = (await site.call("GET", f"/v1/incidents/{name}/exclusions/preview"))["changes"]
+        await site.call("POST", f"/v1/incidents/{name}/exclude", {"by": "ada", "reason": "their fault"})
+        (line,) = (await site.rows())["cedar"]["lines"]
+        assert change["after"].items() <= line.items()
+        assert line["excluded_downtime_seconds"] == 300
+
+
+async def test_the_preview_gives_a_credit_in_days(tmp_path):
+    in_days = {"target": "99.9 %", "credits": {"99.9 %": "3 days"}}
+    async with closed_month(tmp_path, slas=SLAS | {"standard": in_days}) as site:
+        preview = await site.call("GET", f"/v1/incidents/{site.shared.id}/exclusions/preview?service=api/acme")
+        assert "credit    3 days → none" in preview_text(msgspec.convert(preview, Preview))
