@@ -38,6 +38,8 @@ COLUMNS: dict[str, type] = {
     "estimated_downtime_seconds": float,
     "failed_requests": int,
     "has_only_failures": bool,
+    "credit_days": float,
+    "requests": int,
 }
 
 
