@@ -54,7 +54,7 @@ class ActionRoutes:
             "/api/incidents/{id:[^/]+}/{action:acknowledge|note|resolve|publish|retract|include}", self._on_incident
         )
         router.add_post("/api/incidents/{id:[^/]+}/exclude", self._exclude)
-        router.add_post("/api/customers/send", self._send_reports)
+        router.add_post("/api/customers/{action:send|cancel}", self._on_reports)
         router.add_post("/api/{kind:silences|maintenance}", self._create_mute)
         router.add_post("/api/notices", self._post_notice)
         router.add_post("/api/{kind:silences|maintenance|notices}/{id:[^/]+}/end", self._end)
@@ -74,10 +74,10 @@ class ActionRoutes:
         path = f"/v1/incidents/{segment(request.match_info['id'])}/exclude"
         return await self._forward("POST", path, msgspec.to_builtins(body), token)
 
-    async def _send_reports(self, request: web.Request) -> web.Response:
+    async def _on_reports(self, request: web.Request) -> web.Response:
         token, body = await self._read(request, SendBody)
-        fields = msgspec.to_builtins(body)
-        return await self._forward("POST", "/v1/customers/send", fields, token, COMPUTING_TIMEOUT_SECONDS)
+        path = f"/v1/customers/{request.match_info['action']}"
+        return await self._forward("POST", path, msgspec.to_builtins(body), token, COMPUTING_TIMEOUT_SECONDS)
 
     async def _create_mute(self, request: web.Request) -> web.Response:
         token, form = await self._read(request, MuteForm)

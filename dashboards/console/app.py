@@ -13,6 +13,7 @@ from prometheus_client import CollectorRegistry
 from dashboards.config import ConsoleConfig
 from dashboards.console.actions import ActionRoutes
 from dashboards.console.customer_pages import CustomerPages
+from dashboards.console.downtime_page import DowntimePage
 from dashboards.console.engine_client import AlarmEngineClient, EngineResponse, Unavailable
 from dashboards.console.excluding_pages import ExcludingPages
 from dashboards.console.extension import Extension, MakeExtension
@@ -91,6 +92,7 @@ class Console:
         ReportPages(self._engine, renderer).add_routes(app.router)
         ExcludingPages(self._engine, renderer).add_routes(app.router)
         CustomerPages(self._engine, renderer).add_routes(app.router)
+        DowntimePage(self._engine, renderer).add_routes(app.router)
         status_routes = StatusRoutes(self._config, self._engine.get)
         status_routes.add_routes(app)
         if self._config.has_subscriptions:

@@ -19,6 +19,7 @@ STATE_MOODS: dict[ReportState, str] = {
     "sent": "healthy",
     "refused": "failing",
     "changed": "warn",
+    "cancelled": "unknown",
 }
 """The style, which sets the colour, for each state of a customer's report."""
 
@@ -56,12 +57,22 @@ def figures_text(line: CustomerLine) -> str:
     if line.lacks_requests:
         return customer_wording.NO_REQUESTS
     text = f"{wording.downtime(line.downtime_seconds)}, {wording.phrase(line.uptime_verdict)}"
-    return text if line.credit_percent is None else f"{text}, credit {customer_wording.credit(line)}"
+    return text if line.credit is None else f"{text}, credit {customer_wording.credit(line)}"
 
 
 def sendable(rows: Sequence[CustomerRow]) -> list[CustomerRow]:
     """Return the rows that "Send all" sends."""
     return [row for row in rows if row.state in SENDABLE and row.recipients]
+
+
+def waiting_addresses(row: CustomerRow) -> list[str]:
+    """Return the addresses for which any version of a report waits for the mail server."""
+    return sorted({address for version in row.sent for address in version.waiting})
+
+
+def sending_facts(row: CustomerRow) -> list[str]:
+    """Return the lines of the confirmation of "Send"."""
+    return [*(f"{line.service}: {figures_text(line)}" for line in row.lines), *silence_lines([row])]
 
 
 def sending_counts(rows: Sequence[CustomerRow]) -> list[str]:
@@ -73,7 +84,15 @@ def sending_counts(rows: Sequence[CustomerRow]) -> list[str]:
         "With a tenant that had no requests": sum(any(line.lacks_requests for line in row.lines) for row in going),
         "Corrections": sum(row.to_correct is not None for row in going),
         "Refused before, and tried again": sum(row.state == "refused" for row in going),
+        "Cancelled before, and sent now": sum(row.state == "cancelled" for row in going),
         "Left out for lack of an address": sum(not row.to for row in rows),
     }
     total = f"{wording.plural(len(going), 'report')} to {wording.plural(addresses, 'address', 'addresses')}"
-    return [total, *(f"{label}: {wording.whole(count)}" for label, count in counts.items() if count)]
+    details = [f"{label}: {wording.whole(count)}" for label, count in counts.items() if count]
+    return [total, *details, *silence_lines(going)]
+
+
+def silence_lines(rows: Sequence[CustomerRow]) -> list[str]:
+    """Return a line on the longest silence of all these rows, if any has one."""
+    by_seconds = {row.longest_silence.end - row.longest_silence.start: row for row in rows if row.longest_silence}
+    return [customer_wording.silence(by_seconds[max(by_seconds)])] if by_seconds else []

@@ -17,6 +17,7 @@ from urllib.parse import unquote
 import aiohttp
 import msgspec
 
+from dashboards.console.wording import capital
 from fivenines_core.io.responses import RequestRejected
 from fivenines_core.io.secret_file import read_token
 from fivenines_core.model.masking import without_secrets
@@ -103,6 +104,15 @@ class AlarmEngineClient:
             if response.problem is None:
                 await self._raise_if_standby()
             raise
+
+    async def read_computed(self, path: str, kind: type[PayloadT]) -> PayloadT:
+        """Like :meth:`read`, for figures that are computed on request. A refusal is raised in the engine's words."""
+        response = await self.get(path, COMPUTING_TIMEOUT_SECONDS)
+        if response.status in (400, 404):
+            raise NotFound(capital(response.failure_reason()))
+        if response.status != 200:
+            raise Unavailable(capital(response.failure_reason()))
+        return decode(response, kind, path)
 
     async def read_optional(self, path: str, kind: type[PayloadT]) -> PayloadT | None:
         """Like :meth:`read`, for a part that a page can do without: return None if it is unavailable."""

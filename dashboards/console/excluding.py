@@ -8,6 +8,8 @@ from fivenines_core.wire.api_incidents import Incident
 from fivenines_core.wire.api_outages import Outages
 from fivenines_core.wire.api_status_pages import Addressee
 
+FOR_EVERYBODY = "the whole service, for everybody"
+
 
 def exclusion_choices(incident: Incident, addressees: Sequence[Addressee]) -> dict[str, str]:
     """Return a remark for each name: first the parts that failed, then whole services, then other customers' parts."""
@@ -15,7 +17,7 @@ def exclusion_choices(incident: Incident, addressees: Sequence[Addressee]) -> di
     failed += [each.name for each in addressees if each.has_failed]
     choices = dict.fromkeys(failed, "its requests failed")
     for service in incident.services:
-        choices[service] = "the whole service, for everybody"
+        choices[service] = FOR_EVERYBODY
     for each in addressees:
         if is_part(each.name):
             choices.setdefault(each.name, "")
@@ -27,4 +29,9 @@ def outage_choices(found: Outages) -> dict[str, str]:
     if is_part(found.service):
         return {found.service: ""}
     failed = [f"{found.service}/{part}" for outage in found.outages for part in outage.parts]
-    return dict.fromkeys(failed, "its requests failed") | {found.service: "the whole service, for everybody"}
+    return dict.fromkeys(failed, "its requests failed") | {found.service: FOR_EVERYBODY}
+
+
+def line_choices(name: str) -> dict[str, str]:
+    """Return the same for the service or part of a customer's contract."""
+    return {name: "" if is_part(name) else FOR_EVERYBODY}

@@ -4,18 +4,10 @@ from urllib.parse import urlencode
 
 from aiohttp import web
 
-from dashboards.console.engine_client import (
-    COMPUTING_TIMEOUT_SECONDS,
-    LONG_TIMEOUT_SECONDS,
-    AlarmEngineClient,
-    NotFound,
-    Unavailable,
-    decode,
-)
+from dashboards.console.engine_client import COMPUTING_TIMEOUT_SECONDS, LONG_TIMEOUT_SECONDS, AlarmEngineClient, decode
 from dashboards.console.excluding import exclusion_choices, outage_choices
 from dashboards.console.pages import PAGE_SIZE, offset_param
 from dashboards.console.rendering import Renderer, View, segment
-from dashboards.console.wording import capital
 from fivenines_core.wire.api_exclusions import Preview
 from fivenines_core.wire.api_incidents import Incident
 from fivenines_core.wire.api_outages import Outages
@@ -42,12 +34,7 @@ class ExcludingPages:
             path = f"/v1/outages/{segment(outage)}"
         else:
             path = f"/v1/outages?{urlencode(list(request.query.items()))}"
-        response = await self._engine.get(path, COMPUTING_TIMEOUT_SECONDS)
-        if response.status in (400, 404):
-            raise NotFound(capital(response.failure_reason()))
-        if response.status != 200:
-            raise Unavailable(capital(response.failure_reason()))
-        found = decode(response, Outages, path)
+        found = await self._engine.read_computed(path, Outages)
         paging = {"offset": offset_param(request), "size": PAGE_SIZE}
         return View("outages.html", {"found": found, "id": outage, "options": outage_choices(found), **paging})
 

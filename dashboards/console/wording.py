@@ -127,6 +127,22 @@ def minute(at: float | None, zone: str = "UTC") -> str:
     return NOTHING if at is None else f"{_local(at, zone):%a %-d %b %Y, %H:%M} {zone_name(at, zone)}"
 
 
+def minutes(start: float, end: float, zone: str) -> str:
+    """Format whole minutes as ``Mon 23 Nov, 09:00 to 09:20 CET``. Each end has its own date and zone if they differ."""
+    first = f"{_local(start, zone):%a %-d %b, %H:%M}"
+    last = f"{_local(end, zone):%H:%M} {zone_name(end, zone)}"
+    if zone_name(start, zone) != zone_name(end, zone):
+        first = f"{first} {zone_name(start, zone)}"
+    if date(start, zone) != date(end, zone):
+        last = f"{_local(end, zone):%a %-d %b}, {last}"
+    return f"{first} to {last}"
+
+
+def span(start: float, end: float, zone: str) -> str:
+    """Format a time to the second, as ``23 Nov 2026, 09:00:01 to 09:20:30 CET``."""
+    return f"{date(start, zone)}, {clock(start, zone)} to {moment(end, zone, start)}"
+
+
 def day(at: float, zone: str = "UTC") -> str:
     """Format a date as ``23 Nov``."""
     return f"{_local(at, zone):%-d %b}"

@@ -1,5 +1,7 @@
 """A list of customers for the fake alarm engine, with a report in each state."""
 
+from collections.abc import Sequence
+
 import msgspec
 from msgspec.structs import replace
 
@@ -8,6 +10,7 @@ from fivenines_core.wire.api_customers import CustomerLine, CustomerList, Custom
 START = 1_790_812_800
 END = START + 31 * 86_400
 ALLOWED_SECONDS = 2_678.4
+DOWNTIME_PAGE = "/customers/downtime?customer=acme&service=api/acme"
 
 
 def line(service: str, seconds: float) -> CustomerLine:
@@ -70,3 +73,12 @@ def customer_list(drafts: int = 1) -> dict:
         has_mail_server=True,
     )
     return msgspec.to_builtins(listed)
+
+
+def report(minutes: Sequence[int] = range(60), **columns: object) -> dict:
+    """Return acme's report, in which these minutes of the month are down."""
+    row = {"seconds": 60, "requests": 600, "failed_requests": 60, "checks_seconds": 0}
+    row |= {"excuse": "", "is_counted": True, "downtime_seconds": 60}
+    proof = {name: [value] * len(minutes) for name, value in row.items()}
+    proof |= {"service": "api/acme", "start": [START + 60 * minute for minute in minutes]}
+    return {"time_zone": "Europe/Berlin", "accounting": ["Each minute is up or down."], "proof": [proof | columns]}

@@ -18,13 +18,13 @@ readers    GET       /reports/this-week /reports/last-week /services/{name}/part
 readers    GET       /api/status /api/incidents /api/pages /api/session /metrics /static/{name} /token
 readers    GET       /publishing /publishing/addressees /publishing/update /publishing/notice /publishing/maintenance
 readers    GET       /publishing/parts /excluding/{id}/choices /excluding/{id}/preview
-readers    GET       /customers /customers/report /customers/export /outages /outages/{id}
+readers    GET       /customers /customers/report /customers/export /customers/downtime /outages /outages/{id}
 holder     GET,POST  /ack/{link}
 invited    GET,POST  /signin/{link}
 job        GET,POST  /ping/{path}
 operators  POST      /api/incidents/{id}/acknowledge /api/incidents/{id}/note /api/incidents/{id}/publish
 operators  POST      /api/incidents/{id}/retract /api/incidents/{id}/resolve
-operators  POST      /api/incidents/{id}/exclude /api/incidents/{id}/include /api/customers/send
+operators  POST      /api/incidents/{id}/exclude /api/incidents/{id}/include /api/customers/send /api/customers/cancel
 operators  POST      /api/silences /api/maintenance /api/notices
 operators  POST      /api/silences/{id}/end /api/maintenance/{id}/end /api/notices/{id}/end
 """
@@ -58,7 +58,7 @@ job        POST      /v1/ping
 peer       GET       /v1/changes
 operators  POST      /v1/incidents/{id}/acknowledge /v1/incidents/{id}/note /v1/incidents/{id}/publish
 operators  POST      /v1/incidents/{id}/retract /v1/incidents/{id}/resolve
-operators  POST      /v1/incidents/{id}/exclude /v1/incidents/{id}/include /v1/customers/send
+operators  POST      /v1/incidents/{id}/exclude /v1/incidents/{id}/include /v1/customers/send /v1/customers/cancel
 operators  POST      /v1/silences /v1/maintenance /v1/notices /v1/fire-drills
 operators  DELETE    /v1/silences/{id} /v1/maintenance/{id} /v1/notices/{id}
 token      GET,POST  /v1/users
@@ -125,6 +125,7 @@ def body_of(path, name, secret):
         "/v1/fire-drills": {"by": name},
         "/api/incidents/{id}/exclude": {"by": name, "reason": "Their own fault"},
         "/api/customers/send": {"by": name, "period": "2026-01"},
+        "/api/customers/cancel": {"by": name, "period": "2026-01"},
     }.get(path, {"by": name, "text": "Hello"})
 
 

@@ -157,6 +157,8 @@ async def test_an_outage_in_a_logs_past_is_opened_excluded_and_counted_again(tmp
         await sign_in(page, site, "ada", "operator")
         await page.goto(customers)
         await follow(page, "down 1 h")
+        await expect(page.locator("#intervals")).to_contain_text("14:00 to 15:00 UTC 1 h 360 360")
+        await follow(page, "Outages")
         await follow(page, "14:00:00 to 15:00:00")
         await press(page, "Exclude…")
         await expect(page.locator("main")).to_contain_text("360")
@@ -173,5 +175,5 @@ async def test_an_outage_in_a_logs_past_is_opened_excluded_and_counted_again(tmp
         await follow(page, "1 h excluded")
         await press(page, "Undo…")
         await press(page, "Undo exclusion")
-        await expect(page.locator("#outages h2")).to_have_text("Down 1 h")
+        await expect(page.locator("#figures").get_by_role("link")).to_have_text(["api/acme", "down 1 h"])
         assert await violations(page) == []

@@ -13,6 +13,7 @@ from fivenines.practice.demo.shop.config import with_shop
 from tests.dashboards import sample_services, sample_traffic
 from tests.dashboards.browser import browser
 from tests.dashboards.conftest import console
+from tests.dashboards.sample_customers import DOWNTIME_PAGE, START
 
 pytestmark = [pytest.mark.peer("chromium"), pytest.mark.slow]
 
@@ -32,6 +33,7 @@ SCREENS = {
     "maintenance.html": ["/maintenance"],
     "status_pages.html": ["/publishing"],
     "customers.html": ["/customers"],
+    "customer_downtime.html": [DOWNTIME_PAGE, f"{DOWNTIME_PAGE}&since={START}&until={START + 600}"],
     "reports.html": ["/reports"],
     "monitoring.html": ["/monitoring"],
     "scopes.html": ["/scopes"],

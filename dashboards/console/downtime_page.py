@@ -1,0 +1,83 @@
+"""The page that lists a customer's downtime as their contract counts it (shell)."""
+
+import asyncio
+from urllib.parse import urlencode
+
+from aiohttp import web
+
+from dashboards.console.contract_rows import ReportProof, costliest_first, series_of
+from dashboards.console.engine_client import AlarmEngineClient, NotFound
+from dashboards.console.excluding import line_choices
+from dashboards.console.pages import offset_param, text_param, times_param
+from dashboards.console.rendering import Renderer, View
+from fivenines_core.wire.api_customers import CustomerLine, CustomerList, CustomerRow
+from fivenines_core.wire.api_outages import Outages
+from fivenines_core.wire.exclusion import IncidentExclusion
+
+PAGE_SIZE = 60
+
+
+class DowntimePage:
+    """Shows the series of a customer's line, or with ``since`` and ``until`` each interval of that time."""
+
+    def __init__(self, engine: AlarmEngineClient, renderer: Renderer) -> None:
+        self._engine = engine
+        self._renderer = renderer
+
+    def add_routes(self, router: web.UrlDispatcher) -> None:
+        """Register the page."""
+        router.add_get("/customers/downtime", self._renderer.handler(self._view))
+
+    async def _view(self, request: web.Request) -> View:
+        query = urlencode({"period": text_param(request, "period")})
+        listed = await self._engine.read_computed(f"/v1/customers?{query}", CustomerList)
+        customer, line = _find_line(listed, request.query.get("customer", ""), request.query.get("service", ""))
+        times = times_param(request)
+        report, exclusions = await asyncio.gather(
+            self._report(customer.name, listed.period),
+            self._exclusions(line.service, times or {"since": customer.start, "until": customer.end}),
+        )
+
+        proof = next((each for each in report.proof if each.service == line.service), None)
+        rows = proof.rows() if proof else []
+        if times:
+            rows = [row for row in rows if times["since"] <= row.start < times["until"]]
+        elif request.query.get("order") == "time":
+            rows = series_of(rows)
+        else:
+            rows = sorted(series_of(rows), key=costliest_first)
+        values = {
+            "period": listed.period,
+            "customer": customer,
+            "line": line,
+            "zone": report.time_zone,
+            "accounting": report.accounting,
+            "has_proof": proof is not None,
+            "times": times,
+            "rows": rows,
+            "exclusions": exclusions,
+            "options": line_choices(line.service),
+            "offset": offset_param(request),
+            "size": PAGE_SIZE,
+        }
+        return View("customer_downtime.html", values)
+
+    async def _report(self, customer: str, period: str) -> ReportProof:
+        query = urlencode({"customer": customer, "period": period, "format": "json"})
+        return await self._engine.read_computed(f"/v1/customers/report?{query}", ReportProof)
+
+    async def _exclusions(self, name: str, times: dict[str, int]) -> list[IncidentExclusion]:
+        """Return the exclusions with their ids and internal reasons, which a customer's report lacks."""
+        try:
+            found = await self._engine.read_computed(f"/v1/outages?{urlencode({'service': name, **times})}", Outages)
+        except NotFound:  # the service has left the configuration
+            return []
+        return found.exclusions
+
+
+def _find_line(listed: CustomerList, name: str, service: str) -> tuple[CustomerRow, CustomerLine]:
+    for customer in listed.customers:
+        for line in customer.lines:
+            if customer.name == name and line.service == service:
+                return customer, line
+    raise NotFound(f"No customer {name!r} has a contract for {service!r} in {listed.period}")
