@@ -244,11 +244,26 @@ class Features:
             stack.push_async_callback(self._customers.drafts.close)
             self.registry.register(self._customers)
             tasks |= self._customers.tasks()
+            tasks |= self._contract_page_tasks(stack)
         sends_mail = has_customers or self.engine.config.has_subscriptions
         if sends_mail and self._mail_account is not None:
             stack.push_async_callback(self._mail_account.close)
             tasks["customer-mail"] = self._mail_account.run
         return tasks
+
+    def _contract_page_tasks(self, stack: AsyncExitStack) -> dict[str, Work]:
+        """Let status pages follow the contracts that have figures of their own, and return the task that computes them."""
+        from cfa.customers.pages import has_contract_figures
+
+        customers = list(filter(has_contract_figures, self.engine.config.customers))
+        if not customers:
+            return {}
+        from cfa.contract_pages.live import ContractPages
+
+        pages = ContractPages(self.engine, self.uptime, self.terms, customers)
+        stack.push_async_callback(pages.close)
+        self.status_pages.by_contract = pages.by_contract
+        return {"contract-pages": pages.keep_current}
 
     async def _has_or_had_customers(self) -> bool:
         database = self.database

@@ -281,29 +281,12 @@ async def build(
             jobs["part-budgets"] = OverBudgetReader(engine.evaluator, api.parts.live_parts).run
         if parts_on(config.status_pages):
             jobs["published-parts"] = api.status_pages.part_counts.keep_current
-        if config.customers:
-            jobs |= _wire_contract_pages(features, stack)
         jobs |= await features.customer_tasks(stack)
         jobs |= features.pagerduty_tasks(ports.monotonic, stack)
         if heartbeat is not None:
             stack.push_async_callback(heartbeat.close)
             jobs["heartbeat"] = heartbeat.run
         yield AlarmEngine(engine, api, app, features, background, jobs)
-
-
-def _wire_contract_pages(features: Features, stack: AsyncExitStack) -> dict[str, Work]:
-    """Let status pages follow the contracts that have figures of their own, and return the task that computes them."""
-    from cfa.customers.pages import has_contract_figures  # noqa: PLC0415 - optional
-
-    customers = list(filter(has_contract_figures, features.engine.config.customers))
-    if not customers:
-        return {}
-    from cfa.contract_pages.live import ContractPages  # noqa: PLC0415 - optional
-
-    pages = ContractPages(features.engine, features.uptime, features.terms, customers)
-    stack.push_async_callback(pages.close)
-    features.status_pages.by_contract = pages.by_contract
-    return {"contract-pages": pages.keep_current}
 
 
 async def _record_terms(config: CfaConfig, database: EngineDatabase, now: float) -> TermsHistory:

@@ -9,11 +9,9 @@ import msgspec
 
 from cfa.contract_pages.figures import period_figures
 from cfa.reports.contracts.periods import ContractPeriod
-from cfa.reports.figures.retention import without_expired
 from cfa.reports.generating.collectors import open_collectors
-from cfa.reports.generating.customers import CustomerFigures, read_lines
+from cfa.reports.generating.customers import CustomerFigures
 from cfa.reports.jobs import run_job
-from cfa.uptime.book import UptimeBook
 from fivenines_core.model.spans import clip
 
 
@@ -24,21 +22,10 @@ def print_figures(figures: CustomerFigures, contracts: Sequence[ContractPeriod])
 
 
 async def _compute(figures: CustomerFigures, contracts: Sequence[ContractPeriod]) -> dict[str, dict[int, bytes]]:
-    by_period = defaultdict(list)
-    for contract in contracts:
-        by_period[contract.period].append(contract)
-    record = without_expired(figures.record, figures.now)
     encoded: dict[str, dict[int, bytes]] = defaultdict(dict)
     async with open_collectors(figures.config) as ledger:
-        exclusions = await ledger.excluded_times()
-        for period, of_period in by_period.items():
-            book = UptimeBook(figures.config.inventory, record, figures.now, exclusions)
-            names = {name for contract in of_period for name in contract.customer.services}
-            lines = await read_lines(book, ledger, period, names, of_period)
-            for contract in of_period:
-                encoded[contract.customer.name][contract.start] = msgspec.msgpack.encode(
-                    period_figures(contract, lines)
-                )
+        async for contract, lines in figures.with_lines(ledger, contracts):
+            encoded[contract.customer.name][contract.start] = msgspec.msgpack.encode(period_figures(contract, lines))
     return encoded
 
 

@@ -61,7 +61,7 @@ def _threshold(counting: Counting) -> str:
 def limits(counting: Counting, seconds: float, holidays: Sequence[dt.date], zone: str) -> Iterator[str]:
     """Yield the sentences on what any contract leaves out. ``seconds`` and ``holidays`` are those of the period."""
     if counting.min_outage_seconds and counting.down_at is None:
-        yield f"An outage of less than {_in_words(counting.min_outage_seconds)} does not count."
+        yield _too_short(counting.min_outage_seconds)
     if counting.hours or holidays or counting.interval:
         time = f"{counting.hours} ({zone})" if counting.hours else "every hour of the day"
         if holidays:
@@ -72,6 +72,12 @@ def limits(counting: Counting, seconds: float, holidays: Sequence[dt.date], zone
     elif counting.max_maintenance_seconds is not None:
         allowance = _in_words(counting.max_maintenance_seconds)
         yield f"Planned work is an excuse until it has taken {allowance} of the time that counts."
+
+
+def _too_short(least_seconds: float) -> str:
+    if least_seconds % 1:  # outages are known to the second, so "over 5m" is stored as a little more than five minutes
+        return f"An outage of {_in_words(least_seconds // 1)} or less does not count."
+    return f"An outage of less than {_in_words(least_seconds)} does not count."
 
 
 def _in_words(seconds: float) -> str:

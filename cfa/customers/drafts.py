@@ -123,9 +123,7 @@ class Drafts:
             if not contracts:
                 return Computed(now, [], now)
             reading_past = self._reading_past()
-            # An outage that began before the period may be long enough to count.
-            starts = (each.period.start - each.customer.sla.counting.min_outage_seconds for each in contracts)
-            since = min(starts) - SURROUNDING_SECONDS
+            since = min(contract.period.start for contract in contracts) - SURROUNDING_SECONDS
             incidents = await load_incidents(self._database, config.inventory, since, now, titled_from=inf)
             figures = CustomerFigures(config, await self._uptime.record(since), now, incidents)
             output = await run_in_child("drafts", figures, contracts, program="cfa.customers.jobs")

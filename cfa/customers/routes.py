@@ -97,7 +97,7 @@ class CustomersApi:
         """Return the named period, or else the running month. Raises :class:`RequestRejected`."""
         zone = self._config.report_zone
         try:
-            period = Period.parse(typed, zone) if typed else Period.containing(self._clock(), "month", zone)
+            period = Period.of_calendar(typed, zone) if typed else Period.containing(self._clock(), "month", zone)
         except ValueError as error:
             raise RequestRejected(400, "bad_value", str(error)) from error
         zones = {zone, *(customer.sla.time_zone or zone for customer in self._config.customers)}

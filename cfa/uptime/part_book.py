@@ -92,8 +92,8 @@ class PartBook:
                 each for each in evidence.failing_times if since <= each.ended_at and each.started_at <= until
             ],
         )
-        self._needs_requests = not self._have_checks_failed()
-        """True if a part without requests has no uptime. An outage of the checks hits every part."""
+        self._needs_requests = sources != ("checks",) and not self._have_checks_failed()
+        """True if a part without requests has no uptime. An outage of the checks, or a contract on them, gives it one."""
 
         # While a failure goes on, the balancer may be ahead of the source that knows the parts.
         counted_until = (book.record.parts_counted_until | book.shares.parts_counted_until).get(service, inf)

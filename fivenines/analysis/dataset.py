@@ -141,7 +141,7 @@ class Dataset:
 
     def _month(self, month: str | None) -> Period:
         now = self._clock()
-        period = Period.parse(month, self.time_zone) if month else Period.containing(now, "month", self.time_zone)
+        period = Period.of_calendar(month, self.time_zone) if month else Period.containing(now, "month", self.time_zone)
         if period.start > now:
             raise ValueError(f"{period.name} has not begun")
         return period

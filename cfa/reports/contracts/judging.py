@@ -119,7 +119,7 @@ def judge_line(name: str, figure: Figure, contract: ContractPeriod, lines: Lines
         service=name,
         objective=sla.target,
         planned=tuple(figure.planned),
-        has_requests=lines.has_requests(name),
+        has_requests=None if sla.counting.uptime_from == ("checks",) else lines.has_requests(name),
         requests=(figure.period_requests or lines.requests(name, sla.counting)) if is_part(name) else None,
         uptime_from=tuple(lines.sources(name, sla.counting)),
     )

@@ -62,7 +62,12 @@ def _calendar_period(customer: Customer, history: TermsHistory, at: float, zone:
     period = _period_containing(at, sla.every, sla.time_zone or zone)
     # If the contract has changed its unit or its time zone within that period, the new one applies.
     sla = history.customer_at(customer, period.end).sla
-    return _period_containing(at, sla.every, sla.time_zone or zone)
+    new_zone = sla.time_zone or zone
+    period = _period_containing(max(at, _same_days(period, new_zone).start), sla.every, new_zone)
+    # After a move to the west, the hours between the two midnights would be in no period.
+    earlier_zone = history.customer_at(customer, period.start).sla.time_zone or zone
+    start = _same_days(period, earlier_zone).start
+    return replace(period, start=start) if start < period.start else period
 
 
 def periods_for(

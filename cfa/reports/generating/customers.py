@@ -89,22 +89,28 @@ class CustomerFigures:
         self, ledger: LedgerSource, contracts: Iterable[ContractPeriod]
     ) -> AsyncIterator[tuple[CustomerRow, Report]]:
         """Yield each customer's row and public report. This blocks the event loop. Raises ``FeedUnavailable``."""
+        incidents = {incident.id: incident for incident in self.incidents}
+        async for contract, lines in self.with_lines(ledger, contracts):
+            empty = empty_report(contract, self.config.supplier.name, self.now)
+            report = public_report(judged_by_contract(empty, empty.services, contract, lines, incidents))
+            yield customer_row(contract, report, lines), report
+
+    async def with_lines(
+        self, ledger: LedgerSource, contracts: Iterable[ContractPeriod]
+    ) -> AsyncIterator[tuple[ContractPeriod, Lines]]:
+        """Yield each contract with the services and parts of its period."""
         by_period = defaultdict(list)
         for contract in contracts:
             by_period[contract.period].append(contract)
         exclusions = await ledger.excluded_times()
         record = without_expired(self.record, self.now)
-        incidents = {incident.id: incident for incident in self.incidents}
         for period, of_period in by_period.items():
             inventory = self.history.config_at(self.config, period.end).inventory
+            book = UptimeBook(inventory, record, self.now, exclusions)
             names = {name for contract in of_period for name in contract.customer.services}
-            lines = await read_lines(
-                UptimeBook(inventory, record, self.now, exclusions), ledger, period, names, of_period
-            )
+            lines = await read_lines(book, ledger, period, names, of_period)
             for contract in of_period:
-                empty = empty_report(contract, self.config.supplier.name, self.now)
-                report = public_report(judged_by_contract(empty, empty.services, contract, lines, incidents))
-                yield customer_row(contract, report, lines), report
+                yield contract, lines
 
     async def rows(self, ledger: LedgerSource, asked: Period) -> list[CustomerRow]:
         """Return the list of all customers, the worst first."""

@@ -116,7 +116,7 @@ def write_report(report: Report, formats: Sequence[str], out_dir: Path, logo_fil
         else:
             paths.append(Path(f"{stem}.{name}"))
             paths[-1].write_bytes(encode(report, name, logo_file))
-        if name == "csv" and not report.public:
+        if name == "csv" and not report.public and not report.judges_tenants:
             paths.append(Path(f"{stem}-provenance.json"))
             paths[-1].write_bytes(_encode_json(report.provenance))
     return paths

@@ -69,6 +69,14 @@ class Period:
         raise ValueError(f"{text!r} is not a period: write {_FORMS}")
 
     @classmethod
+    def of_calendar(cls, text: str, zone: str = "UTC") -> Self:
+        """Parse any period but a range, which would pass for the contracts' period in which it ends."""
+        period = cls.parse(text, zone)
+        if period.unit == "range":
+            raise ValueError("contracts are settled by the calendar; name a month such as 2026-11, not a range of days")
+        return period
+
+    @classmethod
     def of_days(cls, first_day: str, last_day: str, zone: str = "UTC") -> Self:
         """Return the days from one such as ``2026-11-15`` to another, both included. Raises ``ValueError``."""
         first = cls.parse(first_day, zone)

@@ -91,8 +91,9 @@ def build_mail(edition: Edition, folder: Path, smtp: SmtpConfig, now: float) -> 
     mail["Message-ID"] = message_id(smtp.sender, "\n".join((edition.key + text, *smtp.recipients)))
     by_suffix = {Path(name).suffix: folder / name for name in edition.files}
     attached, bytes_left = [], MAX_ATTACHMENT_BYTES
-    # Attach the PDF, or the HTML page if there is no PDF, and then the spreadsheet.
-    for path in filter(None, (by_suffix.get(".pdf", by_suffix[".html"]), by_suffix.get(".xlsx"))):
+    # Attach the PDF, or the HTML page if there is no PDF, and then the spreadsheets.
+    spreadsheets = [folder / name for name in edition.files if name.endswith(".xlsx")]
+    for path in (by_suffix.get(".pdf", by_suffix[".html"]), *spreadsheets):
         if (size := path.stat().st_size) <= bytes_left:
             attached.append(path)
             bytes_left -= size

@@ -37,8 +37,6 @@ def named_parts_lines(report: Report) -> Iterator[tuple[str, str]]:
 def basis_of_part(line: ServiceUptime) -> str:
     """Return a sentence on what a part's figures rest on."""
     part = part_of(line.service)
-    if line.uptime_from == ("checks",):
-        return "Only the checks of the service are considered."
     if line.has_requests and not counts_checks(line):
         return f"Only the requests for “{part}” are considered."
     if line.has_requests:

@@ -89,13 +89,12 @@ def _figures(report: Report, line: ServiceUptime, durations: Durations) -> Itera
     downtime = NO_DATA if line.downtime_seconds is None else durations.downtime(line.downtime_seconds)
     yield Figure(f"Uptime{mark}", uptime, f"{wording.goal(report)} {wording.percent(line.objective)}")
     yield Figure(f"Downtime{mark}", downtime, f"{durations.allowed(line.objective)} allowed")
-    credit = wording.credit_amount(line)
-    if credit:
+    if line.credit:
         remark = "rests on estimated downtime" if line.credit_rests_on_estimate else ""
         yield Figure("Credit", wording.credit(line), remark)
     elif line.credit_is_minimum:
         yield Figure("Credit", "None so far" if is_running(report) else "Not known")
-    elif credit is not None:
+    elif line.credit is not None:
         yield Figure("Credit", "None")
 
 

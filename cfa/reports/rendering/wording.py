@@ -167,11 +167,6 @@ def goal(report: Report) -> str:
     return "target" if report.contract else "objective"
 
 
-def credit_amount(line: ServiceUptime | CustomerLine) -> float | None:
-    """Return the credit in the contract's unit, or None if the line can earn none."""
-    return line.credit_percent if line.credit_days is None else line.credit_days
-
-
 def days(count: float) -> str:
     """Format days of service: ``1 day``, ``1.5 days``."""
     return "1 day" if count == 1 else f"{count:g} days"

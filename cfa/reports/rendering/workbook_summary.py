@@ -3,7 +3,6 @@
 from collections.abc import Iterator
 
 from cfa.reports.model.report import ContractTerms, ServiceUptime
-from cfa.reports.rendering import wording
 from cfa.reports.rendering.public_blocks import NO_DATA
 from cfa.reports.rendering.workbook_cells import SECONDS, SHARE, Entry, Formula
 from cfa.reports.rendering.workbook_rows import LineSheets
@@ -57,8 +56,8 @@ def line_entries(number: int, line: ServiceUptime, sheets: LineSheets, contract:
     else:
         yield _uptime(number, line, contract.counting)
         yield _verdict(number, line)
-    if (credit := wording.credit_amount(line)) is not None:
-        formula = Formula(_credit(number, contract), credit)
+    if line.credit is not None:
+        formula = Formula(_credit(number, contract), line.credit)
         remark = "that of the best tier whose allowed downtime is exceeded"
         if line.credit_is_minimum:
             remark = "at least, since not all downtime of the period is known"

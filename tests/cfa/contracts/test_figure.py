@@ -185,3 +185,7 @@ async def test_random_requests_cost_what_they_do_by_hand(counting, name):
     figures = await uptime(replace(counting, uptime_from=REQUESTS, hours="09:00-12:00"), lines, name=name)
     assert figures.downtime_seconds == pytest.approx(float(by_hand(counting, own, range(HOUR, 4 * HOUR))), abs=0.001)
     assert not figures.uptime_estimated
+
+
+async def test_a_contract_on_checks_alone_has_a_verdict_for_a_customer_who_sent_nothing():
+    assert (await uptime(Counting(uptime_from=("checks",)), good("birch", [5]))).uptime_verdict == "met"

@@ -51,3 +51,20 @@ def test_each_day_is_in_exactly_one_period_after_a_change_of_unit(day, units):
     contracts = dict.fromkeys(period_at(customer, history, each, "UTC") for each in days)
     for earlier, later in pairwise(contracts):
         assert later.start == earlier.period.end
+
+
+@pytest.mark.parametrize("zone", ["America/New_York", "Asia/Tokyo"])
+def test_a_new_time_zone_neither_loses_nor_repeats_an_hour(zone):
+    old = CustomerTerms(at("2025"), "acme", Sla(name="sla", target=0.99), ("api",))
+    new = CustomerTerms(at("2026-11-10"), "acme", Sla(name="sla", target=0.99, time_zone=zone), ("api",))
+    customer = Customer(name="acme", title="Acme", sla=new.sla, services=new.services)
+    history = TermsHistory([old, new], NO_RENAMES)
+    hours = range(at("2026-10-30"), at("2026-12-03"), 3600)
+    periods = list(dict.fromkeys(period_at(customer, history, hour, "UTC") for hour in hours))
+    assert [each.period.name for each in periods] == ["2026-10", "2026-11", "2026-12"]
+    assert all(earlier.period.end == later.start for earlier, later in pairwise(periods))
+
+
+def test_a_range_of_days_is_no_period_of_a_contract():
+    with pytest.raises(ValueError, match="not a range"):
+        Period.of_calendar("2026-11-15-to-2026-12-14")
