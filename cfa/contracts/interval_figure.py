@@ -9,7 +9,7 @@ import numpy as np
 from cfa.contracts.costs import series_of
 from cfa.contracts.counted_time import CountedTime
 from cfa.contracts.interval_costs import IntervalCosts
-from cfa.contracts.proof import Proof, column, excuses_in
+from cfa.contracts.proof import Proof, column, excuses_in, requests_column
 from cfa.contracts.volumes import Volume
 from cfa.uptime.evidence import UptimeEvidence
 from cfa.uptime.masks import masks_of
@@ -167,7 +167,7 @@ class IntervalFigure:
             return proof
         return replace(
             proof,
-            requests=column(costs.requests[rows]),
+            requests=requests_column(costs.requests[rows]),
             failed_requests=column(costs.failed[rows]),
             excused_requests=column((costs.failed - costs.unexcused)[rows]),
             period_requests=self.period_requests,

@@ -7,7 +7,7 @@ import numpy as np
 
 from cfa.contracts.counted_time import CountedTime
 from cfa.contracts.intervals import Grid, counts_in, downtime_for_everybody, grid_of
-from cfa.contracts.proof import Proof, ProofSlots, column, excuses_in
+from cfa.contracts.proof import Proof, ProofSlots, column, excuses_in, requests_column
 from cfa.uptime.evidence import UptimeEvidence
 from cfa.uptime.ledger.interval_shares import are_inside
 from cfa.uptime.pieces import pieces_of
@@ -72,7 +72,7 @@ def _with_counts(proof: Proof, grid: Grid, evidence: UptimeEvidence, stages: Sta
     failed = np.choose(worst, [each.failed for each in counts])
     return replace(
         proof,
-        requests=column(np.choose(worst, [each.requests for each in counts])),
+        requests=requests_column(np.choose(worst, [each.requests for each in counts])),
         failed_requests=column(failed),
         excused_requests=column(failed - np.choose(worst, unexcused)),
         slots=tuple(_slots(grid, evidence, stages)),

@@ -61,7 +61,7 @@ class Proof:
     service: str
     start: Sequence[int]
     seconds: Sequence[int]
-    requests: Sequence[float] = ()
+    requests: Sequence[float | None] = ()
     failed_requests: Sequence[float] = ()
     excused_requests: Sequence[float] = ()
     checks_seconds: Sequence[float]
@@ -86,6 +86,11 @@ def column(values: Array) -> list[float]:
     """Return numbers without floating-point noise."""
     numbers: list[float] = values.round(DIGITS).tolist()
     return numbers
+
+
+def requests_column(requests: Array) -> list[float | None]:
+    """Return the requests of some rows. Intervals without a failed request are not read, so their zero means unknown."""
+    return [count or None for count in column(requests)]
 
 
 def excuses_in(grid: Grid, evidence: UptimeEvidence) -> Array:

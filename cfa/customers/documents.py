@@ -27,6 +27,11 @@ def unpack(document: bytes) -> Report:
     return from_document(msgspec.json.decode(zlib.decompress(document)))
 
 
+def as_json(document: bytes) -> bytes:
+    """Return a packed report as a JSON file."""
+    return msgspec.json.format(zlib.decompress(document), indent=2) + b"\n"
+
+
 def as_correction(document: bytes, version: int, corrected: SentVersion) -> bytes:
     """Return a report with the mark that it replaces an earlier one."""
     report = unpack(document)

@@ -10,6 +10,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from cfa.config import CfaConfig
+from cfa.customers.documents import as_json
 from cfa.customers.sent import ReportKey, SentReports
 from cfa.reports.generating.job_process import ReportFailed, run_in_child
 from cfa.reports.publishing.edition import Edition, read_edition
@@ -57,6 +58,8 @@ class ReportFiles:
 
     async def render(self, document: bytes, file_format: str) -> bytes:
         """Return a packed report in one format, and store nothing. Raises ``ReportFailed``."""
+        if file_format == "json":
+            return await asyncio.to_thread(as_json, document)
         async with self._rendering:
             return await run_in_child("render", document, file_format, self._logo_file, program=JOBS)
 

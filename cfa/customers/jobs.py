@@ -32,7 +32,7 @@ def drafts(figures: CustomerFigures, contracts: Sequence[ContractPeriod]) -> Non
 
 
 def render(document: bytes, file_format: str, logo_file: Path | None) -> None:
-    """Print a packed report as HTML, PDF or JSON, or its proof as XLSX or CSV."""
+    """Print a packed report as HTML or PDF, or its proof as XLSX or CSV."""
     check_formats([file_format])
     sys.stdout.buffer.write(encode(unpack(document), file_format, logo_file))
 

@@ -33,7 +33,7 @@ class ProofColumns(msgspec.Struct, frozen=True):
     service: str
     start: list[int]
     seconds: list[int]
-    requests: list[float]
+    requests: list[float | None]
     failed_requests: list[float]
     checks_seconds: list[float]
     excuse: list[str]
@@ -76,7 +76,7 @@ def _kind(row: Row) -> tuple[bool, str, bool, bool]:
 
 
 def _joined(rows: Sequence[Row]) -> Row:
-    has_counts = rows[0].requests is not None
+    has_counts = rows[0].failed_requests is not None
     return rows[0]._replace(
         seconds=sum(row.seconds for row in rows),
         requests=sum(row.requests or 0 for row in rows) if has_counts else None,

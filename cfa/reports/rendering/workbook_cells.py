@@ -21,7 +21,7 @@ class Formula(NamedTuple):
     value: float | str
 
 
-Cell = Formula | float | str | dt.datetime
+Cell = Formula | float | str | dt.datetime | None
 
 
 class Entry(NamedTuple):

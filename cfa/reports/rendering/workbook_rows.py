@@ -90,7 +90,7 @@ def _by_interval(proof: Proof, counting: Counting) -> _Rule:
     share = "{checks}/{length}"
     explanation = "Each row is an interval with a failure."
     if proof.requests:
-        counts = Counts(np.array(proof.requests), _unexcused(proof))
+        counts = Counts(np.array([count or 0 for count in proof.requests]), _unexcused(proof))
         failed = np.maximum(failed, failed_seconds(grid, counts, counting))
         has_enough = "AND({requests}>0,{requests}>=Min_requests*{length}/Interval_seconds)"
         share = "MAX(IF(" + has_enough + ",({failed}-{excused})/{requests},0)," + share + ")"

@@ -64,7 +64,7 @@ class Sources:
         yield from self._sums.get((source, proof.start[row]), ())
         if proof.requests:
             unexcused = proof.failed_requests[row] - proof.excused_requests[row]
-            seconds = unexcused / max(proof.requests[row], MIN_REQUESTS) * proof.seconds[row]
+            seconds = unexcused / max(proof.requests[row] or 0, MIN_REQUESTS) * proof.seconds[row]
             yield Formula(f"({{failed}}-{{excused}})/MAX({{requests}},{MIN_REQUESTS})*{{length}}", seconds)
 
 

@@ -189,3 +189,9 @@ async def test_random_requests_cost_what_they_do_by_hand(counting, name):
 
 async def test_a_contract_on_checks_alone_has_a_verdict_for_a_customer_who_sent_nothing():
     assert (await uptime(Counting(uptime_from=("checks",)), good("birch", [5]))).uptime_verdict == "met"
+
+
+@pytest.mark.parametrize("counting", [Counting(), BY_MINUTES])
+async def test_the_proof_does_not_call_a_healthy_customer_idle_during_an_outage_of_the_checks(counting):
+    proof = (await figure(counting, down_in(), outages=[outage("checks", 600, 660)])).proof("shop/acme")
+    assert (proof.requests, proof.failed_requests, proof.checks_seconds) == ([None], [0], [60])
