@@ -100,7 +100,9 @@ def _figures(report: Report, line: ServiceUptime, durations: Durations) -> Itera
 
 def _notes(report: Report, line: ServiceUptime, durations: Durations) -> Iterator[str]:
     interval = report.contract.counting.interval if report.contract else None
-    if line.has_requests is not None:
+    if line.uptime_from == ("checks",):
+        yield "Only the checks of the service are considered."
+    elif line.has_requests is not None:
         yield basis_of_part(line)
     if line.uptime is None or line.downtime_seconds is None:
         yield "The service was not watched in this period."

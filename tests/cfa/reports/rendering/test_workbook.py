@@ -7,7 +7,6 @@ from dataclasses import replace
 import pytest
 
 from cfa.reports.generating.files import write_report
-from cfa.reports.rendering.wording import credit_amount
 from cfa.reports.rendering.workbook import workbook_bytes
 from cfa.uptime.excuses import Excuse
 from cfa.uptime.record import WatchedTime
@@ -104,7 +103,7 @@ def figures_of(report):
     for line in report.uptime:
         figures += ["No data"] * 2 if line.uptime is None else [line.downtime_seconds, line.uptime]
         if report.contract.credits:
-            figures.append(credit_amount(line))
+            figures.append(line.credit)
     return figures
 
 

@@ -9,7 +9,7 @@ import pytest
 import typer
 
 from fivenines.commands.on_call.gate import _parse_ratio
-from fivenines.commands.reporting.report import _parse_period
+from fivenines.commands.reporting.period_options import parse_period
 from fivenines.commands.running.watch import _parse_notify
 from fivenines.commands.shared.command_table import COMMANDS, JOINED_COMMANDS, build_command
 from fivenines.commands.shared.flag_kinds import Duration, Recipients, Time
@@ -233,7 +233,7 @@ def test_the_end_of_a_past_range_is_in_the_zone_of_its_start():
 
 @pytest.mark.parametrize(("text", "meant"), [("2026-47", "2026-W47"), ("2026-w11", "2026-W11"), ("2026-11", "2026-11")])
 def test_a_week_needs_its_w_only_where_it_could_be_a_month(text, meant, capsys):
-    assert _parse_period({"week": text}, "UTC").name == meant
+    assert parse_period({"week": text}, None, None, "UTC").name == meant
     assert ("read as a month" in capsys.readouterr().err) == ("W" not in meant)
 
 
