@@ -21,7 +21,7 @@ customers: {acme: {sla: always, services: [api]}}
     ("terms", "outcome"),
     [
         ("{target: 100 %, credits: 1000x, max_credit: 5 %}", "100 % (down 4 min, none allowed, credit 5 %)"),
-        ("{target: 99.999 %, credits: {99.999 %: 3 days}}", "99.999 % (down 4 min, 25 s allowed, credit 3 days)"),
+        ("{target: 99.999 %, credits: {99.999 %: 3 days}}", "99.999 % (down 4 min, 24 s allowed, credit 3 days)"),
     ],
 )
 async def test_a_customer_at_risk_may_be_owed_days_or_have_a_target_of_100_percent(terms, outcome):

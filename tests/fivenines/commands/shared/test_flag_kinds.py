@@ -20,7 +20,7 @@ BERLIN = ZoneInfo("Europe/Berlin")
 MONDAY = datetime(2027, 1, 4, 0, 30, tzinfo=BERLIN)
 OF_NO_KIND = {
     "one name": "name service kind --name --service --team --region --zone --endpoint --host --table --operation "
-    "--vantage --by --who --page --report --profile --as --group --version --version-header --time-zone --order",
+    "--vantage --by --who --page --report --profile --as --group --version --version-header --time-zone --order --sla",
     "an address": "url file --cfa --listen --health-port --mail-server --endpoint-url --history --archive --prometheus",
     "free text": "text --comment --reason --search --public-message --public-reason --token --total --part --part-pattern --log-format",
     "a number": "--objective --tolerance --pid --limit --update --undo --seed --repeat --weeks",
@@ -30,6 +30,8 @@ OF_NO_KIND = {
     "files and matchers": "--log... further_logs... --excluded...",
 }
 """The flags that take text or a number of another sort. Dots mark those that can be repeated."""
+DAYS_OF_A_PERIOD = ("report --from", "report --to")
+"""Elsewhere, flags of these names are times."""
 
 
 def parameters(words, command):
@@ -81,7 +83,7 @@ def test_every_flag_is_declared_with_its_kind():
     undeclared = []
     for name, (_, parameter) in flags_of(str).items():
         dots = "..." if is_repeated(parameter) else ""
-        if parameter.opts[0] + dots not in known:
+        if parameter.opts[0] + dots not in known and name not in DAYS_OF_A_PERIOD:
             undeclared.append(name)
     assert not undeclared, "declare these with commands/shared/flag_kinds.py, or list them in OF_NO_KIND"
 
