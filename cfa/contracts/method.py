@@ -36,7 +36,7 @@ def interval_rule(counting: Counting, sources: Collection[EvidenceSource]) -> It
 def _rule_for_requests(counting: Counting, noun: str) -> str:
     too_few = f"with fewer than {counting.min_requests:,} requests" if counting.min_requests > 1 else "without requests"
     if counting.interval == "period":
-        rule = "Downtime is the time that counts, multiplied by the share of its requests that failed."
+        rule = "Downtime is the counted time that has passed, multiplied by the share of its requests that failed."
     elif counting.down_at:
         rule = f"Any {noun} on the clock is down if {_threshold(counting)} of its requests failed, and is otherwise up."
     else:

@@ -43,6 +43,7 @@ LineFormat = Annotated[
     Unset.STAYS,
 ]
 LogPath = Annotated[Path, File.NONE]
+GOOD_DESCRIPTION = 'The 4xx responses in a log that count as successes, such as status=~"4..". The others are left out.'
 FORMAT_DESCRIPTION = (
     "The format of a log that is not recognised: the text of nginx's log_format, or a mapping from fields to the keys "
     "of JSON lines."
@@ -62,6 +63,7 @@ class LoggedRequests(SortedRequests):
     bad: Matching | None = Field(
         None, description="The fields of failed requests. By default, those with a 5xx status."
     )
+    good: Matching | None = Field(None, description=GOOD_DESCRIPTION)
     fails_after_seconds: float | None = Field(None, gt=0, description="A success that takes this long has failed.")
     past_seconds: float = Field(0.0, ge=0, description="How much to read of the time before counting began.")
 

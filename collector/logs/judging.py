@@ -82,8 +82,9 @@ class Judge:
         self._settings = settings
         self._total = parse_alternatives(settings.total)
         self._bad = parse_alternatives(settings.bad)
+        self._good = parse_alternatives(settings.good)
         self._excluded = parse_alternatives(settings.excluded)
-        tested = [each.label for each in matchers_in(settings.total, settings.bad, settings.excluded)]
+        tested = [each.label for each in matchers_in(settings.total, settings.bad, settings.good, settings.excluded)]
         self._deciding = tuple(dict.fromkeys([STATUS, FLAGS, METHOD, *tested]))
         """The fields that ``_verdict_and_status`` gets. It relies on the order of the first three."""
         self._named = NamedParts(settings.service, settings)
@@ -151,6 +152,8 @@ class Judge:
             return Verdict.OTHER_SERVICE
         if match_any(self._excluded, labels):
             return Verdict.EXCLUDED
+        if by_status is Verdict.CALLERS_FAULT and match_any(self._good, labels):
+            by_status = Verdict.GOOD
         # Skip the conditions on a field that no line has had. If it is misspelt, no request would fail, or all would.
         bad = tuple(each for each in self._bad if self.absent_fields.isdisjoint(matcher.label for matcher in each))
         if not bad or labels[STATUS] == NO_RESPONSE:

@@ -47,7 +47,7 @@ class ProofColumns(msgspec.Struct, frozen=True):
 
 
 class ReportProof(msgspec.Struct, frozen=True):
-    """What the console reads of a customer's report. Those sent by releases up to 0.4.0 have no ``proof``."""
+    """The fields of a customer's report that the console needs. Those sent by releases up to 0.4.0 have no ``proof``."""
 
     time_zone: str
     accounting: list[str]

@@ -18,6 +18,7 @@ from cfa.config import CfaConfig
 from cfa.config.alerts import Alerts
 from cfa.config.destinations import LOG_NAME, destinations_by_name
 from collector.config import CollectorConfig
+from collector.config.log_wording import failure_rule
 from collector.config.logs import LoggedRequests
 from collector.config.scrape import PushedRequests, ServiceCounters
 from collector.config.selector import parse_alternatives, parse_selector
@@ -50,6 +51,7 @@ def build_inventory(
     """
     part_labels = _part_labels(collector)
     part_patterns = _part_patterns(collector)
+    failure_rules = _failure_rules(collector)
     sample_seconds = _sample_seconds(collector)
     with_tables = [endpoint.service for endpoint in canary.endpoints if endpoint.service]
     measured = [*(name for name in cfa.services if name not in cfa.jobs), *with_tables, *part_labels]
@@ -80,6 +82,7 @@ def build_inventory(
             has_tables=name in with_tables,
             part_labels=part_labels.get(name, {}),
             part_patterns=part_patterns.get(name, {}),
+            failure_rules=failure_rules.get(name, {}),
             sample_seconds=sample_seconds.get(name, {}),
             polled_sources=polled.get(name, frozenset()),
             logged_sources=logged.get(name, frozenset()),
@@ -118,6 +121,13 @@ def _part_labels(collector: CollectorConfig) -> dict[str, dict[TrafficSource, st
         label = (source.part or "").removesuffix(".id").removesuffix(".name").rpartition(".")[2]
         labels.setdefault(source.service, {}).setdefault(source.counted_by, label)
     return labels
+
+
+def _failure_rules(collector: CollectorConfig) -> dict[str, dict[TrafficSource, str]]:
+    by_service: dict[str, dict[TrafficSource, str]] = {}
+    for log in collector.logs:
+        by_service.setdefault(log.service, {})[log.counted_by] = failure_rule(log)
+    return by_service
 
 
 def _sample_seconds(collector: CollectorConfig) -> dict[str, dict[TrafficSource, float]]:

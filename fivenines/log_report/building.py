@@ -13,7 +13,7 @@ from cfa.uptime.book import UptimeRecord
 from cfa.uptime.record import WatchedTime
 from collector.logs.interval_sums import DAY_SECONDS, IntervalSums
 from collector.logs.slot_counts import slot_totals
-from fivenines.log_report.wording import ACCOUNTING, limits_of_figures
+from fivenines.log_report.wording import ACCOUNTING, FROM_LOGS, limits_of_figures
 from fivenines_core.model.part_detail import PartDetail
 from fivenines_core.wire.codec import UnobservedRow
 from fivenines_core.wire.counts import OUTCOMES
@@ -93,6 +93,7 @@ async def build_report(
 ) -> Report:
     """Compute the report of the configuration's only service."""
     (service,) = config.inventory.services
+    (failure_rule,) = config.inventory.services[service].failure_rules.values()
     record = record_of(service, sums)
     # It is computed as on the next day, because nothing in a log expires as the alarm engine's records do.
     order = Order(config, config.default_report, period, min(now, period.end + DAY_SECONDS), record=record)
@@ -101,6 +102,6 @@ async def build_report(
         report,
         computed_at=now,
         from_logs=True,
-        accounting=ACCOUNTING,
+        accounting=(f"{FROM_LOGS} {failure_rule}", *ACCOUNTING),
         missing=tuple(limits_of_figures(report, sums.watched())),
     )

@@ -29,6 +29,7 @@ class CountedLog:
     service: str
     parts: Sequence[str]
     sums: IntervalSums
+    failure_rule: str
 
     def parts_in(self, period: Period) -> list[str]:
         """Return the parts that have requests in a period."""

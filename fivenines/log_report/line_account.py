@@ -25,6 +25,7 @@ def account_of_lines(reading: LogReading) -> list[str]:
     failures = {
         "5xx or no response": reading.lines_with(Verdict.FAILED),
         "the caller gave up": reading.lines_with(Verdict.GAVE_UP, Verdict.GAVE_UP_UNTIMED),
+        "--fails-after": reading.lines_with(Verdict.TOO_SLOW),
     }
     return [
         f"Read {lines} from {files}, in {join_names(each.name for each in reading.parser.seen)}",

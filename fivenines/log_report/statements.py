@@ -13,7 +13,7 @@ from fivenines.config import parse
 from fivenines.log_report.building import LogLedger, record_of
 from fivenines.log_report.counted_log import CountedLog, Statement
 from fivenines.log_report.terms import source_for
-from fivenines.log_report.wording import FAILED_REQUESTS, ONLY_THE_LOG, uncovered_time
+from fivenines.log_report.wording import FROM_LOGS, ONLY_THE_LOG, uncovered_time
 from fivenines_core.model.kept_slots import kept_share
 from fivenines_core.wire.traffic import TrafficSource
 
@@ -30,10 +30,10 @@ async def statements_of(
     for source, period in dict.fromkeys(map(_source_and_period, contracts)):
         alike = [contract for contract in contracts if _source_and_period(contract) == (source, period)]
         # It is computed as on the next day, because nothing in a log expires as the alarm engine's records do.
-        figures = CustomerFigures(_config_of(log.service, source, settings), record, min(now, period.end + DAY_SECONDS))
+        figures = CustomerFigures(_config_of(log, source, settings), record, min(now, period.end + DAY_SECONDS))
         ledger = LogLedger(log.service, log.parts, log.sums, source, share)
         async for row, report in figures.reports(ledger, alike):
-            accounting = (FAILED_REQUESTS, ONLY_THE_LOG, *report.accounting)
+            accounting = (FROM_LOGS, ONLY_THE_LOG, *report.accounting)
             missing = (*uncovered_time(log.sums, period), *report.missing)
             statements.append(Statement(row, replace(report, computed_at=now, accounting=accounting, missing=missing)))
     return statements
@@ -43,8 +43,12 @@ def _source_and_period(contract: ContractPeriod) -> tuple[TrafficSource, Period]
     return source_for(contract.customer.sla), contract.period
 
 
-def _config_of(service: str, source: TrafficSource, settings: CfaConfig) -> CfaConfig:
+def _config_of(log: CountedLog, source: TrafficSource, settings: CfaConfig) -> CfaConfig:
     """Return a configuration in which the log is the only source. Its lines are counted, so any ``part`` will do."""
+    service = log.service
     written = {"title": settings.inventory.title_of(service), _SECTIONS[source]: {"log": "pushed", "part": "tenant"}}
     config = parse(json.dumps({"services": {service: written}}, ensure_ascii=False), "")
-    return config.cfa.model_copy(update={"supplier": settings.supplier})
+    inventory = config.cfa.inventory
+    as_counted = replace(inventory.services[service], failure_rules={source: log.failure_rule})
+    inventory = replace(inventory, services={service: as_counted})
+    return config.cfa.model_copy(update={"supplier": settings.supplier, "inventory": inventory})

@@ -27,9 +27,10 @@ UNDERSTATED_FAILURES = 10
 and their share exceeds both ``UNDERSTATED_SHARE`` and ``UNDERSTATED_FACTOR`` times its share of downtime.
 """
 NOTABLE_GAP = 0.01
-FAILED_REQUESTS = (
-    "All figures come from access logs. A request has failed if it got a 5xx status or no response. 4xx "
-    "responses count neither way."
+FROM_LOGS = "All figures come from access logs."
+SETTINGS_IGNORED = (
+    "A configured service counts its log by other rules, which do not apply here. "
+    "To use them, give --bad, --good, --excluded or --fails-after."
 )
 ONLY_THE_LOG = "The logs show no checks, planned work or excluded time, so none were taken into account."
 NO_SILENCE = "Longest silence: every five-minute interval that counts has a request."
@@ -39,7 +40,6 @@ STATEMENTS_DIFFER = (
 )
 _CONTRACT_COLUMNS = ("Uptime", "Verdict", "Down", "Credit", "Failed requests")
 ACCOUNTING = (
-    FAILED_REQUESTS,
     *REQUEST_NOTES,
     (
         "A run of failures of the whole service counts for every tenant, if three tenants fail in it that had a success "

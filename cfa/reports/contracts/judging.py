@@ -18,6 +18,7 @@ from cfa.reports.model.public_fields import PLACEHOLDERS
 from cfa.reports.model.report import ContractTerms, Downtime, Report, ServiceUptime, TotalLine
 from cfa.reports.model.sla import verdict_from_counts
 from cfa.uptime.timeline import MIN_WATCHED, ExclusionRow
+from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.status_page import is_part
 from fivenines_core.model.subject import owner_of
 
@@ -82,6 +83,7 @@ def judged_by_contract(
         counted_seconds=contract.time.seconds,
         counting=customer.sla.counting,
         max_credit=customer.sla.max_credit,
+        failure_rules=_failure_rules(uptime, inventory),
     )
     return replace(
         report,
@@ -98,6 +100,19 @@ def judged_by_contract(
         sample_until=inventory.sample_until,
         provisional=lines.book.at < report.end + SEALED_SECONDS,
     )
+
+
+def _failure_rules(lines: Sequence[ServiceUptime], inventory: Inventory) -> tuple[str, ...]:
+    """Return the rules of the logs, each with the place where it applies, unless all sources have the same."""
+    rules = {}
+    for line in lines:
+        if service := inventory.services.get(owner_of(line.service)):
+            for source in service.part_labels:
+                if source in line.uptime_from:
+                    rules[f"{inventory.title_of(service.name)}, at the {source}"] = service.failure_rules.get(source)
+    if len(set(rules.values())) == 1:
+        return tuple(rule for rule in set(rules.values()) if rule)
+    return tuple(f"{where}: {rule}" for where, rule in rules.items() if rule)
 
 
 def judge_line(name: str, figure: Figure, contract: ContractPeriod, lines: Lines) -> ServiceUptime:
@@ -123,7 +138,9 @@ def judge_line(name: str, figure: Figure, contract: ContractPeriod, lines: Lines
         requests=(figure.period_requests or lines.requests(name, sla.counting)) if is_part(name) else None,
         uptime_from=tuple(lines.sources(name, sla.counting)),
     )
-    if not sla.credits or name not in contract.customer.services:
+    # Later successes lower the failed share of a whole period, so no credit is certain before its end.
+    may_improve = sla.counting.interval == "period" and line.uptime_from != ("checks",) and lines.book.at < end
+    if may_improve or not sla.credits or name not in contract.customer.services:
         return line
 
     downtime_seconds = figures.downtime_seconds or 0.0

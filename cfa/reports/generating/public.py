@@ -42,6 +42,8 @@ def public_report(report: Report) -> Report:
 def _method(report: Report) -> Iterator[str]:
     """Yield the sentences that say how the figures were counted."""
     counting = report.contract.counting if report.contract else Counting()
+    if report.contract:
+        yield from report.contract.failure_rules
     if counting.interval:
         yield from method.interval_rule(counting, {source for line in report.uptime for source in line.uptime_from})
     else:

@@ -321,6 +321,8 @@ class ContractTerms:
     replaced_lines: tuple[CustomerLine, ...] = ()
     counting: Counting = field(default_factory=Counting)
     max_credit: float | None = None
+    failure_rules: tuple[str, ...] = ()
+    """Which requests count as failed, for the sources that are logs."""
     counted_seconds: float | None = None
     """The period's length within the contract's hours. The reports of releases up to 0.4.0 lack it."""
 

@@ -1,5 +1,6 @@
 """The command ``fivenines customers``: list each customer's uptime and credit, or export that list (shell)."""
 
+import time
 from pathlib import Path
 from typing import Annotated
 
@@ -17,8 +18,10 @@ from fivenines.commands.shared.options_operators import CfaOption
 from fivenines.commands.shared.output import JsonOption, fail, print_json
 from fivenines.commands.shared.progress import spinner
 from fivenines_core.model import customer_wording
+from fivenines_core.model.formatting import duration
 from fivenines_core.wire.api_customers import CustomerList
 
+NOTABLE_AGE_SECONDS = 60
 app = typer.Typer()
 
 
@@ -73,6 +76,8 @@ def _print_list(listed: CustomerList, console_url: str, *, links: bool) -> None:
         typer.echo("Contracts are listed under slas and customers in the configuration.")
         return
     typer.echo("\n".join(["", *customer_lines(listed), ""]))
+    if (age_seconds := time.time() - listed.computed_at) > NOTABLE_AGE_SECONDS:
+        typer.echo(f"These figures were computed {duration(age_seconds)} ago.")
     if links:
         typer.echo("\n".join(link_lines(listed.customers, console_url)))
     else:

@@ -1,6 +1,7 @@
 """Judge the logs of ``fivenines report --log`` by the configuration's contracts, and print the figures (shell)."""
 
 import asyncio
+from dataclasses import replace
 from pathlib import Path
 
 import typer
@@ -57,7 +58,7 @@ def statements_of_customers(
     if service is None or service not in settings.inventory.services:
         typer.echo("For the customers' statements, give --name the configured service that wrote these logs.", err=True)
         return []
-    log = CountedLog(service, log.parts, log.sums)
+    log = replace(log, service=service)
     contracts = list(contracts_of_customers(log, settings, chosen, zone, now))
     with spinner("Computing the customers' statements"):
         statements = asyncio.run(statements_of(log, contracts, settings, now))

@@ -6,7 +6,10 @@ from typing import Annotated
 
 import typer
 
-_option = partial(typer.Option, rich_help_panel="From access logs")
+from fivenines.commands.shared.flag_kinds import Duration, duration_option
+
+PANEL = "From access logs"
+_option = partial(typer.Option, rich_help_panel=PANEL)
 
 LogOption = Annotated[
     list[str] | None,
@@ -24,6 +27,20 @@ PartPatternOption = Annotated[
 ExcludedOption = Annotated[
     list[str] | None,
     _option("--excluded", metavar="MATCHERS", help="""Requests to leave out, such as 'path="/health"'. Repeatable."""),
+]
+BadOption = Annotated[
+    list[str] | None,
+    _option(
+        "--bad", metavar="MATCHERS", help="""The failed requests, such as 'status=~"500|503"'. Default: every 5xx."""
+    ),
+]
+GoodOption = Annotated[
+    list[str] | None,
+    _option("--good", metavar="MATCHERS", help="""4xx responses to count as successes, such as 'status=~"4.."'."""),
+]
+FailsAfterOption = Annotated[
+    Duration | None,
+    duration_option("--fails-after", "A success that takes this long has failed, such as 30s.", panel=PANEL),
 ]
 LogFormatOption = Annotated[
     str | None, _option("--log-format", help="The text of nginx's log_format. Default: recognised from the lines.")
@@ -53,6 +70,9 @@ class LogOptions:
     part: str | None
     part_pattern: str | None
     excluded: list[str] | None
+    bad: list[str] | None
+    good: list[str] | None
+    fails_after: Duration | None
     log_format: str | None
     name: str | None
     objective: str | None

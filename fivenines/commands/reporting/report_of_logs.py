@@ -13,6 +13,7 @@ import typer
 from cfa.config import CfaConfig
 from cfa.reports.model.period import Period
 from cfa.reports.model.report import Report
+from collector.config.log_wording import failure_rule
 from collector.config.selector import format_matchers
 from collector.logs.files import LogFileError, find_files
 from collector.logs.judging import NO_TIME_LIMIT, Judge
@@ -89,13 +90,21 @@ def report_under_sla(
     report = report_of_tenants(log, sla, config.collector.logs[0].part or "", statements)
     for note in report.missing:
         typer.echo(note, err=True)
+    if any(
+        rule != log.failure_rule
+        for each in settings.inventory.services.values()
+        for rule in each.failure_rules.values()
+    ):
+        typer.echo(wording.SETTINGS_IGNORED, err=True)
     print_table(wording.worst_tenants(report))
     return LogReports(report, [each for each in statements if each.row.name != OTHER])
 
 
 def _counted(reading: LogReading, config: Config) -> CountedLog:
     (log,) = config.collector.logs
-    return CountedLog(log.service, list(reading.judge.parts) if log.part else [WHOLE_LOG], reading.sums)
+    return CountedLog(
+        log.service, list(reading.judge.parts) if log.part else [WHOLE_LOG], reading.sums, failure_rule(log)
+    )
 
 
 def _check_reading(reading: LogReading, config: Config, period: Period, now: float) -> None:
@@ -125,6 +134,9 @@ def _as_config(options: LogOptions) -> Config:
         "part_pattern": options.part_pattern,
         "parts_max": HIGHEST_PARTS_MAX,
         "excluded": options.excluded or None,
+        "bad": options.bad or None,
+        "good": options.good or None,
+        "fails_after": f"{options.fails_after.seconds()}s" if options.fails_after else None,
     }
     service = {"clients": clients, "objective": options.objective}
     settings = {"time_zone": options.time_zone or "UTC", "services": {options.name or "service": service}}

@@ -156,9 +156,15 @@ class Recipients(_Typed):
         return addresses
 
 
-def duration_option(flag: str, description: str, *, unit: str = "") -> Any:
+def duration_option(flag: str, description: str, *, unit: str = "", panel: str | None = None) -> Any:
     """Declare an option of the type :class:`Duration`."""
-    return typer.Option(flag, metavar="DURATION", help=description, parser=lambda text: Duration(flag, str(text), unit))
+    return typer.Option(
+        flag,
+        metavar="DURATION",
+        help=description,
+        parser=lambda text: Duration(flag, str(text), unit),
+        rich_help_panel=panel,
+    )
 
 
 def time_option(flag: str, description: str, *, dates_are_utc: bool = False, may_be_age: bool = False) -> Any:

@@ -46,6 +46,12 @@ def test_excluded_wins_over_bad_and_our_probes_are_no_requests():
     assert (log.good, log.failed, log.left_out) == (once("a"), {}, once("a"))
 
 
+def test_good_makes_a_4xx_a_success_and_hides_no_failure():
+    log = Pushed(good='status!="429"')
+    log.push(lines("a", status=404) + lines("a", status=429) + lines("b", status=503))
+    assert (log.good, log.failed, log.left_out) == (once("a"), once("b"), once("a"))
+
+
 def test_a_slow_success_fails_unless_it_is_a_websocket():
     log = Pushed(fails_after_seconds=30)
     counted = log.push(lines("a", ms=29_999) + lines("b", ms=30_000) + lines("c", ms=90_000, status=101))
