@@ -7,7 +7,7 @@ import numpy as np
 
 from cfa.contracts.costs import downtime_seconds, failed_seconds
 from cfa.contracts.counted_time import CountedTime
-from cfa.contracts.intervals import Counts, counts_in, downtime_for_everybody, grid_of
+from cfa.contracts.intervals import Counts, counts_in, downtime_for_everybody, grid_of, grid_of_outages
 from cfa.contracts.volumes import Volume
 from cfa.uptime.evidence import UptimeEvidence
 from cfa.uptime.excuses import Excuse
@@ -58,8 +58,11 @@ class IntervalCosts:
         self._pieces = pieces_of(evidence)
         self.elapsed_seconds = length(clip(time.spans, time.start, now))
         requests = [source.unexcused(evidence.masks_of([])) for source in evidence.requests]
-        down = downtime_for_everybody(evidence, self._pieces, []).sources
-        self.grid = grid_of(requests, down, counting.row_seconds, time.start)
+        down = downtime_for_everybody(evidence, self._pieces, [])
+        if requests or counting.down_at:
+            self.grid = grid_of(requests, down.sources, counting.row_seconds, time.start)
+        else:  # each second of an outage then costs the same in any interval, so the rows can have its true times
+            self.grid = grid_of_outages(down.of_checks, self._pieces, counting.row_seconds)
         self.is_counted = are_inside(self.grid.start, time.spans)
         self._counts = [
             counts_in(self.grid, own, source.readable, volumes.get(source.number))

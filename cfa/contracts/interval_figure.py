@@ -134,10 +134,13 @@ class IntervalFigure:
             after = self._costs.with_excuses(applied)
             saved = before.seconds - after.seconds
             if (seconds := round(float(saved.sum()), 3)) > 0:
+                # What it leaves of a series may be too short to count. That adds to its seconds, but not to its times.
+                changed = (float(self._grid.start[saved > 0][0]), float(self._grid.end[saved > 0][-1]))
+                times = clip(masked, *changed) or masked
                 yield ExclusionRow(
                     service=evidence.service,
-                    began_at=float(self._grid.start[saved > 0][0]),
-                    ended_at=float(self._grid.end[saved > 0][-1]),
+                    began_at=times[0][0],
+                    ended_at=times[-1][1],
                     downtime_seconds=seconds,
                     public_reason=excuse.note.public_reason,
                     incident=excuse.incident,

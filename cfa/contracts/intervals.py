@@ -95,6 +95,15 @@ def grid_of(sources: Sequence[Requests], down: Sequence[Downtime], seconds: int,
     return Grid(np.sort(starts), np.sort(ends))
 
 
+def grid_of_outages(of_checks: Downtime, pieces: Sequence[Piece], seconds: int) -> Grid:
+    """Return rows of at most so many ``seconds`` that begin and end with the outages of checks, and with their excuses."""
+    intervals = grid_of([], [of_checks], min(seconds, INTERVAL_SECONDS), midnight=0)
+    own_edges = np.array([*of_checks.spans(), *(piece.stretch.span for piece in pieces)]).ravel()
+    edges = np.unique(np.concatenate([*intervals, np.floor(own_edges), np.ceil(own_edges)]))
+    is_down = of_checks.seconds_in(edges[:-1], edges[1:]) > 0
+    return Grid(edges[:-1][is_down], edges[1:][is_down])
+
+
 def counts_in(grid: Grid, requests: Requests, readable: Sequence[Span], volume: Volume | None = None) -> Counts:
     """Sum one source's requests in each row. A row of over five minutes needs the ``volume`` of the healthy intervals."""
     minutes = grid.start[grid.seconds < INTERVAL_SECONDS]

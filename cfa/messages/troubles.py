@@ -124,7 +124,7 @@ WORDING = {
         "a customer's report was refused",
         "It is not tried again until you send it.",
         "correct or remove the address, then send the report again under Customers, which lists every refusal",
-        "none is left from the last 30 days",
+        "no recent one is left",
     ),
     TroubleKind.REPORT_NOT_MADE: Wording(
         "failed reports to customers",

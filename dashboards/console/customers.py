@@ -82,6 +82,7 @@ def sending_counts(rows: Sequence[CustomerRow]) -> list[str]:
     counts = {
         "With a credit": sum(map(customer_wording.is_owed_credit, going)),
         "With a tenant that had no requests": sum(any(line.lacks_requests for line in row.lines) for row in going),
+        "Not watched enough for a verdict": sum(map(customer_wording.is_unjudged, going)),
         "Corrections": sum(row.to_correct is not None for row in going),
         "Refused before, and tried again": sum(row.state == "refused" for row in going),
         "Cancelled before, and sent now": sum(row.state == "cancelled" for row in going),

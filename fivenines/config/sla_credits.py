@@ -16,7 +16,7 @@ from fivenines_core.model.contracts import CreditTier
 def parse_uptime(value: object) -> float:
     """Return a target or a tier as a ratio. Unlike an objective, it may be 100 %."""
     with suppress(ValueError):
-        if parse_ratio(str(value).strip().removesuffix("%")) == 100:
+        if parse_ratio(value) == 1 or parse_ratio(str(value).strip().removesuffix("%")) == 100:
             return 1.0
         return parse_objective(value)
     raise ValueError(f"write an uptime below 100 % and of at least 50 %, such as 99.9 %, not {value}")

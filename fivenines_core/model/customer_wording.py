@@ -132,7 +132,7 @@ def summary(listed: CustomerList) -> str:
         return f"{customers}: {reading}.{_sending_progress(rows)}"
     missed = sum(map(_has_missed, rows))
     owed = sum(map(is_owed_credit, rows))
-    unjudged = sum(any(lacks_data(row, line) for line in row.lines) for row in rows)
+    unjudged = sum(map(is_unjudged, rows))
     findings = [f"{missed:,} missed their target" if missed else "none missed their target"]
     if any(row.state == "running" for row in rows):
         findings[0] += " so far"
@@ -151,6 +151,11 @@ def _sending_progress(rows: Sequence[CustomerRow]) -> str:
     states = Counter(row.state for row in rows)
     counts = [f"{states[name]:,} {words}" for name, words in _PROGRESS.items() if states[name]]
     return f" Reports: {', '.join(counts)}." if counts else ""
+
+
+def is_unjudged(row: CustomerRow) -> bool:
+    """Return whether any of a customer's lines has too little data for a verdict."""
+    return any(lacks_data(row, line) for line in row.lines)
 
 
 def is_owed_credit(row: CustomerRow) -> bool:

@@ -64,7 +64,7 @@ def _table(name: str, proof: Proof, period: Period, rule: _Rule) -> Table:
     in_utc = [dt.datetime.fromtimestamp(at, dt.UTC) for at in proof.start]
     columns = {
         "local": local_times(proof.start, period),
-        "utc": Column("Start (UTC)", in_utc, "yyyy-mm-dd hh:mm", width=17),
+        "utc": Column("Start (UTC)", in_utc, "yyyy-mm-dd hh:mm:ss", width=20),
         "length": Column("Length (s)", proof.seconds),
     }
     if proof.requests:

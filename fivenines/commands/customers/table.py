@@ -74,7 +74,7 @@ def _table(rows: Sequence[tuple[str, ...]]) -> Iterator[str]:
 def refusal_lines(rows: Sequence[CustomerRow]) -> Iterator[str]:
     """Yield each address that was not reached, with the reason."""
     for row in rows:
-        if row.sent and row.state in ("sending", "refused", "cancelled"):
+        if row.unreached:
             for address, reason in row.sent[-1].refused.items():
                 yield one_line(f"Refused: {address} of {row.name}: {reason}")
 

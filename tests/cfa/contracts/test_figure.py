@@ -195,3 +195,22 @@ async def test_a_contract_on_checks_alone_has_a_verdict_for_a_customer_who_sent_
 async def test_the_proof_does_not_call_a_healthy_customer_idle_during_an_outage_of_the_checks(counting):
     proof = (await figure(counting, down_in(), outages=[outage("checks", 600, 660)])).proof("shop/acme")
     assert (proof.requests, proof.failed_requests, proof.checks_seconds) == ([None], [0], [60])
+
+
+@pytest.mark.parametrize("interval", ["1m", "1h", "period"])
+async def test_the_outages_of_checks_keep_their_true_times(interval):
+    outages = [outage("checks", 265, 355), outage("checks", 522, 702)]
+    own = await figure(
+        Counting(interval=interval, uptime_from=("checks",)), [], outages=outages, windows=[work(500, 550)]
+    )
+    rows = [(row.began_at - START, row.ended_at - START, row.downtime_seconds) for row in own.outage_rows()]
+    assert rows == [(265, 355, 90), (550, 702, 152)]
+    assert await downtime(Counting(interval=interval, uptime_from=("checks",)), []) == 0
+
+
+async def test_an_exclusion_keeps_its_times_although_it_leaves_too_short_a_series():
+    windows = [work(300, 600, note=ExclusionNote(by="kim", reason="agreed"))]
+    (row,) = (
+        await figure(replace(BY_MINUTES, min_outage_seconds=180), down_in((180, 900)), windows=windows)
+    ).exclusions()
+    assert (row.began_at - START, row.ended_at - START, row.downtime_seconds) == (300, 600, 420)

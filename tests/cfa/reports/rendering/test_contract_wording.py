@@ -72,3 +72,9 @@ async def test_only_the_contracts_sources_are_named():
 async def test_down_minutes_beyond_the_listed_outages_are_not_called_scattered():
     text = await text_under(sla(), *((start, start + 10) for start in range(0, 53 * 120, 120)))
     assert "Further down minutes, 3 min, 3 failed requests" in text
+
+
+async def test_a_share_of_the_whole_period_earns_no_credit_while_it_can_still_fall():
+    terms = sla(Counting(interval="period"), credits=IN_DAYS)
+    assert "Credit: " in await text_under(terms, (600, 1800))
+    assert "Credit: " not in await text_under(terms, (600, 1800), period=(0, 2 * DAY))

@@ -184,3 +184,15 @@ def test_every_tenant_has_a_file_name_of_its_own_also_where_case_is_ignored():
     names = {safe_name(tenant).lower() for tenant in tenants}
     assert len(names) == len(tenants)
     assert all(name.isascii() and len(name) < 100 and not set(name) & set("/\\.") for name in names)
+
+
+def test_a_4xx_can_count_as_a_request_and_the_report_says_so_without_naming_another_tenant():
+    not_found = [each.replace(" 503 ", " 404 ") for each in minutes(3 * DAY, 4, total=1, failed=1)]
+    assert judged(MONTH + not_found)[0][0][:2] == ("acme", "600.0")
+
+    parts, _ = judged(MONTH + not_found, """--part host --good 'status=~"4.."' --excluded 'host="birch"'""")
+
+    assert parts == [("acme", "360.0", "missed", "5.0")]
+    page = Path("reports/fivenines-2024-04-log-gold.html").read_text()
+    assert "A 4xx response is a success if it matches status" in page
+    assert "birch" not in page
