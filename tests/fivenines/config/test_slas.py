@@ -164,3 +164,12 @@ def test_the_components_get_the_contract_as_it_was_written(tmp_path):
     assert saved.cfa.customers == config.cfa.customers
     assert saved.collector.kept_share == 0.005
     assert saved.cfa.inventory.services["api"].sample_seconds == {"servers": 2}
+
+
+def test_a_saved_target_of_100_percent_can_be_read_again(tmp_path):
+    text = "services: {shop: 'http://127.0.0.1:9/'}\nslas: {all: {target: 100 %, credits: 100x}}\n"
+    config = parse(text + f"state_dir: {tmp_path}", "my.yaml")
+    save(tmp_path, config, resolve_monitoring(config, tmp_path))
+    saved = read_resolved(config)
+    assert saved is not config
+    assert saved.slas == config.slas
