@@ -102,7 +102,7 @@ def figures_of(report):
     figures = []
     for line in report.uptime:
         figures += ["No data"] * 2 if line.uptime is None else [line.downtime_seconds, line.uptime]
-        if report.contract.credits:
+        if line.credit is not None:
             figures.append(line.credit)
     return figures
 
