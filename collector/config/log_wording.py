@@ -18,7 +18,7 @@ def _sentences(log: LoggedRequests) -> Iterator[str]:
     else:
         yield "A request has failed if it got a 5xx status or no response."
     if log.fails_after_seconds:
-        yield f"So has one that took {log.fails_after_seconds:g} s or more."
+        yield f"It has also failed if it took {log.fails_after_seconds:g} s or more."
     if log.good:
         yield f"A 4xx response is a success if it matches {_condition(log.good)}, and otherwise counts neither way."
     else:
