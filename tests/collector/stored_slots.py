@@ -29,7 +29,7 @@ def kept_sheet(parts: Sequence[str], good: np.ndarray, failed: np.ndarray) -> Sh
     sheet = Sheet()
     sheet.add(parts, counts)
     sheet.add([WHOLE_SERVICE], counts.sum(axis=1, keepdims=True))
-    return sheet.worth_keeping()
+    return sheet.worth_keeping(BAD_MINUTE_SHARE)
 
 
 def write_slots(
