@@ -21,7 +21,7 @@ from cfa.uptime.timeline import ExclusionRow, Uptime, budget_remaining, verdict_
 from fivenines_core.model.contracts import Counting, allowed_seconds
 from fivenines_core.model.spans import clip, intersect, length, union
 from fivenines_core.model.status_page import is_part
-from fivenines_core.wire.slots import BAD_MINUTE_PERCENT
+from fivenines_core.wire.interval import BAD_MINUTE_PERCENT
 
 MAX_OUTAGES = 50
 """Each failed request of a quiet customer may be a down minute. Only the longest series are listed as outages."""

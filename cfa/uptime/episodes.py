@@ -13,7 +13,8 @@ from cfa.uptime.record import FailingTime, RecordedOutage
 from cfa.uptime.requests.downtime import Downtime
 from fivenines_core.model.late_counts import LATE_SECONDS
 from fivenines_core.model.spans import Span, clip, insert, subtract, union
-from fivenines_core.wire.slots import BAD_MINUTE_PERCENT, SLOT_SECONDS, whole_slots
+from fivenines_core.wire.interval import BAD_MINUTE_PERCENT
+from fivenines_core.wire.slots import SLOT_SECONDS, whole_slots
 
 MIN_SECONDS = 30
 MIN_FAILURES = 5

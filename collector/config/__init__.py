@@ -35,7 +35,7 @@ from fivenines_core.model.settings import (
     TokenFile,
     Url,
 )
-from fivenines_core.wire.slots import BAD_MINUTE_SHARE
+from fivenines_core.wire.interval import BAD_MINUTE_SHARE
 
 
 class HistoryConfig(BaseModel):

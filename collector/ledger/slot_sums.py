@@ -13,11 +13,10 @@ import numpy as np
 
 from fivenines_core.model.late_counts import GAP_SECONDS, portions
 from fivenines_core.model.subject import counted_name, owner_of, part_of, service_of, trusted_readings
-from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of
+from fivenines_core.wire.interval import BAD_MINUTE_SHARE, INTERVAL_SECONDS, interval_of
 from fivenines_core.wire.observation import BAD, Level, OperationClass, Outcome, Vantage
 from fivenines_core.wire.series import FeedEntry, PartReadings, Reading, Series
 from fivenines_core.wire.slots import (
-    BAD_MINUTE_SHARE,
     BOOKED_FAILED,
     BOOKED_GOOD,
     FAILED_SLOTS,

@@ -27,9 +27,8 @@ from collector.logs.slot_counts import slot_totals
 from collector.logs.time_limit import PatternTimeLimit
 from collector.logs.verdicts import COUNTED, Verdict
 from fivenines_core.model.spans import Span, clip
-from fivenines_core.wire.interval import interval_of
+from fivenines_core.wire.interval import BAD_MINUTE_SHARE, interval_of
 from fivenines_core.wire.series import Series
-from fivenines_core.wire.slots import BAD_MINUTE_SHARE
 from fivenines_core.wire.totals import Totals
 from fivenines_core.wire.traffic import HIGHEST_PARTS_MAX, OTHER
 

@@ -8,10 +8,10 @@ import numpy as np
 from numpy.typing import NDArray
 
 from fivenines_core.model.subject import owner_of
+from fivenines_core.wire.interval import BAD_MINUTE_SHARE
 from fivenines_core.wire.marks import NEVER
 from fivenines_core.wire.series import Series
 from fivenines_core.wire.slots import (
-    BAD_MINUTE_SHARE,
     BOOKED_FAILED,
     BOOKED_GOOD,
     FAILED_SLOTS,

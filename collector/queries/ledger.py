@@ -53,10 +53,9 @@ from fivenines_core.wire import codec
 from fivenines_core.wire.codec import FailureRow, HealthSpan, IntervalRow, UnobservedRow
 from fivenines_core.wire.counts import counts_of, latency_of
 from fivenines_core.wire.exclusion import LedgerExclusion
-from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of
+from fivenines_core.wire.interval import BAD_MINUTE_SHARE, INTERVAL_SECONDS, interval_of
 from fivenines_core.wire.observation import Observation, Vantage
 from fivenines_core.wire.series import Series
-from fivenines_core.wire.slots import BAD_MINUTE_SHARE
 from fivenines_core.wire.totals import KINDS, Totals, merge_totals
 
 if TYPE_CHECKING:

@@ -6,7 +6,7 @@ from typing import NamedTuple
 
 import msgspec
 
-from fivenines_core.wire.slots import BAD_MINUTE_PERCENT
+from fivenines_core.wire.interval import BAD_MINUTE_PERCENT
 
 
 class Row(NamedTuple):

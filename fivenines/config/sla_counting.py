@@ -20,7 +20,7 @@ from fivenines.config.sla_values import (
 )
 from fivenines_core.model.contracts import Counting, Interval
 from fivenines_core.model.input_kinds import ListOf
-from fivenines_core.wire.slots import MINUTES_PER_INTERVAL
+from fivenines_core.wire.interval import MINUTES_PER_INTERVAL
 from fivenines_core.wire.traffic import ALL_SOURCES, EvidenceSource
 
 _SOURCES_BY_ALIAS = {"requests": ("servers", "clients"), "counters": ("servers",)}

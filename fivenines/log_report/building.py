@@ -18,9 +18,9 @@ from fivenines_core.model.part_detail import PartDetail
 from fivenines_core.wire.codec import UnobservedRow
 from fivenines_core.wire.counts import OUTCOMES
 from fivenines_core.wire.exclusion import LedgerExclusion
+from fivenines_core.wire.interval import BAD_MINUTE_SHARE
 from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
 from fivenines_core.wire.series import Series
-from fivenines_core.wire.slots import BAD_MINUTE_SHARE
 from fivenines_core.wire.totals import KINDS, Totals, key_of, merge_totals
 from fivenines_core.wire.traffic import TrafficSource
 

@@ -3,7 +3,7 @@
 from collections.abc import Iterable
 
 from fivenines_core.model.contracts import Sla
-from fivenines_core.wire.slots import BAD_MINUTE_SHARE
+from fivenines_core.wire.interval import BAD_MINUTE_SHARE
 
 ANY_FAILURE = 0.0
 

@@ -3,6 +3,10 @@
 from math import ceil
 
 INTERVAL_SECONDS = 300
+MINUTES_PER_INTERVAL = INTERVAL_SECONDS // 60
+BAD_MINUTE_PERCENT = 5
+"""A minute is *bad* if at least this percentage of its requests failed."""
+BAD_MINUTE_SHARE = BAD_MINUTE_PERCENT / 100
 
 
 def interval_of(at: float) -> int:

@@ -13,16 +13,12 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from fivenines_core.wire.interval import INTERVAL_SECONDS
+from fivenines_core.wire.interval import BAD_MINUTE_PERCENT, INTERVAL_SECONDS, MINUTES_PER_INTERVAL
 
 SLOT_SECONDS = 10
 SLOTS_PER_MINUTE = 60 // SLOT_SECONDS
 SLOTS_PER_INTERVAL = INTERVAL_SECONDS // SLOT_SECONDS
-MINUTES_PER_INTERVAL = INTERVAL_SECONDS // 60
 ONE_REQUEST = 1_000
-BAD_MINUTE_PERCENT = 5
-"""A minute is *bad* if at least this percentage of its requests failed."""
-BAD_MINUTE_SHARE = BAD_MINUTE_PERCENT / 100
 _SHARE_TOLERANCE = 1e-9
 """A minute that is exactly at a contract's threshold must not miss it by the rounding of floats."""
 

@@ -8,8 +8,8 @@ import numpy as np
 from collector.ledger.slot_sums import WHOLE_SERVICE, Sheet, Source
 from collector.ledger.slot_tables import settle, store_sheets
 from fivenines_core.wire import slots
+from fivenines_core.wire.interval import BAD_MINUTE_SHARE
 from fivenines_core.wire.observation import Level, OperationClass, Vantage
-from fivenines_core.wire.slots import BAD_MINUTE_SHARE
 
 
 def scattered(counts: np.ndarray, seed: int) -> np.ndarray:

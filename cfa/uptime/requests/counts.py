@@ -8,8 +8,8 @@ import numpy as np
 
 from cfa.uptime.requests.downtime import Array, overlap_seconds, slot_times, spans_of
 from fivenines_core.model.spans import Span, clip, union
-from fivenines_core.wire.interval import INTERVAL_SECONDS
-from fivenines_core.wire.slots import BAD_MINUTE_PERCENT, SLOT_SECONDS, SLOTS_PER_INTERVAL
+from fivenines_core.wire.interval import BAD_MINUTE_PERCENT, INTERVAL_SECONDS
+from fivenines_core.wire.slots import SLOT_SECONDS, SLOTS_PER_INTERVAL
 
 
 class Place(NamedTuple):

@@ -12,8 +12,8 @@ from cfa.uptime.requests.counts import Requests, Slots, are_among, divided, rows
 from cfa.uptime.requests.downtime import NO_DOWNTIME, Array, Downtime, overlap_seconds, slot_times
 from cfa.uptime.requests.runs import runs_in
 from fivenines_core.model.spans import Span, subtract
-from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of
-from fivenines_core.wire.slots import BAD_MINUTE_PERCENT, SLOT_SECONDS, SLOTS_PER_MINUTE, has_bad_minute
+from fivenines_core.wire.interval import BAD_MINUTE_PERCENT, INTERVAL_SECONDS, interval_of
+from fivenines_core.wire.slots import SLOT_SECONDS, SLOTS_PER_MINUTE, has_bad_minute
 
 MIN_REQUESTS = 30
 """An interval's failed share is taken of at least this many requests, so that a lone failure costs ten seconds."""

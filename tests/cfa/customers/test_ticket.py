@@ -100,4 +100,4 @@ async def test_a_refused_address_has_a_ticket_until_the_report_is_sent_again(sit
     assert f"cedar, {site.month.name}, to cfo@cedar.example: the recipient was refused (SMTP 550 5.1.1)" in text
     site.mailbox.refuses_for.clear()
     await site.send("cedar")
-    await mail_about(site, "none is left")
+    await mail_about(site, "no recent one is left")

@@ -15,9 +15,9 @@ from collector.ledger.ledger import Ledger
 from collector.ledger.writer import LedgerWriter
 from collector.queries.ledger import LedgerReader
 from fivenines_core.wire.codec import IntervalRow
+from fivenines_core.wire.interval import BAD_MINUTE_SHARE
 from fivenines_core.wire.observation import Outcome
 from fivenines_core.wire.series import Reading
-from fivenines_core.wire.slots import BAD_MINUTE_SHARE
 from tests.collector.history.history_samples import DAY, SERIES
 from tests.collector.samples import make_batch
 

@@ -21,9 +21,9 @@ from collector.ledger.slot_tables import QUIET_SECONDS, QuietIntervals
 from collector.queries.ledger import LedgerReader
 from collector.verify import verify
 from fivenines_core.model.renames import Renames
+from fivenines_core.wire.interval import BAD_MINUTE_SHARE
 from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
 from fivenines_core.wire.series import PartReadings, Series
-from fivenines_core.wire.slots import BAD_MINUTE_SHARE
 from fivenines_core.wire.totals import KINDS, merge_totals
 from tests.collector.history.history_samples import DAY
 from tests.collector.ledger.ledger_samples import query

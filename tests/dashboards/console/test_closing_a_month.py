@@ -7,28 +7,11 @@ from tests.cfa.customers.closed_month import closed_month
 from tests.cfa.excluding.logged_month import logged_month
 from tests.cfa.people.company import cookie
 from tests.dashboards.browser import browser, violations
+from tests.dashboards.console.browser_steps import follow, press, sign_in
 
 pytestmark = [pytest.mark.slow, pytest.mark.peer("chromium")]
 
 LOGO = '<svg xmlns="http://www.w3.org/2000/svg" width="40" height="40"><circle cx="20" cy="20" r="20"/></svg>'
-
-
-async def press(place, name):
-    button = place.get_by_role("button", name=name, exact=True)
-    await button.wait_for()
-    await button.page.wait_for_load_state()  # a button shows before the script that handles it has loaded
-    await button.click()
-
-
-async def follow(place, name):
-    await place.get_by_role("link", name=name).first.click()
-
-
-async def sign_in(page, site, name, role):
-    await page.goto(await site.invite(name, role))
-    async with page.expect_navigation():
-        await page.get_by_role("button").click()
-    await page.goto(site.console_url)
 
 
 async def find_who_is_owed_a_credit(page, site):

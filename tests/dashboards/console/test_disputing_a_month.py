@@ -10,7 +10,7 @@ from playwright.async_api import expect
 from tests.cfa.customers.closed_month import CUSTOMERS, SLAS, closed_month
 from tests.cfa.mail_server import Mailbox
 from tests.dashboards.browser import browser, violations
-from tests.dashboards.console.test_closing_a_month import follow, press, sign_in
+from tests.dashboards.console.browser_steps import follow, press, sign_in
 
 pytestmark = [pytest.mark.slow, pytest.mark.peer("chromium")]
 

@@ -22,7 +22,7 @@ from tests.fivenines.config.errors import problem
 
 # Each entry of these lists may hold commas and blanks, or the list has a grammar of its own.
 LISTS_OF_TEXT = {"checks", "steps", "status", "all", "any", "none", "include", "openslo", "scopes", "asked"}
-LISTS_OF_TEXT |= {"total", "bad", "excluded"}  # a comma in their text means "and", so it must not split them
+LISTS_OF_TEXT |= {"total", "bad", "excluded", "good"}  # a comma in their text means "and", so it must not split them
 LISTS_OF_TEXT |= {"files"}  # the collector's form of `log`, which has been split by then
 LISTS_OF_TEXT |= {"holidays"}  # "Dec 25, 2027" is one date
 FREE_TEXT = {Holds.EXPECTATION, Holds.COMMAND, Holds.FIELDS, Holds.PARAMETERS}

@@ -15,10 +15,9 @@ from fivenines.practice.demo.sample.story import SAMPLE_SECONDS, SampleOutage, s
 from fivenines.practice.demo.shop.faults import BROKEN_TENANT, DROPPED_ONE_IN
 from fivenines.practice.demo.shop.names import SERVICE, TENANTS
 from fivenines_core.model.subject import owner_of
-from fivenines_core.wire.interval import INTERVAL_SECONDS, intervals_between
+from fivenines_core.wire.interval import INTERVAL_SECONDS, MINUTES_PER_INTERVAL, intervals_between
 from fivenines_core.wire.observation import Connection, OperationClass, Outcome, Vantage
 from fivenines_core.wire.series import Reading, Series
-from fivenines_core.wire.slots import MINUTES_PER_INTERVAL
 
 Counts = NDArray[np.int64]
 HOST = "sample"
