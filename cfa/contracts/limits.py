@@ -13,7 +13,7 @@ from cfa.uptime.ledger.interval_shares import START, IntervalShares, are_inside
 from cfa.uptime.pieces import pieces_of
 from cfa.uptime.record import RecordedOutage
 from fivenines_core.model.contracts import Counting
-from fivenines_core.model.spans import Span, Stretch, intersect, subtract, union
+from fivenines_core.model.spans import Span, Stretch, clip, intersect, length, subtract, union
 from fivenines_core.wire.interval import whole_intervals
 
 
@@ -58,7 +58,7 @@ def _without_short_outages(evidence: UptimeEvidence, least_seconds: float) -> Up
     failing = union([*recorded, *(stretch.span for stretch in estimated.stretches([(-inf, inf)]))])
 
     def seconds_of(span: Span) -> float:
-        return sum(end - start for start, end in intersect(recorded, [span])) + estimated.seconds_in([span])
+        return length(clip(recorded, *span)) + estimated.seconds_in([span])
 
     short = [span for span in failing if round(seconds_of(span), 3) < least_seconds]
     outages = (_without_times(outage, short) for outage in evidence.outages)

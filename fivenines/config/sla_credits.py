@@ -10,7 +10,7 @@ from pydantic import BeforeValidator
 
 from fivenines.config.ratios import parse_objective
 from fivenines_core.io.quantities import parse_ratio
-from fivenines_core.model.contracts import CreditTier
+from fivenines_core.model.contracts import CreditTier, are_in_days
 
 
 def parse_uptime(value: object) -> float:
@@ -55,7 +55,7 @@ def credit_problems(target: float, tiers: Sequence[CreditTier], most: CreditTier
         yield "target", f"any failure would miss this target; {remedy}"
     if most is None:
         return
-    pays_in_days = any(tier.days for tier in tiers)
+    pays_in_days = are_in_days(tiers)
     if not tiers:
         yield "max_credit", "this SLA has no credits to limit; add credits, or remove max_credit"
     elif pays_in_days and not most.days:
@@ -80,7 +80,7 @@ def _check_tiers(tiers: list[CreditTier], target: float) -> None:
             f"the tier {_percentage(tiers[0].below)} would give a credit although the target is met; "
             f"write at most {_percentage(target)}"
         )
-    if any(tier.days for tier in tiers) and any(tier.percent or tier.multiple for tier in tiers):
+    if are_in_days(tiers) and any(tier.percent or tier.multiple for tier in tiers):
         raise ValueError("some tiers give days and others a share of the fee; write all of them in one unit")
     for higher, lower in pairwise(tiers):
         if lower.below == higher.below:

@@ -5,6 +5,7 @@ that a customer sees. Each service or part of a customer is one *line*, with a v
 """
 
 import datetime as dt
+from collections.abc import Iterable
 from dataclasses import dataclass
 from math import floor
 from typing import Literal
@@ -48,8 +49,8 @@ class Counting:
 
     @property
     def needs_healthy_counts(self) -> bool:
-        """True if an interval is longer than the ledger's, so that times without a failure weigh in too."""
-        return self.interval in ("1h", "period")
+        """True if requests are summed over longer than the ledger's intervals, so that healthy ones weigh in too."""
+        return self.interval in ("1h", "period") and self.uptime_from != ("checks",)
 
     def is_blurred_by(self, sample_seconds: float) -> bool:
         """Return whether counts that are so far apart cannot show in which interval a request failed."""
@@ -91,11 +92,6 @@ class Sla:
     time_zone: str | None = None
     """None means that of the reports."""
 
-    @property
-    def pays_in_days(self) -> bool:
-        """True if its credits are days of service, and not percentages of the fee."""
-        return any(tier.days for tier in self.credits)
-
     def credit(self, downtime_seconds: float, period_seconds: float) -> float:
         """Return the credit for some downtime. Exactly the time that a tier allows does not earn its credit."""
         earned = [tier for tier in self.credits if downtime_seconds > allowed_seconds(tier.below, period_seconds)]
@@ -117,6 +113,11 @@ class Customer:
     to: tuple[str, ...] = ()
     since: dt.date | None = None
     page: str | None = None
+
+
+def are_in_days(tiers: Iterable[CreditTier]) -> bool:
+    """Return whether credits are days of service, and not percentages of the fee."""
+    return any(tier.days for tier in tiers)
 
 
 def allowed_seconds(uptime: float, period_seconds: float) -> float:

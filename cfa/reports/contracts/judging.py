@@ -18,6 +18,7 @@ from cfa.reports.model.public_fields import PLACEHOLDERS
 from cfa.reports.model.report import ContractTerms, Downtime, Report, ServiceUptime, TotalLine
 from cfa.reports.model.sla import verdict_from_counts
 from cfa.uptime.timeline import MIN_WATCHED, ExclusionRow
+from fivenines_core.model.contracts import are_in_days
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.status_page import is_part
 from fivenines_core.model.subject import owner_of
@@ -150,8 +151,8 @@ def judge_line(name: str, figure: Figure, contract: ContractPeriod, lines: Lines
     is_incomplete = lines.book.at < end or figures.watched_seconds < MIN_WATCHED * counted_seconds
     return replace(
         line,
-        credit_percent=None if sla.pays_in_days else credit,
-        credit_days=credit if sla.pays_in_days else None,
+        credit_percent=None if are_in_days(sla.credits) else credit,
+        credit_days=credit if are_in_days(sla.credits) else None,
         # Without any success, nothing shows that the service worked between the failures.
         credit_is_minimum=is_incomplete or figures.has_only_failures,
         credit_rests_on_estimate=measured_credit < credit,

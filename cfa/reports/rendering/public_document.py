@@ -8,7 +8,7 @@ from cfa.reports.rendering import layout, wording
 from cfa.reports.rendering.heartbeats import job_lines
 from cfa.reports.rendering.public_blocks import Block, is_running, requests_block, uptime_block
 from cfa.reports.rendering.public_durations import Durations
-from fivenines_core.model.contracts import CreditTier
+from fivenines_core.model.contracts import CreditTier, are_in_days
 from fivenines_core.model.formatting import sample_note
 from fivenines_core.wire.api_customers import CustomerLine
 
@@ -132,7 +132,7 @@ def _tiers(report: Report, durations: Durations) -> Iterator[Labelled]:
         downtime = "any downtime" if tier.below == 1 else f"more than {durations.allowed(tier.below)} of downtime"
         yield f"Below {wording.percent(tier.below)} ({downtime})", _credit_of(tier)
     if (most := contract.max_credit) is not None:
-        is_in_days = any(tier.days for tier in contract.credits)
+        is_in_days = are_in_days(contract.credits)
         yield "At most, for each service", wording.days(most) if is_in_days else f"{most:g} %"
 
 

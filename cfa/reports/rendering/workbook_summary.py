@@ -7,7 +7,7 @@ from cfa.reports.rendering.public_blocks import NO_DATA
 from cfa.reports.rendering.workbook_cells import SECONDS, SHARE, Entry, Formula
 from cfa.reports.rendering.workbook_rows import LineSheets
 from cfa.uptime.timeline import MIN_WATCHED
-from fivenines_core.model.contracts import CREDIT_DIGITS, Counting
+from fivenines_core.model.contracts import CREDIT_DIGITS, Counting, are_in_days
 
 NO_VERDICT = "no verdict"
 
@@ -104,4 +104,4 @@ def _if_watched(number: int, text: str, value: float | None) -> Formula:
 
 
 def _credit_unit(contract: ContractTerms) -> str:
-    return "days" if any(tier.days for tier in contract.credits) else "% of the fee"
+    return "days" if are_in_days(contract.credits) else "% of the fee"

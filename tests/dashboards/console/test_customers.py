@@ -33,6 +33,14 @@ async def test_a_changed_or_refused_report_says_why():
     )
 
 
+async def test_a_refusal_stays_in_the_list_when_the_figures_change():
+    listed = customer_list()
+    (refused,) = (row for row in listed["customers"] if row["state"] == "refused")
+    refused["state"] = "changed"
+    (page,) = await list_pages(listed, "/customers")
+    assert not missing(page, "550 No such user")
+
+
 async def test_a_thousand_customers_come_in_pages_and_a_part_finds_only_its_own():
     first, found = await list_pages(customer_list(996), "/customers", "/customers?q=api/t1")
     assert first.count("<article") == 50
