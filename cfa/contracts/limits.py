@@ -55,7 +55,10 @@ def _without_short_outages(evidence: UptimeEvidence, least_seconds: float) -> Up
     """Drop each unbroken time in which checks failed without an excuse, if it is too short in all periods together."""
     recorded = [piece.stretch.span for piece in pieces_of(evidence) if not piece.is_excused]
     estimated = evidence.estimated
-    failing = union([*recorded, *(stretch.span for stretch in estimated.stretches([(-inf, inf)]))])
+    # A restart in the middle of an outage adds nothing to its length, but must not cut it in two.
+    whole_outages = union((outage.started_at, outage.ended_at) for outage in evidence.outages)
+    unwatched = subtract(whole_outages, evidence.checked_time)
+    failing = union([*recorded, *unwatched, *(stretch.span for stretch in estimated.stretches([(-inf, inf)]))])
 
     def seconds_of(span: Span) -> float:
         return length(clip(recorded, *span)) + estimated.seconds_in([span])

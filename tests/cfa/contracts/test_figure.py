@@ -214,3 +214,11 @@ async def test_an_exclusion_keeps_its_times_although_it_leaves_too_short_a_serie
         await figure(replace(BY_MINUTES, min_outage_seconds=180), down_in((180, 900)), windows=windows)
     ).exclusions()
     assert (row.began_at - START, row.ended_at - START, row.downtime_seconds) == (300, 600, 420)
+
+
+@pytest.mark.parametrize("interval", [None, "period"])
+async def test_a_restart_does_not_turn_a_long_outage_of_the_checks_into_two_short_ones(interval):
+    running = [(START, START + 1200), (START + 1260, START + DAY)]
+    counting = Counting(interval=interval, uptime_from=("checks",), min_outage_seconds=300)
+    watched = WatchedTime(running, {"shop": running})
+    assert await downtime(counting, [], outages=[outage("checks", 1000, 1460)], watched=watched) == 400
