@@ -57,6 +57,8 @@ def _normalize_spaces(text: str) -> str:
     plain = list(_UNICODE_SPACE.sub(" ", text))
     for token in yaml.scan("".join(plain), _FAST_LOADER):
         if isinstance(token, yaml.ScalarToken):
+            assert token.start_mark is not None  # the scanner gives every token its position
+            assert token.end_mark is not None
             span = slice(token.start_mark.index, token.end_mark.index)
             plain[span] = text[span]
     return "".join(plain)
