@@ -128,6 +128,8 @@ class RequestFailureDetector:
         self._triage, self._probed_tables = triage, probed_tables
         self._inventory = inventory
         self._part_subjects = 0
+        self._subjects_by_part: dict[tuple[Vantage, str], dict[str, int]] = {}
+        """The subject numbers of each service's parts, since building a part's full name costs more than counting it."""
         self.dropped_requests = 0
         """The number of requests ignored because the limits left no room for their table or part."""
         self._failure_reports: dict[tuple[str, int], FailureReports] = {}
@@ -180,20 +182,28 @@ class RequestFailureDetector:
     def _count_parts(self, parts: PartReadings, at: float) -> None:
         """Add the counts of all parts of a service at once."""
         series = parts.series
-        known = self.counter_set.table_index.number_of[VANTAGES.index(series.vantage)]
-        prefix = f"{series.table}/"
+        subjects = self._subjects_by_part.setdefault((series.vantage, series.table), {})
         for outcome, by_part in parts.counts.items():
-            counts = {prefix + part: count for part, count in by_part.items()}
-            for table in [table for table in counts if table not in known]:
-                if self._admit(series.vantage, table) is None:
-                    self.dropped_requests += counts.pop(table)
+            counts = by_part if by_part.keys() <= subjects.keys() else self._admit_parts(series, by_part, subjects)
             self.counter_set.reserve()
-            rows = 2 * np.fromiter(map(known.get, counts), np.int64) + SIDES.index(series.operation.side)
+            rows = 2 * np.fromiter(map(subjects.get, counts), np.int64) + SIDES.index(series.operation.side)
             self.counter_set.add_rows(at, parts.at, rows, KIND_OF[outcome], np.fromiter(counts.values(), np.int64))
             # This detector has incidents about parts only if an older release has left them open.
             if outcome.is_bad and self.inherited.open:
-                for table, count in counts.items():
-                    self._record_failures(series, table, count, at)
+                for part, count in counts.items():
+                    self._record_failures(series, f"{series.table}/{part}", count, at)
+
+    def _admit_parts(self, series: Series, counts: dict[str, int], subjects: dict[str, int]) -> dict[str, int]:
+        """Add new parts to a service's ``subjects``, and return the counts of those for which there is room."""
+        admitted = {}
+        for part, count in counts.items():
+            subject = subjects[part] if part in subjects else self._admit(series.vantage, f"{series.table}/{part}")
+            if subject is None:
+                self.dropped_requests += count
+            else:
+                subjects[part] = subject
+                admitted[part] = count
+        return admitted
 
     def _admit(self, vantage: Vantage, table: str) -> int | None:
         """Return the subject number of a table or part, or None if it is new and there is no room for it."""
