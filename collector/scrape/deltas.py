@@ -19,6 +19,7 @@ from collector.ingest.growth import growth, is_dip
 from collector.ingest.shape import COUNT_MAX, TEXT_LENGTH_MAX
 from collector.scrape.exposition import NODE_FAMILY, ROUTER_FAMILY, ScrapedPage, labels_of
 from collector.scrape.metrics_page import SAMPLES_PER_PART
+from collector.scrape.phases import GROUP_SIZE
 from fivenines_core.wire.interval import interval_of
 from fivenines_core.wire.observation import Connection, OperationClass, Outcome, Vantage
 from fivenines_core.wire.series import Reading, Series, Unobserved
@@ -95,7 +96,7 @@ def has_restarted(before: ScrapedPage, now: ScrapedPage) -> bool:
     return sum(later < earlier for earlier, later in value_pairs) * 2 > len(value_pairs)
 
 
-@lru_cache(maxsize=2)  # this is asked five times about each page
+@lru_cache(maxsize=GROUP_SIZE)  # this is asked five times about each page, in turn with the others of its group
 def has_lower_counter(before: ScrapedPage, now: ScrapedPage) -> bool:
     """Return True if a counter is lower than before. One that is gone is not: some exporters drop idle series."""
     # The loop is left to built-in functions, which are faster.

@@ -67,6 +67,7 @@ class PageTarget:
         await asyncio.sleep(phase)
         async with asyncio.TaskGroup() as group:
             while True:
+                # The addresses of one name are read in turn, because several of them may lead to the same process.
                 for index, reader in enumerate(new):
                     self._scraping.recorder.expect(self.target, reader.server)
                     group.create_task(self._follow(reader, interval * index / len(new)))

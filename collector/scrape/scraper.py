@@ -19,6 +19,7 @@ from collector.scrape.leads import CounterTallies
 from collector.scrape.network import Network
 from collector.scrape.page_target import PageTarget, Scraping
 from collector.scrape.parts import ServiceParts
+from collector.scrape.phases import phases_of
 from collector.scrape.prometheus_past import PrometheusPast
 from collector.scrape.prometheus_reader import PrometheusReader
 from collector.scrape.reader import ScrapeReader
@@ -33,7 +34,7 @@ REPEAT_SECONDS = 10.0
 
 
 class Scraper:
-    """Scrapes each target once per interval, staggered.
+    """Scrapes each target once per interval, in small groups.
 
     ``checkpoints`` let metrics pages be counted across a restart. With ``ledger``, earlier counts and gaps are imported
     from each Prometheus.
@@ -93,9 +94,9 @@ class Scraper:
         if not self._targets:
             return
         await self._resume_pages()
+        phases = phases_of(len(self._targets), self._scraping.interval_seconds)
         async with self._scraping.network.session() as session, asyncio.TaskGroup() as group:
-            for index, target in enumerate(self._targets):
-                phase = self._scraping.interval_seconds * index / len(self._targets)
+            for target, phase in zip(self._targets, phases, strict=True):
                 if isinstance(target, PageTarget):
                     group.create_task(target.run(phase))
                 else:

@@ -1,6 +1,6 @@
 about: Late samples are dated by the clock that was set back, so they miss the outage of the checks.
 trial: traffic
-breaks: [charged_once, false_part_downtime]
+breaks: [false_part_downtime]
 world:
   services:
   - name: oak
