@@ -21,8 +21,8 @@ from cfa.alerts.grouping.assigning import Assigner
 from cfa.alerts.grouping.book import GroupBook
 from cfa.alerts.grouping.describe import IncidentWriter
 from cfa.alerts.grouping.ending import record_end
-from cfa.alerts.grouping.following import follow
 from cfa.alerts.grouping.group import Group, by_incident
+from cfa.alerts.grouping.updating import update_or_close
 from cfa.alerts.model.alert import Alert, AlertState
 from cfa.alerts.model.summary import record_fault_of_checks
 from cfa.config.policy import KEEP_CLOSED_SECONDS
@@ -78,7 +78,7 @@ class IncidentGroups:
                 # The incident has no open alerts, so it is about to close. Leave out any service that never fired in it
                 # and is failing again, or the closing message would call that service recovered.
                 group.leave_out_blips_of(down)
-            events += run(f"incident {name}", follow, self.book, group, members.get(name, []), at)
+            events += run(f"incident {name}", update_or_close, self.book, group, members.get(name, []), at)
 
         unassigned = [alert for alert in alerts if alert.incident_id is None]
         unassigned.sort(key=lambda alert: (alert.started_at, alert.service))

@@ -1,4 +1,8 @@
-"""Keep an open incident up to date with its alerts, and close it after the last (pure)."""
+"""Keep an open incident up to date with its alerts, and close it after the last (pure).
+
+The events go to *triage* (:mod:`cfa.incidents.triage`), which applies mutes and acknowledgements, and then to delivery.
+:mod:`cfa.alerts.grouping.groups` defines the other terms.
+"""
 
 from collections.abc import Iterable
 from dataclasses import replace
@@ -13,7 +17,7 @@ from fivenines_core.wire.flapping import STAYS_DOWN
 from fivenines_core.wire.incident import AffectedService
 
 
-def follow(book: GroupBook, group: Group, alerts: list[Alert], at: float) -> list[IncidentEvent]:
+def update_or_close(book: GroupBook, group: Group, alerts: list[Alert], at: float) -> list[IncidentEvent]:
     """Compare an open incident with its open alerts, and return the event that brings it up to date, if any."""
     if not alerts:
         # After an upgrade, ``follows`` may name another incident that holds this one's alert. Both close together.
@@ -21,18 +25,23 @@ def follow(book: GroupBook, group: Group, alerts: list[Alert], at: float) -> lis
             return []
         return [book.close(group, at, _end_reason(book, group))]
 
+    # Standing errors spend the error budget without paging. Their ticket has only this alert, and reports its figures.
     if alerts[0].kind == "standing":
         has_new_figures = alerts[0].traffic != group.incident.affected[0].traffic
         return [book.update(group, alerts, STANDING_ERRORS, at)] if has_new_figures else []
 
     before = {each.service: each for each in group.incident.affected if each.state != "recovered"}
     after = {alert.service: affected_service(alert) for alert in alerts}
+    # ``before`` has every service of ``after``, because the incident is described anew whenever an alert joins it
+    # (:mod:`cfa.alerts.grouping.assigning`). Here, services can only change or leave.
+
     # A return has lasted long enough to page.
     if any(_lasting_return(each) > _lasting_return(before[service]) for service, each in after.items()):
         return [book.update(group, alerts, STAYS_DOWN, at, "paged")]
     # A chronic failure, which is the only alert of its incident, has grown from a ticket into a page.
     if alerts[0].severity == "page" and group.incident.severity != "page":
-        # After a lone client's ticket, the alert has the start of the failure that pages.
+        # The ticket may have been about one small client that failed alone, which is no outage. The alert then starts
+        # with the failure that pages, and so must the incident.
         group.incident = replace(group.incident, first_failure_at=alerts[0].started_at)
         return [book.update(group, alerts, alerts[0].reason, at, "paged")]
     # A service that has fired (``was_due``) has now recovered, or fails in another scope or at other checks.
@@ -50,9 +59,9 @@ def _end_reason(book: GroupBook, group: Group) -> str:
     for alert in reversed(group.ended):
         if alert.end_reason not in RECOVERY_REASONS:
             return alert.end_reason
-    followed = book.state.closed.get(group.follows)
-    if followed and followed.closed_reason:
-        return followed.closed_reason
+    awaited = book.state.closed.get(group.follows)
+    if awaited and awaited.closed_reason:
+        return awaited.closed_reason
     return RECOVERED
 
 
