@@ -3,6 +3,12 @@
 An *alert* is one service's problem within an incident. Its *step* is the result of comparing it with the destination's
 ``record`` of earlier messages: ``step.kind`` is the kind of message that is due, if any, and ``step.told`` is what the
 destination will know of the alert afterwards. The kind ``trigger`` is a page.
+
+Three things say how a destination stands to the incident:
+
+* ``record.open``: the alerts that it *has been told* of, and whose end it has yet to hear.
+* ``context.routings``: the alerts that it *is owed* now, each by route, fallback or escalation.
+* ``tracked.routed``: the destinations that *the routes alone* choose, without fallbacks and escalations.
 """
 
 from dataclasses import replace
@@ -12,7 +18,7 @@ import msgspec
 
 from cfa.delivery.planning.comparison import BY_ROUTE, Routing, Steps, services_still_open
 from cfa.delivery.planning.pager import PagerAction, pager_action
-from cfa.delivery.planning.pager_keys import change_in_pager
+from cfa.delivery.planning.pager_keys import PagerChange, change_in_pager
 from cfa.delivery.planning.record import Record
 from cfa.delivery.planning.tracked import PlanningContext
 from cfa.incidents.alert_status import RESTORED
@@ -107,23 +113,21 @@ def pack(context: PlanningContext, steps: Steps, heading: Heading, shown: Incide
     )
     routing = _routing_to_explain(context, steps, announces)
     plain_reason = heading.reason or shown.closed_reason or shown.reason
-    reason, remark = _reason_and_remark(context, plain_reason, routing)
+    stated_reason, remark = _reason_and_remark(context, plain_reason, routing)
     continued = _continued_message(record, heading.kind, shown)
     labels = continued.labels if continued else alert_labels(shown, context.region)
+
+    # A pager acts on why this message is due, which is the heading's reason. The stated reason would not do, because
+    # it may be the incident's own, or be reworded for a fallback or an escalation.
     action = pager_action(record, heading.kind, heading.reason, steps, context.tracked.alerts)
     in_pager = change_in_pager(context, action, steps, shown, labels)
-    told = []
-    for service, step in steps.items():
-        if step.told:
-            with_entries = msgspec.structs.replace(step.told, entries=in_pager.entries.get(service, ()))
-            told.append(_once_sent(context, with_entries, reason, action))
     return Notification(
         incident=replace(shown, alerts=()),
         notify=heading.kind,
         n=_next_number(record, heading.kind, shown),
         destination=context.destination,
         at=context.at,
-        reason=reason,
+        reason=stated_reason,
         labels=labels,
         title=continued.title if continued else title_of(shown, context.inventory),
         origin=_origin(context, routing),
@@ -131,13 +135,13 @@ def pack(context: PlanningContext, steps: Steps, heading: Heading, shown: Incide
         announces=announces,
         changes=tuple(Change(service, step.reason) for service, step in steps.items() if step.kind),
         services=_services_for_link(context, steps, shown),
-        events=in_pager.events,
-        ended=in_pager.ended,
-        # The last three fields are what the destination will know of each alert, and which keys a pager will have had.
-        # The destination's record is rebuilt from them after a restart.
-        told=tuple(told),
-        held=in_pager.held,
-        latest_page=in_pager.latest_page,
+        # A pager keeps each page and ticket under a *key*, and an *entry* is one service under one key.
+        events=in_pager.events,  # the keys to trigger, update or resolve
+        ended=in_pager.ended,  # the entries that end, which Alertmanager must be told one by one
+        # The destination's record is rebuilt from the last three fields after a restart.
+        told=_told_afterwards(context, steps, in_pager, stated_reason, action),
+        held=in_pager.held,  # the keys that stay open
+        latest_page=in_pager.latest_page,  # the number in the latest page's key, so that the next page gets a new key
     )
 
 
@@ -164,7 +168,8 @@ def _routing_to_explain(context: PlanningContext, steps: Steps, announces: tuple
     A message without new alerts needs no explanation of why it was sent, and so gets ``BY_ROUTE``.
     """
     new_services = list(announces)
-    if not announces and not context.record.open:
+    knows_of_open_alert = bool(context.record.open)
+    if not announces and not knows_of_open_alert:
         new_services = [service for service, step in steps.items() if step.kind]
     for service in new_services:
         if service in context.routings:
@@ -191,7 +196,8 @@ def _origin(context: PlanningContext, routing: Routing) -> str | None:
     """
     if routing != BY_ROUTE:
         return routing.origin
-    if context.destination in context.tracked.routed:
+    is_chosen_by_route = context.destination in context.tracked.routed
+    if is_chosen_by_route:
         return None
     return "follow"
 
@@ -234,17 +240,30 @@ def _services_for_link(context: PlanningContext, steps: Steps, shown: Incident) 
     return tuple(sorted(covered))
 
 
-def _once_sent(context: PlanningContext, told: Reported, reason: str, action: PagerAction) -> Reported:
+def _told_afterwards(
+    context: PlanningContext, steps: Steps, in_pager: PagerChange, stated_reason: str, action: PagerAction
+) -> tuple[Reported, ...]:
+    """Return what the destination will know of each alert, including the keys under which a pager has its service."""
+    told = []
+    for service, step in steps.items():
+        if step.told:
+            with_entries = msgspec.structs.replace(step.told, entries=in_pager.entries.get(service, ()))
+            told.append(_once_sent(context, with_entries, stated_reason, action))
+    return tuple(told)
+
+
+def _once_sent(context: PlanningContext, told: Reported, stated_reason: str, action: PagerAction) -> Reported:
     """Return ``told``, updated with the effects of the whole message on that alert.
 
     If the message opens an alert in a pager, ``woken_for`` records which failure woke somebody: 0 for the first, 1 for
     the first return after a recovery, and so on. The same failure then does not wake anybody twice.
 
     A reminder, or a message about an alert that was restored from a backup, restarts the wait for the next reminder.
+    That depends on what the reader is told, and so on the ``stated_reason``.
     """
     if action in (PagerAction.OPEN_PAGE, PagerAction.REPEAT_PAGE) and told.awaits_acknowledgement:
         returns_so_far = context.tracked.alerts[told.service].returns
         return msgspec.structs.replace(told, woken_for=returns_so_far)
-    if reason in (REMINDER, RESTORED):
+    if stated_reason in (REMINDER, RESTORED):
         return msgspec.structs.replace(told, reminded_at=context.now)
     return told
