@@ -5,6 +5,8 @@ module sums the part that it gets on standard input, and prints the sums.
 
 The *book* computes each service's uptime from the record of outages and from its ``shares``, which hold the five-minute
 counts that have been read from the ledger.
+
+``records`` is where the installation keeps its data, and opens the ledger. ``sums`` is what the trends are made of.
 """
 
 import asyncio
@@ -36,50 +38,68 @@ CHILD_SHARE = 0.55
 
 
 async def fill_counts(
-    records: Records, counts: TrendCounts, record: UptimeRecord, now: float, progress: Progress
+    records: Records, sums: TrendCounts, outage_record: UptimeRecord, now: float, progress: Progress
 ) -> UptimeBook:
-    """Add everything that the empty ``counts`` needs, and return the book of the same time. Raises ``OSError``."""
-    async with records.open_ledger((counts.until - 1, counts.until + INTERVAL_SECONDS)) as ledger:
-        book = UptimeBook(records.config.inventory, record, now, await ledger.excluded_times())
-        if counts.until == interval_of(now):  # uptime is counted up to now, and so includes the running interval
-            await read_intervals(book, ledger, counts.until, counts.until + INTERVAL_SECONDS)
-    for edge in (counts.since, counts.until):
-        async with records.open_ledger((edge, edge)) as ledger:
-            await read_surroundings(book, ledger, edge, edge)
-    seconds = counts.until - counts.since
-    if not isinstance(records.counts, CollectorConfig) or seconds < MIN_SHARED_SECONDS or (os.cpu_count() or 1) < 2:
-        await _add_span(records, counts, book, (counts.since, counts.until), progress)
+    """Add everything that the empty ``sums`` needs, and return the book of the same time. Raises ``OSError``."""
+    book = await _begin_book(records, outage_record, sums.since, sums.until, now)
+    seconds = sums.until - sums.since
+    is_ledger_local = isinstance(records.counts, CollectorConfig)
+    if not is_ledger_local or seconds < MIN_SHARED_SECONDS or (os.cpu_count() or 1) < 2:
+        await _add_span(records, sums, book, (sums.since, sums.until), progress)
         return book
-    middle = counts.since + round(CHILD_SHARE * seconds / DAY_SECONDS) * DAY_SECONDS
-    empty = TrendCounts(counts.until, len(counts.weeks), counts.weeks[0].zone)
-    own_book = _book_for_child(book, counts.since, middle)
-    child = asyncio.create_task(run_in_child("sum", records, empty, own_book, (counts.since, middle), program=__name__))
+    middle = sums.since + round(CHILD_SHARE * seconds / DAY_SECONDS) * DAY_SECONDS
+    empty = TrendCounts(sums.until, len(sums.weeks), sums.weeks[0].zone)
+    own_book = _book_for_child(book, sums.since, middle)
+    child = asyncio.create_task(run_in_child("sum", records, empty, own_book, (sums.since, middle), program=__name__))
     try:
-        await _add_span(records, counts, book, (middle, counts.until), progress)
-        earlier_counts, earlier_shares = pickle.loads(await child)  # noqa: S301 -- a pipe from our own child
+        await _add_span(records, sums, book, (middle, sums.until), progress)
+        earlier_sums, earlier_shares = pickle.loads(await child)  # noqa: S301 -- a pipe from our own child
     finally:
         child.cancel()
         await asyncio.gather(child, return_exceptions=True)
-    counts.merge(earlier_counts)
+    sums.merge(earlier_sums)
     book.shares.merge(earlier_shares)
     return book
 
 
+async def _begin_book(records: Records, outage_record: UptimeRecord, since: int, until: int, now: float) -> UptimeBook:
+    """Return a book with the exclusions, and with the counts that uptime needs from outside the period."""
+    # The exclusions are complete whichever span is opened, so open little: the period's last second, and the interval
+    # that follows it.
+    last_second = until - 1
+    async with records.open_ledger((last_second, until + INTERVAL_SECONDS)) as ledger:
+        book = UptimeBook(records.config.inventory, outage_record, now, await ledger.excluded_times())
+        if until == interval_of(now):  # uptime is counted up to now, and so includes the running interval
+            await read_intervals(book, ledger, until, until + INTERVAL_SECONDS)
+    # What a run of failures at an edge of the period costs depends on the counts beyond that edge. Both calls add a
+    # margin on each side of their span, so an empty span reads around the edge without opening the months between.
+    for edge in (since, until):
+        async with records.open_ledger((edge, edge)) as ledger:
+            await read_surroundings(book, ledger, edge, edge)
+    return book
+
+
 def _book_for_child(book: UptimeBook, start: int, end: int) -> UptimeBook:
-    """Return a book with shares of its own. Only estimates and excuses need the outages, which are slow to copy."""
-    record = book.record if book.unrecorded(start, end) or book.excuses else structs.replace(book.record, outages={})
-    return UptimeBook(book.inventory, record, book.at, book.exclusions)
+    """Return a book with shares of its own, and without the outages if it can, because they are slow to copy."""
+    # For times that the engine did not record, downtime is estimated from the counts, less the known outages.
+    has_unrecorded_time = bool(book.unrecorded(start, end))
+    # Maintenance and exclusions (the *excuses*) may cover a service for as long as one that it needs has an outage.
+    has_excuses = bool(book.excuses)
+    outage_record = book.record
+    if not has_unrecorded_time and not has_excuses:
+        outage_record = structs.replace(outage_record, outages={})
+    return UptimeBook(book.inventory, outage_record, book.at, book.exclusions)
 
 
 async def _add_span(
-    records: Records, counts: TrendCounts, book: UptimeBook, span: tuple[int, int], progress: Progress | None = None
+    records: Records, sums: TrendCounts, book: UptimeBook, span: tuple[int, int], progress: Progress | None = None
 ) -> None:
     start, end = span
     for first in range(start, end, SLICE_SECONDS):
         last = min(end, first + SLICE_SECONDS)
         async with records.open_ledger((first, last)) as ledger:
             async for tables in read_days(ledger, "tables", first, last):
-                counts.add(tables)
+                sums.add(tables)
                 await add_totals(book, ledger, tables)
                 if progress is not None and len(tables.start):
                     progress((int(tables.start.max()) - start) / (end - start))
@@ -87,12 +107,12 @@ async def _add_span(
 
 def main() -> None:
     """Sum the span that the parent passed."""
-    records, counts, book, span = pickle.load(sys.stdin.buffer)  # noqa: S301 -- a pipe from the parent
+    records, sums, book, span = pickle.load(sys.stdin.buffer)  # noqa: S301 -- a pipe from the parent
     try:
-        asyncio.run(_add_span(records, counts, book, span))
+        asyncio.run(_add_span(records, sums, book, span))
     except (OSError, ValueError) as error:
         sys.exit(str(error))
-    pickle.dump((counts, book.shares), sys.stdout.buffer)
+    pickle.dump((sums, book.shares), sys.stdout.buffer)
 
 
 if __name__ == "__main__":
