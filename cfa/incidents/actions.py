@@ -59,6 +59,8 @@ _TIMELINE_ENTRIES: Mapping[ActionKind, tuple[EventName, str]] = {
     "resolve": ("closed", RESOLVED),
 }
 """The event and reason of every action on an incident."""
+_KINDS_WITH_SERVICES: tuple[ActionKind, ...] = ("acknowledge", "publish", "notice", "exclude", "include")
+"""The actions that can be limited to some services."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -134,8 +136,11 @@ def validate_fields(action: OperatorAction, at: float) -> ActionRejection | None
         return ActionRejection("bad_value", "give the reason for the exclusion")
     if len(action.public_reason) > MAX_TEXT_CHARACTERS:
         return ActionRejection("bad_value", f"the public reason has at most {MAX_TEXT_CHARACTERS} characters")
-    if action.services and action.kind not in ("acknowledge", "publish", "notice", "exclude", "include"):
-        return ActionRejection("bad_value", f"only acknowledge takes services; {action.kind} is for the whole incident")
+    if action.services and action.kind not in _KINDS_WITH_SERVICES:
+        kinds = ", ".join(_KINDS_WITH_SERVICES)
+        return ActionRejection(
+            "bad_value", f"{action.kind} is for the whole incident; only these take services: {kinds}"
+        )
     if action.mute is None:
         return None
     if len(action.mute.public_message) > MAX_TEXT_CHARACTERS:
