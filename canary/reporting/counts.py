@@ -152,11 +152,13 @@ def readings_as_unobserved(readings: Iterable[Reading], reason: str) -> tuple[Un
     counts: dict[tuple[str, Connection, OperationClass, int, str], int] = {}
     for reading in readings:
         series = reading.series
+        # Readings are by the second. Summing them by the minute keeps the report of a loss far smaller than the loss.
+        minute_start = reading.at // 60 * 60
         key = (
             series.endpoint or "",
             series.connection or Connection.FRESH,
             series.operation,
-            reading.at // 60 * 60,
+            minute_start,
             reason,
         )
         counts[key] = counts.get(key, 0) + sum(reading.counts.values())

@@ -14,6 +14,8 @@ from canary.reporting.counts import BatchContent
 
 _HEAD = struct.Struct("<IIQdI")
 HEAD_BYTES = _HEAD.size
+_LENGTH_AND_CHECKSUM = struct.Struct("<II")
+"""The first two fields of the header. The checksum covers everything after them."""
 RECORD_BYTES_MAX = 16 * 1024 * 1024
 
 
@@ -62,8 +64,8 @@ def pack_slot(slot: Slot) -> bytes:
 
 
 def _frame(number: int, at: float, drops: int, payload: bytes) -> bytes:
-    rest = _HEAD.pack(len(payload), 0, number, at, drops)[8:] + payload
-    return struct.pack("<II", len(payload), zlib.crc32(rest)) + rest
+    rest = _HEAD.pack(len(payload), 0, number, at, drops)[_LENGTH_AND_CHECKSUM.size :] + payload
+    return _LENGTH_AND_CHECKSUM.pack(len(payload), zlib.crc32(rest)) + rest
 
 
 def length_of(head: bytes) -> int:
@@ -79,7 +81,7 @@ def frames(data: bytes, offset: int = 0) -> Iterator[tuple[int, SpoolRecord]]:
     while (length := length_of(data[offset : offset + HEAD_BYTES])) >= 0:
         end = offset + HEAD_BYTES + length
         _, crc, number, at, drops = _HEAD.unpack_from(data, offset)
-        if end > len(data) or zlib.crc32(data[offset + 8 : end]) != crc:
+        if end > len(data) or zlib.crc32(data[offset + _LENGTH_AND_CHECKSUM.size : end]) != crc:
             return
         yield end, SpoolRecord(number, at, drops, data[offset + HEAD_BYTES : end])
         offset = end

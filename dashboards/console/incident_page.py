@@ -24,7 +24,11 @@ GRAPHS_MAX = 3
 RESPONSES_MAX = 3
 DAY_SECONDS = 86_400
 RECENT_SECONDS = 3_400
-"""Graphs that begin within this time have steps of seconds; older ones have steps of five minutes."""
+"""Graphs that begin within this time have steps of seconds; older ones have steps of five minutes.
+
+The alarm engine has steps of seconds for the last hour (``FINE_SECONDS`` in :mod:`cfa.services.history`). This is a
+little less, so that a graph's start is still within that hour when the engine gets the request.
+"""
 EVENT_LABELS = {
     "folded": "Merged into another incident",
     "noted": "Note",
@@ -337,9 +341,14 @@ def _own_service(incident: Incident, service: Service, now: float) -> Related:
         display = overview.state(service)
         return Related(service.name, service.label, display.mood, f"in this incident · now {display.word.lower()}")
     is_over = affected.state == "recovered" or (affected.recovered_at and service.state == "ok")
-    mood = "healthy" if is_over else "failing" if (affected.state, incident.severity) == ("failing", "page") else "warn"
     if affected.end_reason in UNCONFIRMED_ENDS:
         mood = "unknown"
+    elif is_over:
+        mood = "healthy"
+    elif affected.state == "failing" and incident.severity == "page":
+        mood = "failing"
+    else:
+        mood = "warn"
     return Related(service.name, service.label, mood, " · ".join(_affected_details(incident, affected, now)))
 
 

@@ -42,7 +42,7 @@ def _missing(required: Collection[str], cells: list[str]) -> list[str]:
 
 
 def _find_delimiter(text: str, required: Collection[str]) -> str:
-    """Return the sign that separates the headings. Counting signs would fail, as a cell may hold a list."""
+    """Return the delimiter that separates the headings. The most frequent may be wrong, as a cell may hold a list."""
     lines = text.splitlines()[:_LINES_SEARCHED]
 
     def fewest_missing(delimiter: str) -> int:
