@@ -19,6 +19,12 @@ class ChildFailed(Exception):
         self.last_line = errors.decode(errors="replace").strip().rpartition("\n")[2]
 
 
+def module_command(module: str, *arguments: str) -> list[str]:
+    """Return the command that runs one of our modules as a program."""
+    # -P: a collector.py or canary.py in the current folder must not replace our package.
+    return [sys.executable, "-P", "-m", module, *arguments]
+
+
 async def run_module(
     command: Sequence[str],
     arguments: object,
@@ -31,9 +37,7 @@ async def run_module(
 
     Raises :class:`ChildFailed` or ``TimeoutError``. After a timeout or a cancellation, ``end`` ends the child.
     """
-    child = await asyncio.create_subprocess_exec(
-        sys.executable, "-P", "-m", *command, stdin=PIPE, stdout=PIPE, stderr=PIPE
-    )
+    child = await asyncio.create_subprocess_exec(*module_command(*command), stdin=PIPE, stdout=PIPE, stderr=PIPE)
     try:
         if niceness:
             with contextlib.suppress(OSError):

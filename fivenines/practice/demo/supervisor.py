@@ -11,7 +11,6 @@ import logging
 import os
 import shutil
 import signal
-import sys
 import time
 from collections.abc import Callable, Coroutine, Iterator
 from dataclasses import dataclass, field
@@ -22,6 +21,7 @@ import aiohttp
 from fivenines.embedded.component_specs import ComponentSpec
 from fivenines.practice.demo import store_component
 from fivenines.practice.demo.log_errors import last_errors
+from fivenines_core.io.child_process import module_command
 from fivenines_core.io.http_client import http_session
 
 logger = logging.getLogger("fivenines")
@@ -81,8 +81,7 @@ class Supervisor:
         child.ready_at = None
         with self._open_log(name) as log:
             child.process = await asyncio.create_subprocess_exec(
-                sys.executable,
-                *self._arguments(child.spec),
+                *self._command(child.spec),
                 stdin=asyncio.subprocess.DEVNULL,
                 stdout=log,
                 stderr=log,
@@ -93,19 +92,17 @@ class Supervisor:
         self._spawn_task(self._report_ready(child, child.process))
         self._spawn_task(self._limit_log(child, child.process))
 
-    def _arguments(self, spec: ComponentSpec) -> list[str]:
+    def _command(self, spec: ComponentSpec) -> list[str]:
         if spec.kind in store_component.KINDS:
             program = store_component.__name__
             config_file = self._config_file.with_name(store_component.SETTINGS_FILE)
         else:
             program = "fivenines.practice.demo.component"
             config_file = self._config_file
-        # -P: a collector.py or canary.py in the current folder must not replace our package.
-        arguments = ["-P", "-m", program, spec.kind, "--config", str(config_file)]
-        arguments += ["--parent-pipe", str(self._pipe_read)]
+        arguments = [spec.kind, "--config", str(config_file), "--parent-pipe", str(self._pipe_read)]
         if spec.zone:
             arguments += ["--zone", spec.zone]
-        return arguments
+        return module_command(program, *arguments)
 
     async def _limit_log(self, child: ChildProcess, process: asyncio.subprocess.Process) -> None:
         """Rotate the log while the process runs. The process keeps it open, so copy and empty the file."""
