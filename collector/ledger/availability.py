@@ -159,11 +159,6 @@ def _sum_by_interval(group: Ints, rows: Totals) -> Totals:
     return Totals(rows.kind, (), keys[firsts], starts[firsts], rows.version[order][firsts], counts)
 
 
-def compute_availability(totals: Totals, start: float, end: float) -> list[Availability]:
-    """Return the availability in ``totals`` for each vantage and level."""
-    return combine_partial_counts(compute_partial_counts(totals).get(0, ()), start, end)
-
-
 def combine_partial_counts(partial_counts: Iterable[PartialCounts], start: float, end: float) -> list[Availability]:
     """Return the availability for each vantage and level, from counts that cover different intervals of the span."""
     by_observer: dict[tuple[Vantage, Level], list[PartialCounts]] = {}

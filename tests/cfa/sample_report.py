@@ -7,7 +7,7 @@ from msgspec import structs
 
 from cfa.config.slow import SlowObjective
 from cfa.incidents.incident import Incident
-from cfa.reports.generating.build import ReportTerms, build_report
+from cfa.reports.generating.build import ReportTerms
 from cfa.reports.model.period import Period
 from cfa.reports.model.report import Report, ReportedIncident
 from cfa.uptime.book import UptimeRecord
@@ -19,6 +19,7 @@ from fivenines_core.wire.codec import IntervalRow
 from fivenines_core.wire.incident import AffectedService, FailureExample, IncidentEvidence, TimelineEntry
 from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
 from fivenines_core.wire.series import Series
+from tests.cfa.reports.from_rows import build_report
 from tests.collector.samples import make_series
 
 WEEK = Period.parse("2026-W50", "Europe/Berlin")

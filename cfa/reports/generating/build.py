@@ -25,7 +25,6 @@ from cfa.reports.figures.retention import missing_records
 from cfa.reports.figures.summary import ReportBins, build_summaries, total_lines
 from cfa.reports.figures.trends import build_trends
 from cfa.reports.model.incidents import ReportedIncident
-from cfa.reports.model.period import Period
 from cfa.reports.model.report import AvailabilityFigure, CoverageLine, JobRuns, Provenance, Report, View
 from cfa.reports.model.sla import (
     OBJECTIVES,
@@ -38,13 +37,10 @@ from cfa.reports.model.sla import (
 )
 from cfa.reports.rendering.layout import counts_requests
 from cfa.services.budget import full_budgets
-from cfa.uptime.book import UptimeBook, UptimeRecord
-from cfa.uptime.ledger.request_rows import Counted
+from cfa.uptime.book import UptimeBook
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.subject import owner_of
-from fivenines_core.wire.codec import IntervalRow, UnobservedRow
 from fivenines_core.wire.interval import INTERVAL_SECONDS
-from fivenines_core.wire.totals import sum_rows
 
 CLIENTS_REASONS = frozenset({"csm_dropped", "csm_lost", "hook_overflow"})
 """Reasons why counts from customers went missing. These are not missed probes, so they add no unobserved minutes."""
@@ -105,36 +101,6 @@ class ReportTerms:
         if kind not in ("table", "service", "part"):
             return self.objective
         return self.tables.get(scope, self.tables.get(owner_of(scope), self.objective))
-
-
-def build_report(
-    terms: ReportTerms,
-    week: str | Period,
-    intervals: Iterable[IntervalRow],
-    unobserved: Iterable[UnobservedRow] = (),
-    incidents: Sequence[ReportedIncident] | None = (),
-    *,
-    now: float,
-    excluded: frozenset[int] = frozenset(),
-    record: UptimeRecord | None = None,
-) -> Report:
-    """Build the report of a period from ledger rows. Raise ``ValueError`` if ``week`` cannot be parsed."""
-    period = week if isinstance(week, Period) else Period.parse(week)
-    aggregator = IntervalAggregator(period.starts_before(now), now, excluded)
-    rows = tuple(intervals)
-    bins = ReportBins(period, aggregator.starts.stop)
-    cells, tables, latency = (sum_rows(kind, rows) for kind in ("cells", "tables", "latency"))
-    aggregator.add_totals(cells, tables)
-    aggregator.add_latency(latency.take(np.isin(latency.start, aggregator.starts)))
-    aggregator.add_unobserved(unobserved)
-    bins.add(cells, tables, latency)
-    bins.locations.add(sum_rows("locations", rows))
-    book = UptimeBook(terms.inventory, record or UptimeRecord(), now)
-    if len(tables.start):
-        failing = book.shares.add_tables(tables, book.unrecorded(min(period.start, bins.trends.since), now))
-        book.shares.add_checks(sum_rows("checks", rows), {service for service, _ in failing}, book.unexplained_share)
-        book.shares.add_requests(Counted.without_slots(tables))
-    return assemble_report(terms, aggregator, bins, incidents, book)
 
 
 def assemble_report(

@@ -11,7 +11,7 @@ from aiohttp import web
 from cfa.api import by_location
 from cfa.config import CfaConfig
 from cfa.feeds.port import FeedUnavailable
-from cfa.reports.generating.build import ReportTerms, build_report
+from cfa.reports.generating.build import ReportTerms
 from cfa.reports.generating.collectors import open_collectors
 from cfa.reports.generating.compute import compute_report
 from cfa.reports.model.period import Period
@@ -25,6 +25,7 @@ from fivenines_core.wire.totals import sum_rows
 from tests.cfa.api.running_engine import collector, engine
 from tests.cfa.api.screens import console_pages, printed
 from tests.cfa.process_support import config_for, get
+from tests.cfa.reports.from_rows import build_report
 from tests.cfa.shell_world import eventually, serving
 from tests.collector import samples
 from tests.dashboards.console.page_support import text_of

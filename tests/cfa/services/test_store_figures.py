@@ -7,7 +7,7 @@ from msgspec import structs
 
 from cfa.config import CfaConfig
 from cfa.engine.evaluator import Evaluator
-from cfa.reports.generating.build import ReportTerms, build_report
+from cfa.reports.generating.build import ReportTerms
 from cfa.reports.rendering.layout import build_headlines, one_line_summary, report_title
 from cfa.services.board import ServiceBoard
 from cfa.services.catalogue import ServiceCatalogue
@@ -15,6 +15,7 @@ from cfa.services.detail import service_detail
 from fivenines.config import parse
 from fivenines_core.wire.api_services import ServiceDetail
 from fivenines_core.wire.observation import Outcome, Phase
+from tests.cfa.reports.from_rows import build_report
 from tests.cfa.sample_report import WEEK, at, table_rows
 from tests.cfa.world import ENDPOINTS, START, ZONES, Answer, World, dns_empty
 

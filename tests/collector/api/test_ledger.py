@@ -10,11 +10,11 @@ import pytest
 from collector.api import parameters as query
 from collector.api.parameters import QueryError
 from collector.config import CollectorConfig
-from collector.ledger.availability import compute_availability
 from fivenines_core.wire.codec import IntervalRow
 from fivenines_core.wire.observation import Level, Outcome, Vantage
 from fivenines_core.wire.series import Reading
 from fivenines_core.wire.totals import Totals, sum_rows
+from tests.collector.ledger.ledger_samples import compute_availability
 from tests.collector.samples import Client, make_batch, make_series, running
 
 NOW = 1_764_000_000

@@ -15,12 +15,12 @@ from collector.history.audit import audit_index
 from collector.history.index import FILE_NAME, HistoryIndex
 from collector.history.reading import History
 from collector.history.retention import open_history
-from collector.ledger.availability import compute_availability
 from collector.ledger.exclusion import Exclusion
 from collector.queries.ledger import LedgerReader
 from fivenines_core.wire.observation import Outcome
 from fivenines_core.wire.series import Reading
 from tests.collector.history.history_samples import DAY, SERIES
+from tests.collector.ledger.ledger_samples import compute_availability
 from tests.collector.ledger.sealing_world import World, fill
 
 pytestmark = pytest.mark.asyncio(loop_scope="module")

@@ -7,10 +7,12 @@ import sqlite3
 from collections import Counter
 
 from collector.ledger import columns
+from collector.ledger.availability import Availability, combine_partial_counts, compute_partial_counts
 from collector.ledger.file import database_path
 from fivenines_core.wire.counts import counts_of
 from fivenines_core.wire.observation import Outcome
 from fivenines_core.wire.series import Reading
+from fivenines_core.wire.totals import Totals
 from tests.collector.samples import make_batch, make_health, make_series
 
 START = 1_800_000_000.0
@@ -20,6 +22,11 @@ def success(sequence, at=None, **changes):
     at = START + sequence if at is None else at
     reading = Reading(series=make_series(), at=int(at), counts={Outcome.SUCCESS: 1})
     return make_batch(sequence, at=at, **{"readings": (reading,), "health": make_health(at), **changes})
+
+
+def compute_availability(totals: Totals, start: float, end: float) -> list[Availability]:
+    """Return the availability in ``totals`` for each vantage and level."""
+    return combine_partial_counts(compute_partial_counts(totals).get(0, ()), start, end)
 
 
 def kill(ledger):

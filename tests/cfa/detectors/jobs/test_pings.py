@@ -17,7 +17,7 @@ from rich.console import Console
 
 from cfa import process
 from cfa.config.destinations import Pair
-from cfa.reports.generating.build import ReportTerms, build_report
+from cfa.reports.generating.build import ReportTerms
 from cfa.reports.model.incidents import ReportedIncident
 from cfa.reports.rendering.layout import one_line_summary
 from cfa.reports.rendering.page import render, render_mail_body
@@ -31,6 +31,7 @@ from fivenines_core.io.listener import listening
 from fivenines_core.wire.api_reading import read
 from fivenines_core.wire.api_services import ServiceDetail, Services
 from tests.cfa.detectors.jobs.story import DAY, FIRST, HOUR, SECOND, TOKEN
+from tests.cfa.reports.from_rows import build_report
 from tests.cfa.shell_world import FakeCollector, eventually, serving
 from tests.cfa.standby.leases import leasing
 from tests.cfa.world import START

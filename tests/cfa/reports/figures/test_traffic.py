@@ -3,13 +3,14 @@
 import msgspec
 import pytest
 
-from cfa.reports.generating.build import ReportTerms, build_report
+from cfa.reports.generating.build import ReportTerms
 from cfa.reports.generating.public import public_report
 from cfa.reports.model.period import Period
 from cfa.reports.rendering.accounts import build_accounts
 from cfa.reports.rendering.layout import build_headlines, verdicts
 from cfa.reports.rendering.page import render, render_mail_body
 from cfa.uptime.book import UptimeRecord
+from tests.cfa.reports.from_rows import build_report
 from tests.cfa.uptime.uptime_support import END, START, WATCHED, clients, inventory_of, outage, servers
 
 

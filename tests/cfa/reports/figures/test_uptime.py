@@ -9,7 +9,7 @@ import msgspec
 import pytest
 
 from cfa.config.report import FORMATS
-from cfa.reports.generating.build import ReportTerms, build_report
+from cfa.reports.generating.build import ReportTerms
 from cfa.reports.generating.files import write_report
 from cfa.reports.model.audience import Audience
 from cfa.reports.model.period import Period
@@ -21,6 +21,7 @@ from cfa.uptime.record import RecordedOutage
 from fivenines_core.model.inventory import Inventory, MonitoredCheck, MonitoredService
 from fivenines_core.model.spans import Stretch
 from tests.cfa.detectors.checks import story
+from tests.cfa.reports.from_rows import build_report
 from tests.cfa.reports.report_files import text_of
 from tests.cfa.sample_company import INCIDENTS, UPDATE, company_report
 from tests.cfa.sample_report import WEEK, at, outage, record_of, rows

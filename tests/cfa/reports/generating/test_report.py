@@ -15,7 +15,6 @@ import pytest
 
 from cfa import process as server
 from cfa.config import CfaConfig
-from cfa.reports.generating.build import build_report
 from cfa.reports.generating.compute import compute_report
 from cfa.reports.generating.fetching import ReportUnavailable, fetch_report
 from cfa.reports.generating.files import render, write_report
@@ -28,6 +27,7 @@ from fivenines_core.wire.codec import IntervalRow, UnobservedRow
 from fivenines_core.wire.incident import Episode
 from fivenines_core.wire.observation import Connection, OperationClass, Outcome, Vantage
 from fivenines_core.wire.totals import Totals, merge_totals, sum_rows
+from tests.cfa.reports.from_rows import build_report
 from tests.cfa.reports.ledger_rows import FAULT, NOW, SUCCESS, TERMS, TIMEOUT, UNREACHABLE, WEEK, row
 from tests.cfa.shell_world import FakeCollector, ScriptedEvaluator, entry, eventually, incident, running, serving
 from tests.ports import free_port

@@ -9,7 +9,7 @@ import pytest
 
 from cfa.incidents.incident import Incident
 from cfa.incidents.lifecycle import reopen_incident
-from cfa.reports.generating.build import ReportTerms, build_report
+from cfa.reports.generating.build import ReportTerms
 from cfa.reports.model.incidents import ReportedIncident
 from cfa.reports.model.report import Report
 from cfa.reports.rendering.page import render
@@ -19,6 +19,7 @@ from fivenines_core.model.inventory import Inventory, MonitoredCheck, MonitoredS
 from fivenines_core.wire import api_incidents
 from fivenines_core.wire.api_services import Service
 from fivenines_core.wire.traffic import FailedShare, FailingTraffic
+from tests.cfa.reports.from_rows import build_report
 from tests.cfa.sample_report import WEEK, at, outage, record_of, table_rows
 
 CHECK = MonitoredCheck(id="home", interval_seconds=5, timeout_seconds=5)

@@ -9,7 +9,7 @@ from xml.etree import ElementTree as ET
 import duckdb
 import pytest
 
-from cfa.reports.generating.build import ReportTerms, build_report
+from cfa.reports.generating.build import ReportTerms
 from cfa.reports.generating.files import write_report
 from cfa.reports.model.report import Report
 from cfa.reports.publishing.edition import KEPT_WEEKS, delete_old_editions
@@ -18,6 +18,7 @@ from cfa.reports.rendering.page import render, render_mail_body
 from cfa.reports.rendering.wording import budget
 from fivenines_core.wire.codec import IntervalRow
 from fivenines_core.wire.observation import Outcome
+from tests.cfa.reports.from_rows import build_report
 from tests.cfa.sample_report import WEEK, sample, table_rows
 from tests.collector.samples import make_series
 from tests.dashboards.peers import program
