@@ -15,7 +15,7 @@ from cfa.api.parameters import parse_choice, parse_page, parse_time, team_servic
 from cfa.config.policy import BLIND_SECONDS
 from cfa.engine.engine import Engine
 from cfa.engine.views import active_mutes, overview_of, untrusted_hosts
-from cfa.incidents.incident import SEVERITY_ORDER, Incident
+from cfa.incidents.incident import Incident
 from cfa.incidents.search import matches_search, names_part
 from cfa.messages.view import incident_view
 from cfa.services.board import ServiceBoard
@@ -28,6 +28,7 @@ from cfa.services.state_rule import STATES
 from cfa.state.database import EngineDatabase
 from fivenines_core.io.responses import json_response
 from fivenines_core.wire.api_monitoring import Canaries, Monitoring
+from fivenines_core.wire.incident import SEVERITY_ORDER
 
 BOARD_CACHE_SECONDS = 0.25
 BLIP_HISTORY_SECONDS = 30 * 86_400

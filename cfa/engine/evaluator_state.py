@@ -28,7 +28,7 @@ from cfa.engine.after_fault import ReportAfterFault
 from cfa.engine.enclosing_scopes import EnclosingScopes
 from cfa.incidents.evidence import Evidence, Suspect, TotalFailure
 from cfa.incidents.followers import NeededService
-from cfa.incidents.incident import SEVERITY_ORDER, Incident, IncidentEvent
+from cfa.incidents.incident import Incident, IncidentEvent
 from cfa.incidents.needed_tables import owner_of_table
 from cfa.incidents.source import DetectorKind
 from cfa.incidents.triage import Triage
@@ -41,7 +41,7 @@ from cfa.uptime.book import UptimeRecord
 from cfa.uptime.excuses import Excuse
 from cfa.uptime.recorder import UptimeRecorder
 from fivenines_core.model.fault_barrier import FaultBarrier
-from fivenines_core.wire.incident import Severity
+from fivenines_core.wire.incident import SEVERITY_ORDER, Severity
 from fivenines_core.wire.marks import NEVER
 
 if TYPE_CHECKING:

@@ -26,7 +26,7 @@ from fivenines_core.model.faults import healthy_seconds
 from fivenines_core.model.public_updates import current_updates
 from fivenines_core.model.subject import are_only_checks
 from fivenines_core.wire.flapping import Returns
-from fivenines_core.wire.incident import AffectedService, Episode, EventName, IncidentRecord, Severity, TimelineEntry
+from fivenines_core.wire.incident import AffectedService, Episode, EventName, IncidentRecord, TimelineEntry
 from fivenines_core.wire.marks import NEVER
 from fivenines_core.wire.troubles import TroubleKind
 
@@ -45,9 +45,6 @@ MAX_LOG_YEARS = 27.6
 
 FIRE_DRILL_PREFIX = "t-"
 """The id prefix of fire drills, which are left out of all lists, statistics and reports (``NOT LIKE 't-%'`` in SQL)."""
-
-SEVERITY_ORDER: tuple[Severity, ...] = ("watch", "ticket", "page")
-"""Severities in ascending order; an incident keeps the highest that it has reached."""
 
 
 Outage = tuple[float, float | None]

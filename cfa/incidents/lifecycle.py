@@ -18,11 +18,12 @@ from enum import StrEnum
 from types import MappingProxyType
 from typing import Any, NamedTuple, NotRequired, TypedDict
 
-from cfa.incidents.incident import FIRE_DRILL_PREFIX, SEVERITY_ORDER, Incident, IncidentEvent
+from cfa.incidents.incident import FIRE_DRILL_PREFIX, Incident, IncidentEvent
 from cfa.incidents.source import DetectorKind
 from cfa.incidents.timeline import with_entry
 from fivenines_core.model.formatting import duration, time_of_day
 from fivenines_core.wire.incident import (
+    SEVERITY_ORDER,
     AffectedService,
     BlastRadius,
     Category,

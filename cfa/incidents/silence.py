@@ -16,11 +16,11 @@ from math import inf
 from types import MappingProxyType
 from typing import Literal, Self
 
-from cfa.incidents.incident import SEVERITY_ORDER, with_table_alias
+from cfa.incidents.incident import with_table_alias
 from cfa.incidents.recurrence import DAYS_APART, Repeat, start_after
 from fivenines_core.model.part_scopes import parts_in, split_patterns
 from fivenines_core.model.subject import service_of
-from fivenines_core.wire.incident import AffectedService, Severity
+from fivenines_core.wire.incident import SEVERITY_ORDER, AffectedService, Severity
 from fivenines_core.wire.marks import MuteScope, ServiceName, Timestamp
 
 MuteKind = Literal["silence", "maintenance"]

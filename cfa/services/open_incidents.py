@@ -6,10 +6,11 @@ from typing import NamedTuple
 from cfa.detectors.jobs.state import Job
 from cfa.detectors.rules.expiring_certificates import CertificateExpiryDetector
 from cfa.engine.evaluator import Evaluator
-from cfa.incidents.incident import SEVERITY_ORDER, Incident
+from cfa.incidents.incident import Incident
 from cfa.incidents.source import DetectorKind
 from cfa.services.catalogue import ServiceCatalogue
 from fivenines_core.model.stops import is_mere_stop, still_counting
+from fivenines_core.wire.incident import SEVERITY_ORDER
 
 
 class OpenIncident(NamedTuple):

@@ -28,9 +28,8 @@ from cfa.config.policy import (
     WRONG_ANSWERS_PAGE,
     PageThresholds,
 )
-from cfa.incidents.incident import SEVERITY_ORDER
 from cfa.statistics.objective import jeffreys_interval
-from fivenines_core.wire.incident import Severity
+from fivenines_core.wire.incident import SEVERITY_ORDER, Severity
 
 RESULTS_COMPLETE_SECONDS = 3.5
 """The age after which a second is unlikely to get another failure: an attempt's deadline, one batch and a margin."""

@@ -22,6 +22,7 @@ from dashboards.console.overview import STALE_AFTER_SECONDS
 from fivenines_core.model.faults import healthy_seconds
 from fivenines_core.wire.api_incidents import Incident
 from fivenines_core.wire.api_status import Cell, Status
+from fivenines_core.wire.incident import SEVERITY_ORDER
 
 JUST_CLOSED_SECONDS = 60.0
 """The matrix covers the last minute, so its failures are attributed to an incident that closed within this time."""
@@ -125,8 +126,7 @@ def _just_closed(closed_incidents: Sequence[Incident], now: float) -> Incident |
         and incident.closed_at is not None
         and now - incident.closed_at <= JUST_CLOSED_SECONDS
     ]
-    severity_rank = {"page": 0, "ticket": 1}
-    return min(recently_closed, key=lambda incident: severity_rank.get(incident.severity, 2), default=None)
+    return max(recently_closed, key=lambda incident: SEVERITY_ORDER.index(incident.severity), default=None)
 
 
 def _no_incident_banner(matrix: Sequence[Cell], breach_note: str, just_closed: Incident | None) -> Banner:

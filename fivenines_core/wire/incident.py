@@ -9,6 +9,8 @@ from fivenines_core.wire.steps import TimedStep
 from fivenines_core.wire.traffic import FailingTraffic
 
 Severity = Literal["watch", "ticket", "page"]
+SEVERITY_ORDER: tuple[Severity, ...] = ("watch", "ticket", "page")
+"""Severities in ascending order; an incident keeps the highest that it has reached."""
 Span = tuple[Timestamp, Timestamp]
 Side = Literal["client", "server", "both"]
 EventName = Literal[

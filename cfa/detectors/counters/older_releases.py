@@ -22,13 +22,13 @@ from cfa.detectors.counters.describe import AlertContext
 from cfa.detectors.counters.policy import SEGMENTS
 from cfa.detectors.counters.tracker import AlertTracker, StoredAlerts
 from cfa.incidents.counter_inputs import MAX_RATIO_FACTOR
-from cfa.incidents.incident import SEVERITY_ORDER, Incident, IncidentEvent
+from cfa.incidents.incident import Incident, IncidentEvent
 from cfa.incidents.triage import Triage
 from cfa.statistics.change_point import change_point
 from cfa.statistics.count_evidence import Rows
 from cfa.statistics.count_policy import TICK_SECONDS
 from fivenines_core.model.subject import STORE, service_of
-from fivenines_core.wire.incident import Severity
+from fivenines_core.wire.incident import SEVERITY_ORDER, Severity
 from fivenines_core.wire.marks import NEVER, ServiceName
 
 

@@ -12,11 +12,13 @@ from fivenines.practice.drills.durability import Durability
 from fivenines.practice.drills.figures import MeasuredFigure
 from fivenines.practice.drills.region_loss import RegionLoss
 from fivenines.practice.drills.scenario import ExpectedIncident, Scenario, Scoped
+from fivenines_core.wire.incident import SEVERITY_ORDER
 
 ApiObject = dict[str, Any]
 """An incident, page or mitigation action as the alarm engine's API returns it."""
 
-_SEVERITY_RANK = {"page": 0, "ticket": 1, "watch": 2}
+_SEVERITY_RANK: dict[str, int] = {severity: rank for rank, severity in enumerate(reversed(SEVERITY_ORDER))}
+"""The most severe has rank 0, and so sorts first."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
