@@ -513,14 +513,3 @@ class Report:
     def span(self) -> Period:
         """The report's period, with its time zone."""
         return Period(self.period, self.start, self.end, self.time_zone)
-
-    def pick(
-        self, *, vantage: str, view: View, scope_kind: str = "region", level: str = "attempt"
-    ) -> list[AvailabilityFigure]:
-        """Return the figures that match the arguments, ordered by scope."""
-        wanted = (vantage, level, view, scope_kind)
-        return [
-            figure
-            for figure in self.figures
-            if (figure.vantage, figure.level, figure.view, figure.scope_kind) == wanted
-        ]

@@ -11,6 +11,7 @@ from fivenines_core.wire.observation import Connection, Level, OperationClass, O
 from fivenines_core.wire.series import FeedEntry, Reading, Series
 from tests.cfa.reports.from_rows import build_report
 from tests.cfa.reports.ledger_rows import FAULT, NOW, SUCCESS, TERMS, TIMEOUT, WEEK, row
+from tests.cfa.reports.picking import pick
 
 
 def entry(
@@ -38,8 +39,8 @@ def test_the_report_has_a_figure_of_attempts_and_one_of_calls() -> None:
     ]
     report = build_report(TERMS, WEEK, rows, now=NOW)
     for kind, scope in (("region", ""), ("table", "orders")):
-        (attempts,) = report.pick(vantage="customer", view="customer", scope_kind=kind)
-        (calls,) = report.pick(vantage="customer", view="customer", scope_kind=kind, level="call")
+        (attempts,) = pick(report, vantage="customer", view="customer", scope_kind=kind)
+        (calls,) = pick(report, vantage="customer", view="customer", scope_kind=kind, level="call")
         assert (attempts.scope, attempts.n, attempts.bad, attempts.ratio) == (scope, 100, 10, 0.9)
         assert (calls.scope, calls.n, calls.bad, calls.ratio) == (scope, 90, 0, 1.0)
     assert [(line.source, line.good) for line in report.timeline] == [("customer", 90), ("customer_call", 90)]

@@ -29,12 +29,13 @@ from fivenines_core.wire.observation import Connection, OperationClass, Outcome,
 from fivenines_core.wire.totals import Totals, merge_totals, sum_rows
 from tests.cfa.reports.from_rows import build_report
 from tests.cfa.reports.ledger_rows import FAULT, NOW, SUCCESS, TERMS, TIMEOUT, UNREACHABLE, WEEK, row
+from tests.cfa.reports.picking import pick
 from tests.cfa.shell_world import FakeCollector, ScriptedEvaluator, entry, eventually, incident, running, serving
 from tests.ports import free_port
 
 
 def figure(report: Report, vantage: str, view: Any, kind: str = "region", scope: str = "") -> AvailabilityFigure:
-    (found,) = [one for one in report.pick(vantage=vantage, view=view, scope_kind=kind) if one.scope == scope]
+    (found,) = [one for one in pick(report, vantage=vantage, view=view, scope_kind=kind) if one.scope == scope]
     return found
 
 
@@ -56,7 +57,7 @@ def test_vantages_are_reported_separately_and_node_counts_are_not_added_to_route
     report = build_report(TERMS, WEEK, rows, now=NOW)
     assert (figure(report, "server", "sla").n, figure(report, "canary", "sla").n) == (100, 10)
     assert figure(report, "server", "sla").ratio == pytest.approx(1 - 0.1 / 2016, abs=1e-15)
-    assert not report.pick(vantage="server", view="customer")
+    assert not pick(report, vantage="server", view="customer")
 
 
 def test_the_region_is_computed_over_its_requests_and_not_over_its_tables() -> None:

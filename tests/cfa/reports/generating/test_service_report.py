@@ -15,6 +15,7 @@ from cfa.reports.model.period import Period
 from cfa.reports.rendering.layout import build_headlines, build_sections
 from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
 from fivenines_core.wire.series import Reading
+from tests.cfa.reports.picking import pick
 from tests.cfa.reports.service_reports import WEEK, headline, report_of
 from tests.collector.ledger.sealing_world import World
 from tests.collector.samples import make_series
@@ -69,7 +70,7 @@ async def test_a_service_is_listed_by_name_against_its_own_objective(world: Worl
     await world.ingest([*check("mail", 0, UP), *check("shop", 0, UP, 200), *check("shop", 1, DOWN, 2), sold])
     report = await report_of(world, objectives={"tables": {"shop": 0.99}})
     assert [(one.service, one.objective) for one in report.uptime] == [("shop", 0.99), ("mail", 0.9999)]
-    assert [one.ratio for one in report.pick(vantage="server", view="requests", scope_kind="service")] == [0.9]
+    assert [one.ratio for one in pick(report, vantage="server", view="requests", scope_kind="service")] == [0.9]
     assert [one.title for one in build_sections(report)] == [
         "Checks",
         "Parts of services",
