@@ -126,7 +126,12 @@ def _just_closed(closed_incidents: Sequence[Incident], now: float) -> Incident |
         and incident.closed_at is not None
         and now - incident.closed_at <= JUST_CLOSED_SECONDS
     ]
-    return max(recently_closed, key=lambda incident: SEVERITY_ORDER.index(incident.severity), default=None)
+    return max(recently_closed, key=_severity_rank, default=None)
+
+
+def _severity_rank(incident: Incident) -> int:
+    # An engine of another release may send a severity that the console does not know. It counts as the lowest.
+    return SEVERITY_ORDER.index(incident.severity) if incident.severity in SEVERITY_ORDER else 0
 
 
 def _no_incident_banner(matrix: Sequence[Cell], breach_note: str, just_closed: Incident | None) -> Banner:
