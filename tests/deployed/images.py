@@ -19,7 +19,7 @@ from tests.deployed.engine import Engine, builder, has_docker, own_limits
 
 ROOT = Path(__file__).parents[2]
 OFFICIAL_BASE = "python:3.13-slim"
-LAST_RELEASE = "86820ba9"
+LAST_RELEASE = "2a55aea3"
 BUILD_SECONDS = 1800
 
 BUILD_FULL = "docker build --file deploy/Dockerfile --tag {tag} ."
