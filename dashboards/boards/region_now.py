@@ -82,7 +82,7 @@ BOARD = board(
             p.BURN, {"{{window}}": f"max by (window) ({_window('cfa_burn_rate', 'region', '5m|1h|6h')})"},
         ),
         p.graph(
-            "Latency, p99", "The slowest cell of each operation in the last minute, from the planned start.",
+            "Probe latency, p99", "The slowest cell of each operation in the last minute, from the planned start.",
             p.SECONDS, {"{{operation}}": f"max by (operation) ({_LATENCY})"},
         ),
     ],

@@ -56,7 +56,7 @@ BOARD = board(
     [
         p.graph("Probes that succeeded", "Rolling five minutes.", p.AVAILABILITY, {"success": recent_successes(q.SERVICE)}),
         p.graph(
-            "Latency", "Good answers to canaries, estimated from histogram buckets.",
+            "Probe latency", "Good answers to canaries, estimated from histogram buckets.",
             p.SECONDS, {"p50": q.service_latency(_DURATIONS, 0.5), "p99": q.service_latency(_DURATIONS, 0.99)},
         ),
     ],
@@ -95,7 +95,7 @@ BOARD = board(
         ),
         *(
             p.graph(
-                f"Latency by location, {name}", "Successful probes, estimated from histogram buckets.",
+                f"Probe latency by location, {name}", "Successful probes, estimated from histogram buckets.",
                 p.SECONDS, {"{{zone}}": q.service_latency(_DURATIONS, quantile, by="zone")},
             )
             for name, quantile in (("median", 0.5), ("p99", 0.99))

@@ -121,7 +121,7 @@ BOARD = board(
             p.AVAILABILITY, {"{{service}}": f"{recent_successes()} and on (service) {_WORST}"},
         ),
         p.graph(
-            "Latency, p99", "Good answers to canaries, for the same ten services.",
+            "Probe latency, p99", "Good answers to canaries, for the same ten services.",
             p.SECONDS, {"{{service}}": f"histogram_quantile(0.99, {_DURATIONS})"},
         ).no_value("No data. Does Prometheus have the collector's token?"),
     ],

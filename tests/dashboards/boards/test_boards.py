@@ -59,6 +59,13 @@ def test_an_empty_table_of_tenants_says_why_and_an_empty_cell_has_a_dash(name: s
         assert {"id": "noValue", "value": "–"} in column["properties"]
 
 
+@pytest.mark.parametrize("name", ["services", "service", "region-now"])
+def test_a_graph_of_the_probes_latency_says_so(name: str) -> None:
+    titles = [one["title"] for one in BOARDS[name]["panels"] if "latency" in one["title"].lower()]
+    assert titles
+    assert all(title.startswith("Probe latency") for title in titles)
+
+
 def broken(**changes: Any) -> dict[str, Any]:
     """The board with its second panel changed."""
     dashboard: dict[str, Any] = copy.deepcopy(BOARD)

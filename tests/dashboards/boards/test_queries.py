@@ -150,8 +150,8 @@ def test_locations_come_from_the_active_engine_and_the_collector(url: str) -> No
     reader = Reader(url, NOW, "a-b")
     assert [reader.shown("canary-fleet", f"Locations {state}") for state in ("reporting", "silent")] == [[1], [1]]
     assert reader.shown("canary-fleet", "Locations, worst first") == [0, 3]
-    assert reader.shown("service", "Latency by location, median") == pytest.approx([0.005, 0.055])
-    assert Reader(url, NOW, "a.b").shown("service", "Latency by location, median") == []
+    assert reader.shown("service", "Probe latency by location, median") == pytest.approx([0.005, 0.055])
+    assert Reader(url, NOW, "a.b").shown("service", "Probe latency by location, median") == []
     assert Reader(url, NOW + 120).shown("canary-fleet", "Locations reporting") == []
 
 
