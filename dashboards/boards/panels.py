@@ -192,8 +192,7 @@ def value_table(
         shown: dict[str, object] = {"unit": scale.unit, "decimals": scale.decimals, "mappings": scale.mappings()}
         if when_empty:
             shown["noValue"] = "–"  # otherwise Grafana puts the table's text into each empty cell too
-        if scale.unit == "dateTimeFromNow":
-            shown["custom.minWidth"] = 150  # room for "a few seconds ago"
+        shown["custom.width"] = _column_width(heading, scale)  # the columns of names share the rest
         colored = {"thresholds": scale.thresholds().build(), "custom.cellOptions": cell}
         panel.override_by_name(heading, _settings(shown | colored))
     for label in labels:
@@ -215,6 +214,12 @@ def value_table(
             *_sorting(order, list(columns)),
         ]
     )
+
+
+def _column_width(heading: str, scale: Scale) -> int:
+    """Return the pixels that a column of values needs, at 7 for a character and 30 for padding and wide digits."""
+    longest_value = {"dateTimeFromNow": "a few seconds ago", "dthms": "29 d 23:59:59"}.get(scale.unit, "100.0000%")
+    return 30 + 7 * max(map(len, [heading, longest_value, *scale.words.values()]))
 
 
 def _sorting(order: tuple[str, ...], value_headings: list[str]) -> list[model.DataTransformerConfig]:

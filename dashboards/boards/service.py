@@ -75,7 +75,7 @@ BOARD = board(
         ).no_value("Only for a service with real traffic"),
     ],
     "Tenants and routes",
-    worst_parts(q.SERVICE),
+    *worst_parts(q.SERVICE),
     "Where it fails",
     [
         p.graph(

@@ -68,8 +68,8 @@ def recent_successes(*matchers: str) -> str:
     return q.if_observed(f"min by (service) ({ratio})", on="service")
 
 
-def worst_parts(*matchers: str) -> list[p.Panel]:
-    """Return a row with the worst tenants or routes, how many have missed their objective, and the figures' age."""
+def worst_parts(*matchers: str) -> list[list[p.Panel]]:
+    """Return a row for the worst tenants or routes, whose names need its width, and one for how many have missed."""
 
     def worst(metric: str, end: str) -> str:
         return f"{end} by (service, part) ({q.engine(metric, *matchers)})"
@@ -81,16 +81,15 @@ def worst_parts(*matchers: str) -> list[p.Panel]:
     }
     missed = f"max by (service) ({q.engine('cfa_service_parts_missed', *matchers)})"
     computed_at = f"1000 * min by (service) ({q.engine('cfa_service_parts_timestamp_seconds', *matchers)})"
-    return [
-        p.value_table(
-            "Worst tenants and routes", "A service's ten with the most downtime in 30 days, if it sets `part`. The console lists all.",
-            ("service", "part"), columns, ("-Downtime", "Uptime", "Part"), when_empty=_NO_PARTS,
-        ),
-        p.value_table(
-            "Tenants and routes that missed", "How many have missed their objective over 30 days, and when both tables were computed.",
-            ("service",), {"Missed": (p.FAULTS, missed), "As of": (p.MOMENT, computed_at)}, ("-Missed", "Service"), when_empty=_NO_PARTS,
-        ),
-    ]  # fmt: skip
+    worst_table = p.value_table(
+        "Worst tenants and routes", "A service's ten with the most downtime in 30 days, if it sets `part`. The console lists all.",
+        ("service", "part"), columns, ("-Downtime", "Uptime", "Part"), when_empty=_NO_PARTS,
+    )  # fmt: skip
+    missed_table = p.value_table(
+        "Tenants and routes that missed", "How many have missed their objective over 30 days, and when both tables were computed.",
+        ("service",), {"Missed": (p.FAULTS, missed), "As of": (p.MOMENT, computed_at)}, ("-Missed", "Service"), when_empty=_NO_PARTS,
+    )  # fmt: skip
+    return [[worst_table], [missed_table.height(5)]]
 
 
 def _state_count_panel(state: int, description: str) -> p.Panel:
@@ -126,5 +125,5 @@ BOARD = board(
         ).no_value("No data. Does Prometheus have the collector's token?"),
     ],
     [p.timeline("State over time", "The same ten services.", p.STATE, f"{q.service_state()} and on (service) {_WORST}", "{{service}}").height(6)],
-    worst_parts(),
+    *worst_parts(),
 )  # fmt: skip

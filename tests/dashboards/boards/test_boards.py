@@ -66,6 +66,20 @@ def test_a_graph_of_the_probes_latency_says_so(name: str) -> None:
     assert all(title.startswith("Probe latency") for title in titles)
 
 
+@pytest.mark.parametrize("name", ["services", "service"])
+def test_the_names_of_tenants_take_the_width_that_the_figures_leave(name: str) -> None:
+    """Grafana divides the free width among the columns that have none of their own."""
+    table = panel(name, "Worst tenants and routes")
+    widths = {
+        column["matcher"]["options"]: setting["value"]
+        for column in table["fieldConfig"]["overrides"]
+        for setting in column["properties"]
+        if setting["id"] == "custom.width"
+    }
+    assert widths == {"Uptime": 93, "Downtime": 121, "Verdict": 93}
+    assert table["gridPos"]["w"] == 24
+
+
 def broken(**changes: Any) -> dict[str, Any]:
     """The board with its second panel changed."""
     dashboard: dict[str, Any] = copy.deepcopy(BOARD)
