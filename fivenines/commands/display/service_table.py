@@ -20,22 +20,26 @@ STATES = {
 def service_lines(services: Sequence[Service], at: float, width: int, time_zone: str) -> list[tuple[str, str]]:
     """Return the text and style of the heading, each service and a caption.
 
-    The objective's column is dropped if the names need its room. A service that is only a job shows its runs instead of
-    figures.
+    If the figures cover different periods, a column gives each one's. The objective's column is dropped if the names
+    need its room, and then that of the periods. A service that is only a job shows its runs instead of figures.
     """
     measured = [service for service in services if not service.job_only]
     in_time = any(service.has_uptime for service in measured)
     headings = {"ratio": "uptime" if in_time else "availability", "objective": "objective"}
     headings |= ({"down": "downtime"} if in_time else {}) | {"budget": "budget"}
-    figures = {service.name: _figures(service, at) for service in measured}
+    periods = {overview.period(service, time_zone) for service in measured if service.figure is not None}
+    if len(periods) > 1:
+        headings["period"] = "measured"
+    figures = {service.name: _figures(service, at) | {"period": _period(service, time_zone)} for service in measured}
     widths = {key: max(len(cells[key]) for cells in (headings, *figures.values())) for key in headings}
     states = [_state(service, at) for service in services]
     state_width = max(map(len, ["state", *states]))
     name_width = max(map(len, ["service", *(service.name for service in services)]))
     # The sign and its blank take two characters, as does each gap between columns.
     room = width - 4 - state_width - sum(size + 2 for size in widths.values())
-    if room < name_width:
-        room += widths.pop("objective") + 2
+    for key in ("objective", "period"):
+        if room < name_width and key in widths:
+            room += widths.pop(key) + 2
     name_width = max(7, min(name_width, room))  # the heading "service" must fit
 
     def line(sign: str, name: str, state: str, rest: dict[str, str] | str) -> str:
@@ -47,7 +51,7 @@ def service_lines(services: Sequence[Service], at: float, width: int, time_zone:
         sign, style = STATES[service.state]
         rest = figures.get(service.name) or _runs(service, at, width - len(line(sign, "", "", "")))
         lines.append((line(sign, service.name, state, rest), style))
-    return [*lines, (_caption(measured, time_zone), "dim")] if measured else lines
+    return [*lines, (_caption(measured, periods), "dim")] if measured else lines
 
 
 def _state(service: Service, at: float) -> str:
@@ -84,13 +88,18 @@ def _runs(service: Service, at: float, room: int) -> str:
     return whole if runs and len(whole) <= room else f"{runs or last}, {due}"
 
 
-def _caption(services: Sequence[Service], time_zone: str) -> str:
-    """Name the time that the figures cover, by the service that has been measured longest."""
-    with_figures = [service for service in services if service.figure is not None]
-    if not with_figures:
+def _period(service: Service, time_zone: str) -> str:
+    if service.figure is None:
+        return "–"
+    return duration(service.watched_seconds) if service.watched_seconds else overview.period(service, time_zone)
+
+
+def _caption(services: Sequence[Service], periods: set[str]) -> str:
+    """Name the time that the figures cover, if it is the same for all."""
+    if not periods:
         return "No figures yet."
-    oldest = min(with_figures, key=lambda service: (service.watched_since or 0.0, -service.watched_seconds))
-    caption = f"Results {overview.period(oldest, time_zone)}; a budget covers 30 days."
+    period = next(iter(periods)) if len(periods) == 1 else "in the time measured"
+    caption = f"Results {period}; a budget covers 30 days."
     if any(service.uptime_estimated for service in services):
         caption += " ~ means estimated."
     return caption

@@ -28,3 +28,25 @@ def test_a_line_has_the_figures_of_its_kind_of_service(fields: dict, expected: s
     assert expected in " ".join(lines[1].split())
     assert max(map(len, lines)) <= 80
     assert ("estimated" in lines[-1]) == ("uptime_estimated" in fields)
+
+
+def _old_and_new(new_name: str) -> list[str]:
+    old = Service(**PROBES | TIME | {"watched_seconds": 30 * 86_400})
+    new = Service(**PROBES | TIME | {"name": new_name, "watched_seconds": 119, "downtime_seconds": 18})
+    lines = [text for text, _ in service_lines([old, new], AT, 80, "UTC")]
+    assert max(map(len, lines)) <= 80
+    return lines
+
+
+def test_figures_of_different_periods_each_have_their_own() -> None:
+    heading, old, new, caption = _old_and_new("blog")
+    assert heading.endswith(" measured")
+    assert old.endswith(" 30 d")
+    assert new.endswith(" 1 min 59 s")
+    assert caption == "Results in the time measured; a budget covers 30 days."
+
+
+def test_long_names_displace_the_periods_without_a_wrong_caption() -> None:
+    heading, _, _, caption = _old_and_new("x" * 90)
+    assert heading.endswith(" budget")
+    assert caption.startswith("Results in the time measured;")
