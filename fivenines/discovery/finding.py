@@ -16,13 +16,12 @@ from fivenines.config.counters import server_url
 from fivenines.discovery.candidates import Candidate, candidates_in
 from fivenines.discovery.exploring import Explored, Explorer
 from fivenines.discovery.known_programs import LATE_RESPONSE, PROGRAMS, UNREPORTED_BY_CALLERS
+from fivenines.discovery.past import PAST
 from fivenines.discovery.program import USUAL_ROUTES
 from fivenines.discovery.unknown_programs import UNKNOWN
 from fivenines_core.model.similar_names import similar_names
 from fivenines_core.wire.traffic import TrafficSource
 
-# How much history a new source reads from the time before it was added. Two long months always cover last month.
-PAST = "62d"
 _PUSHED = re.compile(r"otlp:(?![0-9]+(?:/|$))(.+)")
 """Matches ``otlp:NAME``, but not ``otlp:9090``, which is a host and its port."""
 _PUSHED_HEALTH_CHECKS = f'http.route=~"{USUAL_ROUTES}|/actuator/.*"'

@@ -20,6 +20,7 @@ from fivenines.commands.shared.progress import spinner
 from fivenines.commands.shared.typed_command import typed_command
 from fivenines.config import Config, default_file
 from fivenines.config.ratios import parse_objective
+from fivenines.discovery.past import PAST_DAYS
 from fivenines_core.io.default_paths import DEFAULT_FILES
 from fivenines_core.io.optional_output import make_output_optional
 from fivenines_core.io.quantities import parse_seconds
@@ -62,7 +63,8 @@ CountersOption = Annotated[
         metavar="SOURCE",
         help="Where the service's servers count their requests: a metrics page or an access log (repeatable; a glob "
         "in quotes), a Prometheus, 'pushed' if a shipper sends the log, or "
-        "otlp:SERVICE_NAME if they push with OpenTelemetry.",
+        "otlp:SERVICE_NAME if they push with OpenTelemetry. "
+        f"The last {PAST_DAYS} days are read too, from rotated logs or a Prometheus.",
     ),
 ]
 ClientsOption = Annotated[
@@ -132,8 +134,7 @@ def watch(
     1. A redirect is followed. A URL may hold ${NAME}, in single quotes. Ctrl-C stops the monitoring.
 
     With --counters or --clients, the program at that address or the format of that log is recognised, and the settings
-    that count its requests are written. The last 30 days are read too, from rotated logs or a Prometheus. The service
-    may exist already, and needs no URL.
+    that count its requests are written. The service may exist already, and needs no URL.
 
     Example: fivenines watch https://shop.example/health --name shop --notify webhook:https://hooks.example/pages
 

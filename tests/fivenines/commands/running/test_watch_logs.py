@@ -58,6 +58,10 @@ def test_a_log_is_recognised_and_written_with_its_past(name):
     assert written() == {"log": str(LOG.absolute()), "past": "62d", "part": "host"}
 
 
+def test_the_help_names_the_past_that_is_written():
+    assert "The last 62 days are read too" in " ".join(run("watch", "--help").split())
+
+
 def test_health_checks_and_many_tenants_are_allowed_for_before_the_past_is_read():
     LOG.write_text(line(path="/healthz") + "".join(line(host=f"t{number}.test") for number in range(300)))
     output = watch("access.log", "--part", "host")
