@@ -1,7 +1,7 @@
 """Divide the status page's history into local calendar days, and give each service's day a state (pure)."""
 
 from bisect import bisect_left, bisect_right
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import date, datetime, time, timedelta
 from itertools import groupby, pairwise
@@ -108,16 +108,26 @@ def service_days(
         ratio = availability(*counts.get(start, (0, 0)))
         figures = timeline.uptime(start, end, objective) if timeline else Uptime()
         of_everybody = common.uptime(start, end, objective) if common else figures
-        has_missed = figures.uptime_verdict == "missed"
-        if timeline and has_missed and _is_bad_day(timeline, (start, end), maintenance, objective):
+        if timeline and is_bad_day(figures, timeline.uptime, (start, end), objective, maintenance):
             disrupted.add(index)
         state = state_of(index, figures.uptime if timeline else ratio, of_everybody.planned_downtime_seconds)
         days.append(Day(calendar.dates[index], state, ratio, figures.uptime, figures.downtime_seconds))
     return tuple(days)
 
 
-def _is_bad_day(timeline: Timeline, day: Span, maintenance: Sequence[Span], objective: float) -> bool:
-    """Return whether a day had :data:`BAD_DAY_SECONDS` of downtime outside its maintenance."""
+def is_bad_day(
+    figures: Uptime,
+    uptime_of: Callable[[float, float, float], Uptime],
+    day: Span,
+    objective: float,
+    maintenance: Sequence[Span] = (),
+) -> bool:
+    """Return whether a day missed the objective, with :data:`BAD_DAY_SECONDS` of downtime outside its maintenance.
+
+    ``figures`` are those of the whole day, and ``uptime_of`` gives them for some of it.
+    """
+    if figures.uptime_verdict != "missed":
+        return False
     unplanned = subtract([day], union(maintenance))
-    seconds = sum(timeline.uptime(start, end, objective).downtime_seconds or 0.0 for start, end in unplanned)
+    seconds = sum(uptime_of(start, end, objective).downtime_seconds or 0.0 for start, end in unplanned)
     return seconds >= BAD_DAY_SECONDS

@@ -5,8 +5,9 @@ from itertools import pairwise
 
 import msgspec
 
-from cfa.api.public.days import DISRUPTION_SECONDS, calendar_until
+from cfa.api.public.days import DISRUPTION_SECONDS, calendar_until, is_bad_day
 from cfa.api.public.exclusions import exclusion_entry
+from cfa.api.public.impact import was_down
 from cfa.contracts import method
 from cfa.contracts.figure import Figure
 from cfa.reports.contracts.judging import judge_line
@@ -55,7 +56,8 @@ def _line(name: str, contract: ContractPeriod, lines: Lines) -> LineFigures:
 def _days(figure: Figure, of_everybody: Figure | None, contract: ContractPeriod, now: float) -> Iterator[public.Day]:
     target = contract.customer.sla.target
     calendar = calendar_until(now, contract.period.zone)
-    outages = [row for row in figure.outage_rows() if row.downtime_seconds >= DISRUPTION_SECONDS]
+    rows = [row for row in figure.outage_rows() if row.downtime_seconds >= DISRUPTION_SECONDS]
+    outages = [row for row in rows if row.incident or was_down(row, DISRUPTION_SECONDS)]
     disrupted = calendar.touched_by((row.began_at, row.ended_at) for row in outages)
     counted = calendar.touched_by(clip(figure.time.spans, figure.time.start, now))
     for index, (start, end) in enumerate(pairwise(calendar.midnights)):
@@ -66,7 +68,7 @@ def _days(figure: Figure, of_everybody: Figure | None, contract: ContractPeriod,
         state: public.State
         if day.uptime is None:
             state = "no_data"
-        elif index in disrupted and day.downtime_seconds:
+        elif (index in disrupted and day.downtime_seconds) or is_bad_day(day, figure.uptime, (start, end), target):
             state = "disrupted"
         elif day.uptime_verdict == "missed":
             state = "degraded"

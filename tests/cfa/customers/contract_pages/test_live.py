@@ -11,6 +11,7 @@ from unittest.mock import patch
 
 import aiohttp
 import pytest
+from msgspec.structs import replace
 
 from cfa.customers.contract_pages import live
 from cfa.incidents.actions import OperatorAction, RecordedAction
@@ -103,13 +104,13 @@ class _Site(ClosedMonth):
 
 
 @contextlib.asynccontextmanager
-async def site_with(folder, settings, step=DAY // 2, usual_share=0.0):
+async def site_with(folder, settings, step=DAY // 2, usual_share=0.0, faults=FAULTS):
     mailbox = Mailbox()
     async with mail_server(mailbox, folder) as (host, port), aiohttp.ClientSession() as client:
         with patch("tests.cfa.customers.closed_month.seconds_to_skip", lambda now: NOW - now):
             site = _Site(folder, settings_for(folder, f"{host}:{port}"), mailbox, client)
         site.configure(**settings)
-        write_state(site.config, TENANTS, FAULTS, range(at("07-01 00:00"), NOW, step), usual_share)
+        write_state(site.config, TENANTS, faults, range(at("07-01 00:00"), NOW, step), usual_share)
         with EngineDatabase(site.config.cfa.data_dir / "cfa.sqlite") as database:
             database.apply(Commit(actions=tuple(planned_work())), NOW)
         try:
@@ -144,6 +145,27 @@ async def test_under_every_rule_a_months_days_add_up_to_its_report(tmp_path):
         acme, _ = (await site.page("perfect"))["services"]
         assert states(acme, "11-02", "11-03") == ["operational", "disrupted"]
         assert acme["uptime_meets_objective"] is False
+
+
+class _WithoutIncident(Fault):
+    def failing_time(self, tenant_count):
+        return replace(super().failing_time(tenant_count), incident=None)
+
+
+async def test_without_an_incident_a_day_is_red_once_it_misses_the_target_with_five_minutes(tmp_path):
+    faults = [
+        _WithoutIncident(at("10-05 10:00"), {"acme": 10}),
+        _WithoutIncident(at("10-06 10:00"), {"acme": 240}),
+        _WithoutIncident(at("10-07 10:00"), {"acme": 300}),
+        Fault(at("10-08 10:00"), {"acme": 60}),
+    ]
+    rules = {"minutes": MINUTES, "lenient": MINUTES | {"target": "99 %"}}
+    async with site_with(tmp_path, contracts(rules), faults=faults) as site:
+        strict, lenient = [(await site.page(name))["services"][0] for name in rules]
+    days = ("10-05", "10-06", "10-07", "10-08")
+    assert [downtime(strict, f"2026-{day}") for day in days] == [60, 240, 300, 60]
+    assert states(strict, *days) == ["operational", "degraded", "disrupted", "disrupted"]
+    assert states(lenient, *days) == ["operational", "operational", "operational", "disrupted"]
 
 
 async def test_the_page_its_feed_and_its_badge_have_only_the_contracts_figure(tmp_path):
