@@ -64,6 +64,14 @@ def short_date(day: date) -> str:
     return f"{day.day} {day:%b}"
 
 
+def no_incidents_text(summary: Summary) -> str:
+    """Return what stands in place of an empty list of incidents. It must not deny the downtime that the days show."""
+    # A log's past has outages, but no incidents.
+    if any(day.downtime_seconds for service in summary.services for day in service.days):
+        return "The days above include downtime for which no incident is listed."
+    return f"No incidents recorded {incident_period(summary)}."
+
+
 def incident_period(summary: Summary) -> str:
     """Name the time that the list of past incidents covers. It is shorter if all the services are new."""
     starts = [start for start in map(_first_watched_day, summary.services) if start]

@@ -20,7 +20,7 @@ from dashboards.config import ConsoleConfig
 from dashboards.console import engine_client
 from dashboards.console.app import run
 from dashboards.status import source
-from dashboards.status.wording import Wording, incident_period, short_date
+from dashboards.status.wording import Wording, incident_period, no_incidents_text, short_date
 from fivenines_core.io.logo import MAX_BYTES, read_logo
 from fivenines_core.io.responses import json_response
 from fivenines_core.wire.public_status import Summary
@@ -266,3 +266,15 @@ def test_the_list_of_incidents_claims_only_the_days_that_were_watched():
 
     assert period_after(40) == f"since {short_date(shop.days[-40].date)}"
     assert period_after(90) == "in the last 90 days"
+
+
+def test_an_empty_list_of_incidents_does_not_deny_the_downtime_of_a_logs_past():
+    story = StatusStory({"shop": {}})
+    story.run(10)
+    summary = story.summary()
+    (shop,) = summary.services
+    assert no_incidents_text(summary) == f"No incidents recorded since {short_date(shop.days[-1].date)}."
+
+    bad_day = replace(shop.days[0], state="disrupted", downtime_seconds=4260.0)
+    with_past = replace(summary, services=(replace(shop, days=(bad_day, *shop.days[1:])),))
+    assert no_incidents_text(with_past) == "The days above include downtime for which no incident is listed."
