@@ -75,6 +75,9 @@ class ContractPages:
         """Compute now and then until cancelled, so that a page's first visitor gets figures too."""
         while True:
             await self._uptime.refresh()
+            if self._computed:
+                # The pause is for visitors. On a busy machine it outlasts this loop's sleep, which would skip a turn.
+                self._refresh.rest(0.0)
             self._start_if_due()
             await self._refresh.wait()
             await asyncio.sleep(MIN_REST_SECONDS if self._computed is None else IDLE_REFRESH_SECONDS)

@@ -244,3 +244,12 @@ async def test_only_recent_periods_are_computed_again_and_a_failure_never_shows_
     assert [(line["uptime"], line["downtime_seconds"], line["days"]) for line in expired["services"]] == [
         (None, None, [])
     ] * 2
+
+
+async def test_the_pause_after_a_slow_computation_does_not_delay_the_regular_one(tmp_path, monkeypatch):
+    monkeypatch.setattr(live, "IDLE_REFRESH_SECONDS", 0.1)
+    monkeypatch.setattr(live, "REST_FACTOR", 100_000)
+    async with site_with(tmp_path, contracts({"minutes": MINUTES})) as site:
+        first = await site.page("minutes")
+        later = await site.page("minutes", lambda page: page["counted_at"] != first["counted_at"])
+    assert later["counted_at"] > first["counted_at"]
