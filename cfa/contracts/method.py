@@ -16,7 +16,7 @@ def interval_rule(counting: Counting, sources: Collection[EvidenceSource]) -> It
     noun = _NOUNS[counting.interval]
     counts_requests = any(source != "checks" for source in sources)
     if counts_requests:
-        yield _rule_for_requests(counting, noun)
+        yield _rule_for_requests(counting, noun, counts_checks="checks" in sources)
     else:
         yield _rule_for_checks(counting, noun)
     if counts_requests and "checks" in sources:
@@ -33,7 +33,7 @@ def interval_rule(counting: Counting, sources: Collection[EvidenceSource]) -> It
     yield "Uptime is 1 − downtime ÷ the whole time that counts."
 
 
-def _rule_for_requests(counting: Counting, noun: str) -> str:
+def _rule_for_requests(counting: Counting, noun: str, *, counts_checks: bool) -> str:
     too_few = f"with fewer than {counting.min_requests:,} requests" if counting.min_requests > 1 else "without requests"
     if counting.interval == "period":
         rule = "Downtime is the counted time that has passed, multiplied by the share of its requests that failed."
@@ -41,7 +41,8 @@ def _rule_for_requests(counting: Counting, noun: str) -> str:
         rule = f"Any {noun} on the clock is down if {_threshold(counting)} of its requests failed, and is otherwise up."
     else:
         rule = f"Each {noun} on the clock counts as downtime with the share of its requests that failed."
-    return f"{rule} Any {noun} {too_few} is up."
+    exception = ", unless an outage hits everybody" if counts_checks else ""
+    return f"{rule} Any {noun} {too_few} is up{exception}."
 
 
 def _rule_for_checks(counting: Counting, noun: str) -> str:
