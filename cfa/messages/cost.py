@@ -53,7 +53,7 @@ def _downtime(situation: Situation, affected_services: Sequence[AffectedService]
         if allowance and (part.is_over_budget or part.downtime_seconds > allowance):
             text += f", and over its 30-day budget of {duration(allowance)}"
         elif allowance:
-            text += f" of its {duration(allowance)}"
+            text += f", against a 30-day budget of {duration(allowance)}"
         text += f"; the service {_seconds(seconds)}"
     else:
         text = f"down {_seconds(seconds)}"
