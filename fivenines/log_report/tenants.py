@@ -31,11 +31,12 @@ def report_of_tenants(log: CountedLog, sla: Sla, label: str, statements: Sequenc
     lines = tuple(line for each in reports for line in each.uptime)
     first = reports[0]
     assert first.contract is not None
+    subject = "" if log.service == wording.UNNAMED_SERVICE else f" of {log.service}"
     report = replace(
         first,
         public=False,
         from_logs=True,
-        title=f"Availability of {log.service} under the SLA {sla.name}",
+        title=f"Availability{subject} under the SLA “{sla.name}”",
         contract=replace(first.contract, customer=""),
         services=tuple(line.service for line in lines),
         titles={},

@@ -27,6 +27,7 @@ UNDERSTATED_FAILURES = 10
 and their share exceeds both ``UNDERSTATED_SHARE`` and ``UNDERSTATED_FACTOR`` times its share of downtime.
 """
 NOTABLE_GAP = 0.01
+UNNAMED_SERVICE = "service"
 FROM_LOGS = "All figures come from access logs."
 SETTINGS_IGNORED = (
     "A configured service counts its log by other rules, which do not apply here. "

@@ -160,7 +160,7 @@ def _as_config(options: LogOptions) -> Config:
         "fails_after": f"{options.fails_after.seconds()}s" if options.fails_after else None,
     }
     service = {"clients": clients, "objective": options.objective}
-    settings = {"time_zone": options.time_zone or "UTC", "services": {options.name or "service": service}}
+    settings = {"time_zone": options.time_zone or "UTC", "services": {options.name or wording.UNNAMED_SERVICE: service}}
     try:
         return parse(json.dumps(settings), "")
     except ConfigError as error:
