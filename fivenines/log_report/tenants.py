@@ -45,6 +45,8 @@ def report_of_tenants(log: CountedLog, sla: Sla, label: str, statements: Sequenc
         downtime=tuple(row for each in reports for row in each.downtime),
         proof=tuple(proof for each in reports for proof in each.proof),
     )
+    if sla.counting.interval and not customer_wording.silence(ranked[0].row):
+        report = replace(report, accounting=(wording.NO_SILENCE, *report.accounting))
     return replace(report, missing=tuple(_notes(log, sla, report, ranked[0])))
 
 
@@ -61,5 +63,6 @@ def _notes(log: CountedLog, sla: Sla, report: Report, any_statement: Statement) 
     if sla.counting.interval is None:
         yield from wording.limits_of_figures(report, log.sums.watched())
     else:
-        yield customer_wording.silence(any_statement.row) or wording.NO_SILENCE
+        if silence := customer_wording.silence(any_statement.row):
+            yield silence
         yield from wording.without_a_part(report)

@@ -34,7 +34,7 @@ SETTINGS_IGNORED = (
     "To use them, give --bad, --good, --excluded or --fails-after."
 )
 ONLY_THE_LOG = "The logs show no checks, planned work or excluded time, so none were taken into account."
-NO_SILENCE = "Longest silence: every five-minute interval that counts has a request."
+NO_SILENCE = "The logs have requests in every five-minute interval that counts."
 STATEMENTS_DIFFER = (
     "The report has fivenines' own figure, and each customer's statement has that of their contract. Both count the "
     "lines by this command's options, not by the service's settings."
