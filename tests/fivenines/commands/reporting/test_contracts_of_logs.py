@@ -212,3 +212,12 @@ def test_a_statement_counts_the_unreadable_lines_and_names_no_file_or_other_tena
         assert "Unreadable lines in the logs: 2." in text
         assert "its caller gave up" in text
         assert not [private for private in ("access.log", "twin.log", "birch", "noise") if private in text]
+
+
+def test_the_page_of_an_unnamed_log_without_silence_reads_plainly():
+    run(minutes(0, 30 * DAY, total=1)[::5] + OUTAGE, "--sla gold --part host --format html")
+    page = "".join(path.read_text() for path in Path().rglob("*.html"))
+    assert "Availability under the SLA “gold”" in page
+    assert "This list covers all lines that were read" in page
+    assert "<li>The logs have requests in every five-minute interval that counts.</li>" in page
+    assert "Longest silence" not in page
