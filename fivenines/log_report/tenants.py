@@ -31,11 +31,12 @@ def report_of_tenants(log: CountedLog, sla: Sla, label: str, statements: Sequenc
     lines = tuple(line for each in reports for line in each.uptime)
     first = reports[0]
     assert first.contract is not None
+    subject = "" if log.service == wording.UNNAMED_SERVICE else f" of {log.service}"
     report = replace(
         first,
         public=False,
         from_logs=True,
-        title=f"Availability of {log.service} under the SLA {sla.name}",
+        title=f"Availability{subject} under the SLA “{sla.name}”",
         contract=replace(first.contract, customer=""),
         services=tuple(line.service for line in lines),
         titles={},
@@ -44,6 +45,8 @@ def report_of_tenants(log: CountedLog, sla: Sla, label: str, statements: Sequenc
         downtime=tuple(row for each in reports for row in each.downtime),
         proof=tuple(proof for each in reports for proof in each.proof),
     )
+    if sla.counting.interval and not customer_wording.silence(ranked[0].row):
+        report = replace(report, accounting=(wording.NO_SILENCE, *report.accounting))
     return replace(report, missing=tuple(_notes(log, sla, report, ranked[0])))
 
 
@@ -60,5 +63,6 @@ def _notes(log: CountedLog, sla: Sla, report: Report, any_statement: Statement) 
     if sla.counting.interval is None:
         yield from wording.limits_of_figures(report, log.sums.watched())
     else:
-        yield customer_wording.silence(any_statement.row) or wording.NO_SILENCE
+        if silence := customer_wording.silence(any_statement.row):
+            yield silence
         yield from wording.without_a_part(report)

@@ -27,13 +27,14 @@ UNDERSTATED_FAILURES = 10
 and their share exceeds both ``UNDERSTATED_SHARE`` and ``UNDERSTATED_FACTOR`` times its share of downtime.
 """
 NOTABLE_GAP = 0.01
+UNNAMED_SERVICE = "service"
 FROM_LOGS = "All figures come from access logs."
 SETTINGS_IGNORED = (
     "A configured service counts its log by other rules, which do not apply here. "
     "To use them, give --bad, --good, --excluded or --fails-after."
 )
 ONLY_THE_LOG = "The logs show no checks, planned work or excluded time, so none were taken into account."
-NO_SILENCE = "Longest silence: every five-minute interval that counts has a request."
+NO_SILENCE = "The logs have requests in every five-minute interval that counts."
 STATEMENTS_DIFFER = (
     "The report has fivenines' own figure, and each customer's statement has that of their contract. Both count the "
     "lines by this command's options, not by the service's settings."
