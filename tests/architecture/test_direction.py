@@ -4,6 +4,8 @@ import re
 import subprocess
 import sys
 
+import pytest
+
 from tests.architecture.source_tree import ROOT
 
 IMPORT = re.compile(r"^ *(?:from (cfa[\w.]*) )?import (\([^)]*|[^#\n]*)", re.MULTILINE)
@@ -33,6 +35,7 @@ def test_no_detector_imports_the_services_alerts_or_the_recorder_of_uptime():
     assert not within(imported_by("detectors"), "alerts", "uptime.recorder")
 
 
+@pytest.mark.slow
 def test_the_detector_for_traffic_needs_nothing_of_uptime_even_indirectly():
     assert not within(imported_by("detectors/traffic"), "uptime")
     paths = (ROOT / "cfa/detectors/traffic").rglob("[a-z]*.py")

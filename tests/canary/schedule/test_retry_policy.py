@@ -174,6 +174,7 @@ def test_a_single_failure_costs_at_most_three_requests(seed: int) -> None:
     assert len(extra(run(check, lambda at: (at == 0, succeeding if at else failing), 400))) <= 3
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(100))
 def test_an_outage_is_probed_at_each_page_moment_and_its_recovery_is_seen(seed: int) -> None:
     rng = random.Random(seed)

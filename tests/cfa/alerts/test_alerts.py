@@ -170,6 +170,7 @@ def test_the_last_good_results_of_dead_canaries_do_not_outvote_a_failure():
     assert story.kinds() == ["trigger"]
 
 
+@pytest.mark.slow
 def test_the_death_of_the_locations_that_saw_an_outage_does_not_end_it():
     story = Story({"shop": {}}, locations=THREE)
     story.run(10, lambda probe: probe.location != "az1")

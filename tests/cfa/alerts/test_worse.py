@@ -123,6 +123,7 @@ def test_a_rolling_restart_of_ten_addresses_is_one_page():
     assert pages(story) == [("down", 3)]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("addresses", "is_explained"), [([0], False), ([0, 1], True), ([0, 1, 2], True)])
 def test_a_needed_service_explains_a_failure_only_if_half_of_its_requests_fail(addresses, is_explained):
     story = AddressStory(3, shop={"needs": "db"})

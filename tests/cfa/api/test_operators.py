@@ -69,6 +69,7 @@ async def test_an_action_that_is_sent_twice_is_applied_once(tmp_path: Path) -> N
         assert first[1] == second[1]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("request_", "body", "refused"),
     [

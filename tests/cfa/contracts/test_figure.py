@@ -64,6 +64,7 @@ async def test_a_share_exactly_at_the_threshold(must_exceed, seconds):
     assert await downtime(counting, steady("acme", range(600), down=[61, 75, 119])) == seconds
 
 
+@pytest.mark.slow
 async def test_a_series_across_the_end_of_a_period_counts_in_both():
     counting = replace(BY_MINUTES, min_outage_seconds=600)
     lines = down_in((600, 1140), (HOUR - 420, HOUR + 180))
@@ -91,6 +92,7 @@ async def test_work_beyond_the_allowance_is_no_excuse_and_work_outside_the_hours
     assert (figures.downtime_seconds, figures.planned_downtime_seconds) == (900, 300)
 
 
+@pytest.mark.slow
 async def test_excluded_minutes_are_up_and_the_proof_gives_only_the_public_reason():
     windows = [work(600, 720, note=ExclusionNote(by="kim", reason="private", public_reason="load test"))]
     figures = await uptime(BY_MINUTES, down_in((600, 780)), windows=windows)
@@ -160,6 +162,7 @@ def by_hand(counting, lines, counted):
     return size * sum(share for at, share in enumerate(shares) if at * size in counted)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["shop", "shop/acme"])
 @pytest.mark.parametrize(
     "counting",

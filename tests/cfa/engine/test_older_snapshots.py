@@ -153,6 +153,7 @@ def test_an_acknowledged_incident_of_several_services_continues_in_the_detector_
     assert START + 70 <= end.at <= START + 73
 
 
+@pytest.mark.slow
 def test_two_incidents_of_one_service_both_stay_open_until_it_recovers():
     """Version 10 had one for each of the checks a and b, which began to fail at different times."""
     story = Story({"shop": {"checks": [{"name": name, "url": f"http://x.example/{name}"} for name in "abcdef"]}})

@@ -99,6 +99,7 @@ def restarting():
     return story
 
 
+@pytest.mark.slow
 def test_restarts_that_go_on_share_one_ticket_until_ten_minutes_pass_without_one():
     story = restarting()
     story.run(590)
@@ -112,6 +113,7 @@ def test_restarts_that_go_on_share_one_ticket_until_ten_minutes_pass_without_one
     ]
 
 
+@pytest.mark.slow
 def test_the_ticket_about_restarts_hides_no_long_gap():
     story = restarting()
     pause(story, 3599)
@@ -119,6 +121,7 @@ def test_the_ticket_about_restarts_hides_no_long_gap():
     assert story.text(story.sent[3]).startswith("TICKET monitoring was down for 1 h")
 
 
+@pytest.mark.slow
 def test_the_ticket_about_restarts_hides_no_silence_that_goes_on():
     story = restarting()
     (event,) = story.evaluator.tick(START + story.second + 30)

@@ -82,6 +82,7 @@ def test_no_part_of_a_snapshot_keeps_the_former_name():
     assert list(places_of("shop", msgspec.msgpack.decode(story.evaluator.snapshot()))) == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["open", "check", "az1", "page", "service"])
 def test_a_former_name_that_is_also_a_word_of_the_state_changes_nothing_else(name):
     story = Story({name: CHECKS})

@@ -77,6 +77,7 @@ def test_everybody_who_was_told_of_the_database_learns_who_has_it():
         assert "db: acknowledged by ada." in story.text(update)
 
 
+@pytest.mark.slow
 def test_the_cost_leaves_out_the_time_in_which_fivenines_was_stopped():
     story = Story({"shop": {}})
     story.run(60, down("shop"))

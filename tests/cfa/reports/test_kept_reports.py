@@ -90,6 +90,7 @@ async def test_it_outlasts_new_counts_but_an_exclusion_and_its_undoing_show_at_o
         assert await downtime_after(undoes=1) == first["uptime"][0]["downtime_seconds"] == 150
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("numbered")
 async def test_each_audience_selection_and_period_has_its_own_and_a_running_period_has_none(tmp_path):
     selections = ("", "&service=shop", "&service=shop&public=true", "&service=shop/t7", "&service=shop/t8")
@@ -100,6 +101,7 @@ async def test_each_audience_selection_and_period_has_its_own_and_a_running_peri
         assert await answers(config, running, running) == [7, 8]
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("numbered")
 @pytest.mark.parametrize("limit", ["MAX_KEPT", "MAX_KEPT_BYTES"])
 async def test_the_oldest_makes_room(tmp_path, monkeypatch, limit):
@@ -108,6 +110,7 @@ async def test_the_oldest_makes_room(tmp_path, monkeypatch, limit):
         assert await answers(config, *(f"{REPORT}&service=shop/{part}" for part in "abcba")) == [1, 2, 3, 2, 4]
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("numbered")
 @pytest.mark.parametrize("seconds_into_day", [-7_200, 600, 86_400 + 1_800])
 async def test_late_counts_in_and_around_the_period_discard_it(tmp_path, seconds_into_day):
@@ -158,6 +161,7 @@ async def test_the_engines_records_discard_it_unless_they_are_about_later_days(t
         assert await fingerprint_of(replace(order, incidents=[replace(INCIDENT, closed_at=None)])) is None
 
 
+@pytest.mark.slow
 async def test_another_ledger_with_the_same_versions_discards_it(tmp_path):
     fingerprints = set()
     for name in ("first", "second"):

@@ -48,6 +48,7 @@ def test_failing_traffic_stays_a_disruption_without_canaries(story):
     assert (story.states(), rows(story.evaluator)["api"]["is_unprobed"]) == ({"api": "disrupted"}, False)
 
 
+@pytest.mark.slow
 def test_the_graph_shows_no_recovery_where_counts_have_yet_to_arrive(story):
     def uptimes(book, step_seconds):
         starts = range(int(START) + 50, int(START) + 90, step_seconds)
@@ -62,6 +63,7 @@ def test_the_graph_shows_no_recovery_where_counts_have_yet_to_arrive(story):
     assert uptimes(without_ledger, 40) == [None]
 
 
+@pytest.mark.slow
 def test_the_graph_shows_no_recovery_after_failures_that_only_the_counts_know(story):
     story.play(50, failing(0.2))
     story.situation()

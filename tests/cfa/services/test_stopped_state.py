@@ -8,6 +8,7 @@ from tests.cfa.stop_story import ShownStop
 from tests.dashboards.real_engine import readers_of
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("setting", "silent", "state", "in_public"),
     [
@@ -29,6 +30,7 @@ async def test_the_state_follows_what_is_known(tmp_path, setting, silent, state,
             assert "All healthy" not in text
 
 
+@pytest.mark.slow
 def test_services_that_stop_together_are_not_said_to_fail():
     story = StopStory({"api": API, "shop": API}).stop(300).flow(60)
     assert story.titles() == [

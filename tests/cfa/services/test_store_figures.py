@@ -60,6 +60,7 @@ def test_an_endpoint_that_no_probe_has_ever_reached_is_in_the_grid() -> None:
     assert [(cell.good, cell.bad) for cell in cells] == [(0, 60)] * 3
 
 
+@pytest.mark.slow
 def test_failures_of_an_untrusted_canary_are_not_in_the_grid() -> None:
     world = World(scraping=False, recusals=[(5, 99, "az1-canary-1")])
     world.during(4, 6, lambda _, attempt: UNRESOLVED if attempt.host == "az1-canary-1" else None)

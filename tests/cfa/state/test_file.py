@@ -93,6 +93,7 @@ async def test_the_database_opens_on_a_full_disk(tmp_path, before):
     assert (during, troubles()) == ({"cannot_store"}, set())
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("damage", "kept"), [("page", 85), ("truncated", 0), ("header", 0)])
 async def test_a_damaged_file_is_set_aside_and_what_is_readable_is_kept(tmp_path, damage, kept):
     path = tmp_path / "cfa.sqlite"

@@ -10,6 +10,7 @@ COUNTS = [(0, 1), (1, 1), (0, 10), (3, 10), (10, 10), (1, 300), (150, 300), (299
 LARGE = [(0, 10**8), (1, 10**8), (5 * 10**7, 10**8), (10**8 - 3, 10**8)]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("share", [0.001, 0.025, 0.4, 0.5, 0.6, 0.975, 0.999])
 @pytest.mark.parametrize(("failures", "attempts"), COUNTS + LARGE)
 def test_a_quantile_is_exact_for_few_and_for_many_attempts(failures: int, attempts: int, share: float) -> None:

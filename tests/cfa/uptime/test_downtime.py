@@ -118,6 +118,7 @@ def outage():
     return story
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("scope", "seconds"),
     [({"service": "sh*,blog"}, 43), ({"service": "blog"}, 60), ({"endpoint": "*pay"}, 43), ({"endpoint": "*home"}, 60)],

@@ -26,6 +26,7 @@ def random_stretches(chance: random.Random) -> tuple[Stretch, ...]:
     return tuple(stretches)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("notes_failures", [True, False], ids=["0.4.0", "0.3.0"])
 @pytest.mark.parametrize("requests", [2, 100_000], ids=["quiet", "busy"])
 def test_a_recorded_outage_keeps_its_seconds(requests: int, notes_failures: bool) -> None:

@@ -36,6 +36,7 @@ def lowered(before, after):
     return {name: (before[name], after[name]) for name in before if after[name] < before[name] - ROUNDING}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", [0, 1, *(pytest.param(seed, marks=pytest.mark.slow) for seed in range(2, 12))])
 async def test_each_change_moves_every_figure_only_in_its_own_direction(seed):
     choose = random.Random(seed)

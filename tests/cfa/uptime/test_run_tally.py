@@ -12,6 +12,7 @@ def counts(story):
     return story.job().runs_on_time, story.job().runs
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("heartbeat", [NIGHTLY, DAILY], ids=["cron", "every"])
 @pytest.mark.parametrize(
     ("steps", "expected"),

@@ -96,6 +96,7 @@ def test_an_operator_means_the_same_in_writes_and_filters(table, key, case):
     assert (queried, scanned, deleted) == ((1, 1, "ok") if holds else (0, 0, FAILED))
 
 
+@pytest.mark.slow
 def test_value_and_exists_guard_a_put(table, absent):
     """A put with Expected never takes the unconditional fast path."""
     for version, expected, result in [
@@ -172,6 +173,7 @@ WRONG_UPDATES = [
 ]  # fmt: skip
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "wrong",
     [

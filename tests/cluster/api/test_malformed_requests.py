@@ -90,6 +90,7 @@ def test_a_correctly_signed_manual_request_is_served(world):
     assert headers["content-type"] == "application/x-amz-json-1.0"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("make", "expected", "reason"),
     [
@@ -134,6 +135,7 @@ def test_old_signatures_are_rejected(world):
     world.faults.skew_seconds = 0
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("make", "status", "reason"),
     [

@@ -116,6 +116,7 @@ def test_a_snapshot_holds_exactly_its_rows(entries):
         segment.decode(snapshot.encode(made), group=GROUP)
 
 
+@pytest.mark.slow
 @given(st.text("abc-/0", min_size=1).filter(lambda g: not g.startswith("/")), st.integers(0, 10**19))
 def test_object_names_round_trip_and_sort_by_lsn(group, lsn):
     for name in (segment_key(group, lsn), snapshot_key(group, lsn)):

@@ -81,6 +81,7 @@ def test_a_cancellation_gives_each_action_its_reason(client):
     client.put_item(TableName="right", Item=a, ConditionExpression=ABSENT)
 
 
+@pytest.mark.slow
 def test_a_token_makes_a_request_happen_once(client):
     """A repeat succeeds and costs read units; the token with other items or another table is a mismatch."""
     a, b = keys(2)

@@ -105,6 +105,7 @@ async def test_a_failing_part_and_its_service_have_slots(world):
         await settle(world)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("share", "failed"), [(0.05, 500), (0.035, 350), (0.01, 100), (0.0007, 7), (0.0, 1)])
 async def test_a_minute_exactly_at_a_contracts_threshold_is_kept_everywhere(tmp_path, share, failed):
     world = World(tmp_path, kept_share=share)
@@ -149,6 +150,7 @@ async def test_pushed_counts_give_the_same_slots_as_scraped_ones(world):
     assert await slots(world) == expected(HEALTHY, FAILING)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(3))
 async def test_batches_and_kills_change_no_slot(tmp_path, seed):
     rng = random.Random(seed)
@@ -219,6 +221,7 @@ async def test_slots_expire_with_their_intervals(world):
     assert await slots(world) == {}
 
 
+@pytest.mark.slow
 async def test_the_history_has_the_newest_slots(world, tmp_path):
     later = sample(900, 910, failed={"big": 1})
     for samples in ((FAILING, later), (HEALTHY,)):

@@ -148,6 +148,7 @@ def test_a_slow_pattern_is_reported_and_hides_no_failure(setting):
     assert log.failed.total() == 1
 
 
+@pytest.mark.slow
 def test_a_flood_of_slow_values_does_not_stop_a_known_tenant_from_being_counted(monkeypatch):
     """At the limit for each value, these would take longer than the collector waits for its worker."""
     monkeypatch.setattr(time_limit, "BLOCK_SECONDS", 0.2)

@@ -121,6 +121,7 @@ def test_a_dash_is_standard_input(monkeypatch, pack):
     assert content_of(path) == DATA
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("pack", [gzip.compress, bz2.compress, lzma.compress, zstd.compress])
 def test_an_archive_of_filler_is_refused_early(path, pack):
     path.write_bytes(pack(b"\n" * 16 * BLOCK_BYTES) * 500)
@@ -128,6 +129,7 @@ def test_an_archive_of_filler_is_refused_early(path, pack):
         list(zip(range(32), read_chunks(path), strict=False))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("pack", [gzip.compress, pytest.param(lzma.compress, marks=pytest.mark.slow), zstd.compress])
 @pytest.mark.parametrize("zeros", [0, 20 * BLOCK_BYTES])
 def test_an_archive_of_nothing_but_health_checks_is_read(path, pack, zeros):

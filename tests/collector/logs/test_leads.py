@@ -74,6 +74,7 @@ def test_a_format_gives_its_upstream_and_request_id(name):
     assert (row["upstream"], row["request_id"]) == (upstream, request_id)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", SAMPLES)
 def test_every_format_gives_route_and_method_but_no_address(name):
     row = row_of(SAMPLES[name], path="/orders/881?key=word", client="10.9.9.9")

@@ -36,6 +36,7 @@ def test_places_are_given_anew_when_parts_get_other_names():
     assert log.good == once("a.test a")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("hosts", [2_000, pytest.param(1_000_000, marks=pytest.mark.proof(part="logs"))])
 def test_invented_hosts_cost_bounded_memory_and_push_out_no_active_tenant(hosts):
     rounds = 20

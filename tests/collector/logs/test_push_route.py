@@ -56,6 +56,7 @@ async def stored(client):
     return requests
 
 
+@pytest.mark.slow
 async def test_plain_and_compressed_lines_are_stored_before_the_answer(collector):
     async with collector() as client:
         answer = await answer_to(client, b"what?\r\n" + batch("a").rstrip())

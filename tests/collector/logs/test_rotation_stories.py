@@ -129,6 +129,7 @@ def play(folder, follow, seed):
         server.file.close()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", [*range(4), *(pytest.param(seed, marks=pytest.mark.slow) for seed in range(4, 30))])
 def test_every_line_that_is_still_in_a_file_counts_once(tmp_path, follow, seed):
     play(tmp_path, follow, seed)

@@ -33,6 +33,7 @@ def bytes_of_the_past(log):
     return sum(position.past_end for position in positions_in(log.bookmarks).values())
 
 
+@pytest.mark.slow
 @running_or_off
 @pytest.mark.parametrize("backup", ["", "n0 n1", MANY], ids=["none", "stale", "whole"])
 @pytest.mark.parametrize("pack", [bytes, gzip.compress])
@@ -97,6 +98,7 @@ def test_a_file_with_only_its_header_hides_no_past(path, follow):
     assert bytes_of_the_past(follow(path)) == 30
 
 
+@pytest.mark.slow
 @running_or_off
 @pytest.mark.parametrize("was_quiet", [False, True])
 @pytest.mark.parametrize(("name", "pack"), [("a.log.gz", gzip.compress), ("a.log", zstd.compress)])

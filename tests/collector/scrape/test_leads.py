@@ -101,6 +101,7 @@ def first_page(cluster, is_broken, requests=5, **settings):
     return engine.first_page()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("requests", [5, 500], ids=["quiet", "busy"])
 @pytest.mark.parametrize(
     ("is_broken", "words"),
@@ -135,16 +136,19 @@ def page_of_servers_that_are_scraped_in_turn(seconds, first_failing_turn):
     return engine.first_page()
 
 
+@pytest.mark.slow
 def test_servers_that_are_scraped_in_turn_and_fail_together_are_no_lead():
     assert "Where: all routes, versions and servers fail alike." in page_of_servers_that_are_scraped_in_turn(15, 37)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("first_failing_turn", [36, 37, 38])
 @pytest.mark.parametrize("seconds", [30, 60])
 def test_nor_are_they_if_the_page_comes_before_their_second_counts(seconds, first_failing_turn):
     assert "the failures" not in page_of_servers_that_are_scraped_in_turn(seconds, first_failing_turn)
 
 
+@pytest.mark.slow
 def test_leads_can_be_turned_off(cluster):
     assert "Where:" not in first_page(cluster, lambda _, path: path == "/", leads=False)
 

@@ -22,6 +22,7 @@ def pods(cluster):
     return pods
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "start_times",
     [
@@ -62,6 +63,7 @@ def test_one_process_at_two_addresses_is_counted_once(cluster):
     assert cluster.counted() == cluster.served
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("leaving", [FIRST, SECOND, THIRD])
 def test_a_balancers_replicas_are_counted_once_before_and_after_it_loses_an_address(cluster, leaving):
     replicas = old_pods(3)
@@ -88,6 +90,7 @@ def test_pods_with_ipv4_and_ipv6_are_counted_once_even_without_start_times(clust
     assert len(cluster.names()) == len(pods)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("lookup_seconds", [0, 3600], ids=["refused", "hanging"])
 def test_the_known_pods_are_read_while_lookups_fail(cluster, pods, lookup_seconds):
     cluster.lookup_fails = True
@@ -118,6 +121,7 @@ def test_a_listed_pod_that_does_not_respond_is_shown_and_catches_up(cluster, pod
     assert cluster.counted() == cluster.served
 
 
+@pytest.mark.slow
 def test_an_unlisted_pod_is_read_for_a_minute(cluster, pods):
     cluster.listed.remove(SECOND)
     cluster.serve(pods, seconds=55)
@@ -170,6 +174,7 @@ def test_new_pods_take_the_numbers_of_former_ones(cluster):
     assert set(cluster.feed.by_server()) == {TARGET, f"{TARGET}#2", f"{TARGET}#3", f"{TARGET}#4"}
 
 
+@pytest.mark.slow
 def test_pods_keep_their_numbers_and_counts_if_others_change_while_the_collector_is_off(cluster, pods):
     staying = pods[1:]
     cluster.serve(staying, seconds=60)  # some of these are stored after the last checkpoint

@@ -1,5 +1,7 @@
 """The page of a customer's downtime under their contract."""
 
+import pytest
+
 from dashboards.console.contract_rows import Row, series_of
 from dashboards.console.wording import minutes
 from tests.dashboards import sample_traffic
@@ -28,6 +30,7 @@ def test_times_are_clear_across_midnight_and_a_change_of_clocks():
     assert minutes(START - 60, START + 60, "UTC") == "Wed 30 Sep, 23:59 to Thu 1 Oct, 00:01 UTC"
 
 
+@pytest.mark.slow
 async def test_among_thousands_of_rows_the_costliest_series_comes_first():
     answers = sample_traffic.few_services() | {"customer_report": report([*range(0, 10_000, 2), 14_400, 14_401])}
     by_cost, by_time = await pages(answers, DOWNTIME_PAGE, f"{DOWNTIME_PAGE}&order=time")

@@ -19,6 +19,7 @@ def _gaps(line):
     return [minute for minute, uptime in enumerate(line) if uptime is None]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("silent", [("servers", "clients"), ("clients",)])
 def test_graphs_have_a_gap_where_requests_stopped(silent):
     story = ShownStop(**ALL_THREE).flow(380)
@@ -39,12 +40,14 @@ def test_the_gap_ends_when_a_stop_is_resolved_by_hand():
     assert stopped_times(story.stop(60).book(), "api") == [pytest.approx((START + 40, START + 240), abs=11)]
 
 
+@pytest.mark.slow
 def test_a_stop_is_no_part_of_a_later_outage_while_the_ledger_is_out_of_reach():
     story = ShownStop().stop(300).flow(100, fault=failing(1.0))
     story.is_ledger_reachable = False
     assert story.outages() == [("api", pytest.approx(340, abs=20), None)]
 
 
+@pytest.mark.slow
 def test_a_reports_graph_has_the_gap_and_no_downtime():
     book = ShownStop().stop(300).flow(100).situation().book
     _, servers = source_histories(book, "api", int(START), int(START) + 400)
@@ -57,6 +60,7 @@ def test_a_stop_of_a_day_says_why_it_is_closed():
     assert "CLOSED api: requests have not come back" in story.stop(30).titles()
 
 
+@pytest.mark.slow
 async def test_the_console_says_what_is_missing(tmp_path):
     story = ShownStop().stop(200)
     async with readers_of(story.evaluator, tmp_path) as readers:

@@ -67,6 +67,7 @@ async def test_pages_go_out_while_a_report_is_computed_and_its_failure_is_explai
         routes.run_in_child.assert_awaited_once()
 
 
+@pytest.mark.slow
 async def test_reports_wait_for_their_turn_and_leave_room_for_other_requests(tmp_path, monkeypatch):
     may_end = asyncio.Event()
 

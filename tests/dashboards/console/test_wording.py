@@ -14,6 +14,7 @@ def shown(text: str) -> Fraction:
     return Fraction(text.replace(wording.THIN, "").removesuffix("%")) / 100
 
 
+@pytest.mark.slow
 @given(st.fractions(0, 1, max_denominator=10**8))
 def test_a_percentage_is_the_exact_uptime_rounded_down(failed: Fraction) -> None:
     step = Fraction(1, 10**6) if failed <= Fraction(1, 100) else Fraction(1, 10**4)

@@ -179,6 +179,7 @@ async def test_without_the_alarm_engine_nothing_is_operational(story):
     assert ("no data" in badge, old_feed) == (True, feed)
 
 
+@pytest.mark.slow
 async def test_an_old_copy_calls_no_incident_ongoing(story):
     claims = ("Ongoing", "Current incidents", "Scheduled")
     async with status_page(story) as site:

@@ -282,6 +282,7 @@ def test_files_give_the_same_whether_in_use_or_not_and_are_not_changed(site: Pat
     assert digests(site) == before
 
 
+@pytest.mark.slow
 def test_a_history_alone_has_the_sealed_hours_and_no_incidents(site: Path) -> None:
     history, ledger = (analysis.from_files(site / "state" / "collector" / name) for name in ("history", "ledger.db"))
     day = {"start": MIDNIGHT, "end": f"{pd.Timestamp(MIDNIGHT + DAY, unit='s')}", "by": ["check", "location"]}

@@ -65,6 +65,7 @@ def failing(command, status=2, **settings):
     return result.output
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "command",
     [

@@ -101,6 +101,7 @@ def test_every_duration_and_time_zone_has_a_kind():
             assert Calendar.TIME_ZONE in shape.marks, path
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("model", "name"), settings_of(*ListOf))
 def test_a_list_may_be_one_text(model, name):
     read = reader(model, name)
@@ -154,6 +155,7 @@ def test_a_duration_has_many_spellings(model, name):
     assert set(map(reader(model, name), [*DURATIONS, 5400, "5400"])) == {5400}
 
 
+@pytest.mark.slow
 def test_a_key_with_a_unit_has_the_same_spellings():
     for path, shape in positions():
         if (factor := units_per_second(shape.setting)) and shape.types & {"number", "integer"}:
@@ -161,6 +163,7 @@ def test_a_key_with_a_unit_has_the_same_spellings():
                 assert values_of(Node("", 1, text, plain=True), shape) == pytest.approx(5400 * factor), path
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("kind", "doubtful", "clear"),
     [

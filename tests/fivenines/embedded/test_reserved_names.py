@@ -22,6 +22,7 @@ def test_every_package_of_the_wheel_is_reserved() -> None:
     assert list(RESERVED_NAMES) == project["tool"]["hatch"]["build"]["targets"]["wheel"]["packages"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("command", ["test", "config check"])
 @pytest.mark.parametrize("statement", ["import cluster", "from cluster import NODES"])
 def test_the_warning_comes_even_if_the_import_fails(

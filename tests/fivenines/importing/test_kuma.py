@@ -132,6 +132,7 @@ def test_mail_keeps_its_recipients_and_encryption():
     assert (smtp.recipients, smtp.security) == (("a@a.example", "b@a.example"), "tls")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("config", "status", "reason"),
     [

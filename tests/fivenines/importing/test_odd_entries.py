@@ -20,6 +20,7 @@ JOB = {
 SCRAPE = {"path": "/probe", "params": {"target": [URL]}}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "source",
     [

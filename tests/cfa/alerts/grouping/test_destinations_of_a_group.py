@@ -205,6 +205,7 @@ def test_an_acknowledged_return_does_not_wake_a_pager_again_when_it_lasts():
     assert actions == ["trigger", "resolve", "trigger", "update"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("moves_at", "kind"), [(0, "update"), (15, "trigger"), (35, "trigger")])
 def test_an_acknowledgement_covers_only_the_services_that_paged_that_destination(moves_at, kind):
     """Shop is pending when blog's page is acknowledged, and pages at 30 s."""

@@ -31,6 +31,7 @@ class _Story(CountedStory):
         return incident.outages
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("every", [2, 10])
 @pytest.mark.parametrize("fault", [ELM_FAILS, failing(1)], ids=["one tenant", "everybody"])
 def test_an_outage_of_requests_lasts_as_long_on_every_screen(fault, every):
@@ -58,6 +59,7 @@ def test_an_outage_is_not_stretched_over_counts_that_failed_only_in_part():
     assert story.incident.outages() == [pytest.approx((START + 65, START + 105))]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("every", "late", "seconds"), [(2, 1, 40), (10, 5, 40), (10, 8, 41), (30, 10, 100)])
 def test_status_pages_have_all_the_downtime_of_counts_that_failed_only_in_part(every, late, seconds):
     story = _Story(every)
@@ -69,6 +71,7 @@ def test_status_pages_have_all_the_downtime_of_counts_that_failed_only_in_part(e
         assert [outage.downtime_seconds for outage in story.outages_on(page)] == [seconds]
 
 
+@pytest.mark.slow
 def test_a_status_page_lists_each_of_two_close_outages_once():
     story = _Story(every=10)
     story.play(5)
@@ -80,6 +83,7 @@ def test_a_status_page_lists_each_of_two_close_outages_once():
         assert [outage.downtime_seconds for outage in story.outages_on(page)] == [40, 60], "newest first"
 
 
+@pytest.mark.slow
 def test_a_muted_tenant_that_goes_on_failing_does_not_prolong_the_outage_of_another():
     story = _Story()
     story.per_second["acme"] = 200

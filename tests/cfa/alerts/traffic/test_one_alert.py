@@ -56,6 +56,7 @@ def test_one_tenant_is_named_and_costs_its_share():
     assert story.downtime() == pytest.approx(1, abs=0.1)
 
 
+@pytest.mark.slow
 def test_the_page_names_the_zone_that_has_the_failures():
     story = started()
     story.play(40, failing(0.3, host="az2"))
@@ -228,6 +229,7 @@ def test_a_silence_of_one_part_mutes_only_that_part():
     assert story.kinds() == ["trigger"]
 
 
+@pytest.mark.slow
 def test_the_maintenance_of_one_service_does_not_mute_another():
     story = started({"shop": SERVERS | team("red"), "billing": SERVERS | team("blue")})
     story.maintain("shop", 600)

@@ -28,6 +28,7 @@ def play_until_page(story, fault, seconds=90):
     pytest.fail(f"no page after those of {pages}")
 
 
+@pytest.mark.slow
 def test_a_swinging_share_pages_once():
     story = acknowledged(failing(0.16))
     story.play(100, failing(0.04))
@@ -35,6 +36,7 @@ def test_a_swinging_share_pages_once():
     assert len(story.pages()) == 1
 
 
+@pytest.mark.slow
 def test_better_minutes_do_not_add_up_across_a_swing():
     story = acknowledged(failing(0.16))
     for _ in range(2):
@@ -43,6 +45,7 @@ def test_better_minutes_do_not_add_up_across_a_swing():
     assert len(story.pages()) == 1
 
 
+@pytest.mark.slow
 def test_a_rise_just_after_a_second_page_is_a_third():
     story = acknowledged(failing(0.03))
     story.play(20, failing(0.03))
@@ -50,6 +53,7 @@ def test_a_rise_just_after_a_second_page_is_a_third():
     play_until_page(story, failing(1.0))
 
 
+@pytest.mark.slow
 def test_a_page_does_not_cover_a_quiet_tenant_that_died_well_before():
     story = TrafficStory({"api": {"counters": COUNTED}}, every=5)
     story.per_second["elm"] = 1 / 16
@@ -60,11 +64,13 @@ def test_a_page_does_not_cover_a_quiet_tenant_that_died_well_before():
     assert "elm" in story.text(story.to()[-2])
 
 
+@pytest.mark.slow
 def test_a_page_about_a_tenant_does_not_cover_a_milder_failure_of_the_rest():
     fault = both(failing(0.014), failing(1.0, part="elm"))
     play_until_page(acknowledged(fault), fault, seconds=150)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("objective", "share", "is_over"), [(99.9, 0.07, False), (99.5, 0.23, False), (99.9, 0.01, True)]
 )
@@ -76,6 +82,7 @@ def test_a_partial_repair_is_an_all_clear_only_if_the_rest_would_not_page(object
     assert (len(story.pages()), story.kinds()[-1]) == (1, "resolve")
 
 
+@pytest.mark.slow
 def test_a_new_part_pattern_keeps_a_failure_acknowledged():
     story = acknowledged(failing(1.0, part="birch"))
     story.play(130, failing(1.0, part="birch"))
@@ -86,6 +93,7 @@ def test_a_new_part_pattern_keeps_a_failure_acknowledged():
     assert "resolve" not in story.kinds()
 
 
+@pytest.mark.slow
 def test_a_lone_client_hides_no_dead_tenant_and_does_not_hold_back_its_all_clear():
     story = TrafficStory({"api": {"clients": COUNTED}}, every=5)
     story.hosts = {"web": 0.6, "app": 0.35, "batch": 0.05}

@@ -19,6 +19,7 @@ def _assert_one_outage(story, start, end, *, is_end_mailed):
         assert bool(topic.ending) == is_end_mailed
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("setting", ["page", "ticket"])
 def test_a_stop_is_no_data_and_is_neither_listed_nor_mailed(setting):
     story = ShownStop(when_traffic_stops=setting)
@@ -30,6 +31,7 @@ def test_a_stop_is_no_data_and_is_neither_listed_nor_mailed(setting):
             assert not topics_of(content, {})
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("setting", ["page", "ticket"])
 def test_checks_that_fail_during_a_stop_are_an_outage_for_their_own_time(setting):
     story = ShownStop(when_traffic_stops=setting).stop(260).stop(120, checks=down("api"))
@@ -39,6 +41,7 @@ def test_checks_that_fail_during_a_stop_are_an_outage_for_their_own_time(setting
     _assert_one_outage(story.stop(100).flow(100), 300, 420, is_end_mailed=True)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("share", [0.5, 1.0])
 def test_requests_that_failed_before_a_stop_are_an_outage_for_their_own_time(share):
     story = ShownStop().flow(100, fault=failing(share)).stop(300)
@@ -48,6 +51,7 @@ def test_requests_that_failed_before_a_stop_are_an_outage_for_their_own_time(sha
     _assert_one_outage(story.flow(100), 40, 190, is_end_mailed=True)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("setting", ["page", "ticket"])
 def test_requests_that_come_back_and_fail_are_an_outage_from_then(setting):
     story = ShownStop(when_traffic_stops=setting).stop(300).flow(100, fault=failing(1.0))
@@ -56,6 +60,7 @@ def test_requests_that_come_back_and_fail_are_an_outage_from_then(setting):
     _assert_one_outage(story.flow(100), 340, 440, is_end_mailed=True)
 
 
+@pytest.mark.slow
 def test_a_stop_in_maintenance_is_maintenance():
     story = ShownStop()
     story.plan(600, scope={"service": "api"})

@@ -11,6 +11,7 @@ from tests.cfa.mail_server import certificate
 from tests.site import site
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", ["webhook", "slack", "smtp", "apprise"])
 async def test_an_unknown_ca_names_its_remedy(tmp_path, kind):
     tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)

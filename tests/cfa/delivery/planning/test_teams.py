@@ -61,6 +61,7 @@ def test_a_page_without_checks_escalates_by_its_service_at_night(scope):
     assert recipients(plans.plan_due(MONDAY + 60, MONDAY + 60)) == {BOSS}
 
 
+@pytest.mark.slow
 def test_a_service_without_a_destination_warns_and_pages_the_owning_teams():
     story = Story(SERVICES, teams=TEAMS | {"spare": team("spare")}, notify={"log": "/pages.log"})
     story.run(100, down("stray"))

@@ -85,6 +85,7 @@ def test_a_gap_in_the_whole_feed_changes_no_vote():
     assert story.messages() == [("trigger", 104)]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("settings", "later", "resolved_at"),
     [

@@ -99,6 +99,7 @@ def test_a_failing_table_pages_by_name_and_resolves() -> None:
     assert region.open == []
 
 
+@pytest.mark.slow
 def test_an_incident_from_server_counts_names_the_servers_as_its_source() -> None:
     region = Region(300, vantage="server")
     region.run(300)

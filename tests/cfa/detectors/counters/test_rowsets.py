@@ -1,6 +1,7 @@
 """Row sets behave like Python sets."""
 
 import numpy as np
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -14,6 +15,7 @@ def rows(values: set[int]) -> np.ndarray:
     return np.array(sorted(values), np.int64)
 
 
+@pytest.mark.slow
 @given(SETS, SETS, SETS)
 def test_operations_match_python_sets(a: set[int], b: set[int], c: set[int]) -> None:
     """Union, difference, membership, halves and sides."""

@@ -40,6 +40,7 @@ def test_an_outage_that_is_still_probed_is_mentioned_by_a_later_one_at_its_addre
     assert [(sent.notify, sent.incident.related) for sent in story.sent] == [("trigger", ()), ("trigger", ("shop",))]
 
 
+@pytest.mark.slow
 def test_removing_the_last_location_of_a_failing_check_is_no_all_clear_and_costs_no_other_page():
     story = shop_down_from_az2()
     story.set("az2", is_running=False)

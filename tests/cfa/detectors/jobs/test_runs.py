@@ -139,6 +139,7 @@ def test_one_open_run_too_many_pages_for_the_oldest():
     assert story.kinds() == ["trigger", "resolve"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("heartbeat", [DAILY, NIGHTLY], ids=["every", "cron"])
 @pytest.mark.parametrize("off", [1, 15, 60, 2999, 3 * DAY])
 @pytest.mark.parametrize("ends", [True, False])

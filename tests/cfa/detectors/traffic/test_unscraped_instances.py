@@ -1,5 +1,7 @@
 """Failures that end as Prometheus loses sight of an instance may go on unseen."""
 
+import pytest
+
 from fivenines_core.wire.series import Instances
 from tests.cfa.detectors.traffic.story import TrafficStory, failing
 
@@ -10,6 +12,7 @@ def is_resolved(story):
     return any(kind == "resolve" for kind, _ in story.messages("log"))
 
 
+@pytest.mark.slow
 def test_the_all_clear_waits_for_the_instance():
     story = TrafficStory()
     story.play(30)
@@ -22,6 +25,7 @@ def test_the_all_clear_waits_for_the_instance():
     assert is_resolved(story)
 
 
+@pytest.mark.slow
 def test_an_instance_that_was_lost_before_the_failure_delays_nothing():
     story = TrafficStory()
     story.instances = ONE_LOST

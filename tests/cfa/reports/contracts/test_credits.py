@@ -43,6 +43,7 @@ async def rows_of(month, *down, line="shop", since=None, watched_from=None, now=
     return await figures.rows(Ledger([]), month)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("line", ["shop", "api/acme"])
 @pytest.mark.parametrize(
     ("name", "zone", "since", "seconds"),

@@ -43,6 +43,7 @@ def test_a_quarter_does_not_count_a_finished_month_again():
     assert contract_of_report(["api/acme"], [customer], history, quarter.period) == quarter
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("day", ["2026-10-01", "2026-11-18", "2026-12-02"])
 @pytest.mark.parametrize("units", list(permutations(["week", "month", "quarter", "year"], 2)), ids="-".join)
 def test_each_day_is_in_exactly_one_period_after_a_change_of_unit(day, units):

@@ -44,6 +44,7 @@ def test_a_grouped_incident_is_on_the_page_of_each_service() -> None:
     assert len(build_headlines(report_of(grouped))[0].outages) == 1
 
 
+@pytest.mark.slow
 def test_days_on_which_fivenines_was_off_are_not_outage() -> None:
     report = report_of(outage(at(0, 23), 2 * 86_400 + 7_200, 7_200, "", service="shop"), days=(0, 3))
     (outage_,) = report.outages

@@ -72,6 +72,7 @@ def office_requests(at):
     return 1000 if at.weekday() < 5 and 9 <= at.hour < 17 else 10
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("requests", [lambda _: 200, office_requests], ids=["even", "office"])
 def test_random_failures_and_one_outage_are_no_pattern(requests) -> None:
     outage = dt.datetime(2026, 10, 8, 14, tzinfo=ZoneInfo(ZONE))

@@ -34,6 +34,7 @@ async def test_a_part_has_its_own_times_updates_and_planned_work():
     assert not report.missing
 
 
+@pytest.mark.slow
 async def test_two_parts_are_told_apart_and_agree_with_the_full_report():
     full = await tenants_report(public=False)
     report = await tenants_report("api/acme", "api/zebra")

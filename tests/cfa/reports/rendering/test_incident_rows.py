@@ -62,6 +62,7 @@ def console_facts(one: Incident) -> str:
     return " ".join(" ".join(f"{fact.value} {fact.detail}" for fact in facts).split())
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("one", "used"), [(incident(downtime_seconds=23), "8.9 %"), (of_traffic("33 % of requests fail", 14.3), "5.5 %")]
 )
@@ -71,6 +72,7 @@ def test_the_budget_used_is_the_consoles(one, used):
     assert used in console_facts(one)
 
 
+@pytest.mark.slow
 def test_a_tenants_outage_says_whose_budget_it_used():
     one = of_traffic("tenant elm is down", 4.3, FailedShare("elm", 1, downtime_seconds=43))
     (row,) = annex_rows(report_of(one))
@@ -79,6 +81,7 @@ def test_a_tenants_outage_says_whose_budget_it_used():
     assert re.search("17 % of its .* 1.7 % of its", console_facts(one))
 
 
+@pytest.mark.slow
 def test_a_row_of_several_services_names_the_one_that_was_down_longest():
     shop, wiki = incident(downtime_seconds=23), incident(service="wiki", downtime_seconds=40)
     one = replace(shop, scope={}, services=("shop", "wiki"), affected=shop.affected + wiki.affected)
@@ -87,23 +90,27 @@ def test_a_row_of_several_services_names_the_one_that_was_down_longest():
     assert "15 %" in console_facts(one)
 
 
+@pytest.mark.slow
 def test_an_incident_of_an_older_release_takes_its_downtime_from_the_record():
     (row,) = annex_rows(report_of(incident(downtime_seconds=None)))
     assert row.endswith(" 14 % page")
 
 
+@pytest.mark.slow
 def test_an_open_incident_takes_its_downtime_so_far_from_the_record():
     stored = replace(incident(state="failing", until=None, downtime_seconds=15), state="open", closed_at=None)
     (row,) = annex_rows(report_of(stored, recorded=incident()))
     assert row.endswith(" 14 % so far page")
 
 
+@pytest.mark.slow
 def test_failed_probes_are_not_called_requests():
     (row,) = annex_rows(report_of(incident(downtime_seconds=23)))
     assert "requests" not in row
     assert "Downtime 23 s" in row
 
 
+@pytest.mark.slow
 def test_the_exported_figures_stay_the_detectors():
     one = incident(downtime_seconds=23)
     report = report_of(one)
@@ -117,6 +124,7 @@ def reopened(first: Incident) -> Incident:
     return replace(later, earlier=reopen_incident(first, later.opened_at, later.first_failure_at).earlier)
 
 
+@pytest.mark.slow
 def test_each_episode_keeps_its_own_cause_and_cost():
     first = of_traffic("33 % of requests fail", 23.3)
     earlier, latest = annex_rows(report_of(reopened(first)))
@@ -124,12 +132,14 @@ def test_each_episode_keeps_its_own_cause_and_cost():
     assert re.search("shop: HTTP 500 on POST /login .* 17 % page", latest)
 
 
+@pytest.mark.slow
 def test_an_episode_without_a_stored_description_does_not_borrow_the_later_one():
     earlier, _ = annex_rows(report_of(reopened(replace(incident(), affected=()))))
     assert "shop: an earlier episode" in earlier
     assert "HTTP 500" not in earlier
 
 
+@pytest.mark.slow
 def test_the_data_frame_gives_each_episode_its_own_title():
     report = report_of(reopened(of_traffic("33 % of requests fail", 23.3)))
     titles = outage_frame(report.incidents, WEEK)["title"].tolist()

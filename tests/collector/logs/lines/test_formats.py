@@ -14,6 +14,7 @@ from tests.collector.logs.sample_lines import ENDED_AT, good, judged
 from tests.collector.logs.stored_log import Pushed, append
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", KNOWN | GIVEN)
 @pytest.mark.parametrize("part", ["host", "path"])
 def test_a_wrapper_changes_nothing(name, part):
@@ -23,6 +24,7 @@ def test_a_wrapper_changes_nothing(name, part):
     assert [each for each, wrap in WRAPPERS.items() if sample.read(*map(wrap, bare), part=part) != expected] == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", SAMPLES)
 def test_a_format_has_its_fields_and_is_dated_by_the_end_of_the_request(name):
     sample = SAMPLES[name]
@@ -58,6 +60,7 @@ STRANGERS_TEXTS = (
 )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", [name for name in SAMPLES if '"$agent"' in SAMPLES[name].template])
 def test_a_user_agent_changes_neither_its_own_line_nor_the_next(name):
     sample = SAMPLES[name]
@@ -66,6 +69,7 @@ def test_a_user_agent_changes_neither_its_own_line_nor_the_next(name):
         assert verdicts(requests) == "failed failed", agent
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("part", ["host", "path"])
 @pytest.mark.parametrize("name", SAMPLES)
 def test_no_line_address_or_query_string_is_stored(name, part, path, follow):

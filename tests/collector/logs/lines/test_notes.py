@@ -36,6 +36,7 @@ def hidden(sample, lines, beside=(), **settings):
     return [line for line, result in results.items() if not re.search("failed|unreadable", result)]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", SAMPLES)
 def test_a_damaged_failure_is_failed_or_unreadable_whatever_is_skipped(name):
     sample = SAMPLES[name]

@@ -73,6 +73,7 @@ def mutated(text, rng):
     return bytes(data)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(5))
 def test_every_damaged_line_is_accounted_for_once(seed):
     rng = random.Random(seed)

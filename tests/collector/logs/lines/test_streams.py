@@ -29,6 +29,7 @@ STREAMS = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", STREAMS)
 def test_a_stream_may_be_cut_after_any_line(name):
     lines = text_of(*STREAMS[name]).splitlines(keepends=True)

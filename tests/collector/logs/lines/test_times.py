@@ -64,6 +64,7 @@ def test_a_leap_second_stays_in_its_minute():
     assert times.parse_times(["2024-03-04T09:59:60Z"]) == ([ENDED_AT - 3], [False])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("text", WITH_OFFSET + LOCAL)
 def test_a_time_does_not_depend_on_its_neighbours(text):
     assert times._parse_each_minute_once([text, text])

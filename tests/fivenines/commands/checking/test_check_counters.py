@@ -49,6 +49,7 @@ async def test_the_statuses_and_the_warnings_follow_the_summary():
     assert (shown["ok"], shown["statuses"]["left_out"], len(shown["warnings"])) == (True, {"404": 7}, 1)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("series", "settings", "warning"),
     [

@@ -189,6 +189,7 @@ def test_maintenance_repeats_in_a_time_zone_until_it_is_expired(config: Path) ->
     assert made["id"] not in run(config, "maintenance", "list")[1]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("words", "remedy"),
     [

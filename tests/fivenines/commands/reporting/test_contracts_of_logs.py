@@ -67,6 +67,7 @@ def judged(lines, options="--part host", terms=TERMS):
     return table("parts", "part", "downtime_seconds", "uptime_verdict", "credit_percent"), messages
 
 
+@pytest.mark.slow
 def test_a_quiet_log_gives_each_tenant_the_contracts_figure_for_its_last_whole_month():
     parts, messages = judged(MONTH, "--part host --format csv,html,xlsx")
 
@@ -134,6 +135,7 @@ def test_only_a_period_as_long_as_the_contracts_earns_a_credit(period, credit):
     assert ("is settled by the month" in messages) == (not credit)
 
 
+@pytest.mark.slow
 def test_a_credit_may_be_days_and_requests_without_a_tenant_earn_none():
     _, messages = judged(MONTH, "--part host --part-pattern (acme)", "down_at: 1 %, credits: {99.99 %: 3 days}")
     assert table("parts", "part", "credit_percent", "credit_days") == [("acme", "", "3.0"), ("other", "", "")]
@@ -187,6 +189,7 @@ def test_every_tenant_has_a_file_name_of_its_own_also_where_case_is_ignored():
     assert all(name.isascii() and len(name) < 100 and not set(name) & set("/\\.") for name in names)
 
 
+@pytest.mark.slow
 def test_a_4xx_can_count_as_a_request_and_the_report_says_so_without_naming_another_tenant():
     not_found = [each.replace(" 503 ", " 404 ") for each in minutes(3 * DAY, 4, total=1, failed=1)]
     assert judged(MONTH + not_found)[0][0][:2] == ("acme", "600.0")

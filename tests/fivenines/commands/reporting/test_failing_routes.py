@@ -58,6 +58,7 @@ def worst(*options):
     return [(each["route"], each["failures"], each["addresses"]) for each in routes]
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("_as_in_a_large_log")
 @pytest.mark.parametrize("name", FORMATS)
 def test_every_format_gives_the_routes_of_its_failures(name):
@@ -92,6 +93,7 @@ def test_a_chosen_period_limits_the_list():
     assert "Share of 1 in 2024-04 From addresses\n/pay 1 100 % 1\n" in report("--month", "2024-04")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("path", ["/xmlrpc.php", "/u/secret1/in", "/u/secret@a/in", f"/u/{'secret' * 4}/in"])
 def test_the_pasted_line_removes_the_robots_failures_and_no_others(path):
     similar = ["/xmlrpcXphp", "/u/v2/in", "/u/me/in", "/u/1/in/on", "/u/1/2/in"]
@@ -117,6 +119,7 @@ def test_watch_and_the_check_give_the_line_with_the_files_exclusions_and_do_not_
     assert "xmlrpc" not in FILE.read_text()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "text",
     [
@@ -133,6 +136,7 @@ def test_no_line_is_offered_that_could_hide_an_outage(text):
     assert "excluded" not in output
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("options", [["--name", "api"], ["--sla", "gold"]])
 def test_the_operators_page_has_the_routes_as_text_and_no_statement_has_them(options):
     LOG.write_text(site() + line(path="/<blink>", status=500))

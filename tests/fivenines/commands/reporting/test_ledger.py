@@ -92,6 +92,7 @@ def test_an_exclusion_names_what_was_counted(fivenines: Callable[..., tuple[int,
     assert "exclusion 1: from 2025-11-25 00:02:00 until 2025-11-25 00:56:00 UTC" in text
 
 
+@pytest.mark.slow
 def test_availability_says_that_it_needs_a_collector(fivenines: Callable[..., tuple[int, str]]) -> None:
     status, text = fivenines("availability", "--table", "orders")
     assert (status, "fivenines collector run" in text) == (2, True)

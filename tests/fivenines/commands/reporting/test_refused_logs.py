@@ -38,6 +38,7 @@ def proposals(message):
     return list(map(shlex.split, re.findall("(?m)^  --.*", message)))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "text",
     [
@@ -66,6 +67,7 @@ def test_a_proposal_can_be_pasted_and_counts_right(text):
     assert list(Path("reports").glob("*2024-03-14*"))
 
 
+@pytest.mark.slow
 def test_an_ambiguous_date_gets_both_readings():
     message = run(requests("03/04/2024 10:00:02 RC"))
     assert "do not show whether the day comes first" in message
@@ -73,27 +75,32 @@ def test_an_ambiguous_date_gets_both_readings():
     assert formats == ["%{%d/%m/%Y %H:%M:%S}t $status", "%{%m/%d/%Y %H:%M:%S}t $status"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("fields", ["SIZE", "502", "200 ms", "bytes=200", "took 200", "200 RC", "200 503"])
 def test_no_size_or_duration_is_proposed_as_the_status(fields):
     assert not proposals(run(requests(f"1710410402 /cart {fields}")))
 
 
+@pytest.mark.slow
 def test_no_proposal_loses_requests():
     assert not proposals(run("1710410402 GET /cart 200\n" * 30 + "failed: GET /cart with 503\n"))
     assert not proposals(run(line() * 9 + "worker is idle\nworker answered 200\n" * 9))
 
 
+@pytest.mark.slow
 def test_it_says_if_a_proposal_does_not_fit_the_other_files():
     Path("b.log").write_text(requests("1710410402 RC"))
     assert "Read the lines of each format separately" in run(line() * 20, "b.log")
 
 
+@pytest.mark.slow
 def test_a_typical_line_is_shown_with_its_number_even_from_a_pipe(monkeypatch):
     monkeypatch.setattr("collector.logs.files.BLOCK_BYTES", 1000)
     text = line() * 20 + "\n<stray>\n" + "a|b|c\n" * 30
     assert "/dev/stdin, line 23:\n  a|b|c\n" in CliRunner().invoke(cli.app, "report --log -", input=text).stderr
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("text", "options", "name"),
     [
@@ -109,6 +116,7 @@ def test_the_mark_is_where_reading_stopped(text, options, name):
     assert name in mark
 
 
+@pytest.mark.slow
 def test_a_shown_line_is_short_and_cannot_steer_the_terminal():
     message = run("\x1b]0;title\x07\x9b\u202e " + "long " * 900 + "\n")
     assert all(map(str.isprintable, message.split("\n")))
@@ -116,6 +124,7 @@ def test_a_shown_line_is_short_and_cannot_steer_the_terminal():
     assert len(message) < 700
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("content", "remedy"),
     [

@@ -106,6 +106,7 @@ def test_an_outage_is_listed_and_no_estimate_however_old_the_log_is():
     assert "The logs have no request for 55 min" in messages
 
 
+@pytest.mark.slow
 def test_an_outage_names_its_tenant_unless_the_others_failed_too():
     of_acme = five_minutes(0, total=600, failed=300) + five_minutes(0, host="calm", failed=1)
     of_all = five_minutes(60, total=600, failed=600) + five_minutes(60, host="calm", failed=60)
@@ -123,6 +124,7 @@ def test_five_minutes_without_a_request_that_counts_are_not_watched():
     assert document["uptime"][0]["objective"] == 0.9999
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("options", "start", "days", "requests"),
     [
@@ -159,12 +161,14 @@ def test_it_writes_only_the_report_and_no_address_or_query_string(part, caplog):
         assert "=marker" not in text
 
 
+@pytest.mark.slow
 def test_less_than_a_fifth_of_each_file_may_be_unreadable():
     Path("access.log.1").write_text(line() * 100)
     assert run([line()] * 17 + ["noise\n"] * 4).exit_code == 0
     assert "access.log: 4 of 20 lines are not understood" in run([line()] * 16 + ["noise\n"] * 4).stderr
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("lines", "options", "message"),
     [

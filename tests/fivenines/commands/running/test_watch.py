@@ -182,6 +182,7 @@ def test_options_change_a_service_that_is_watched_already(here: Path, service: s
     assert "# ours" in here.read_text()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("status", [200, 302, 500])
 def test_the_response_is_shown_and_no_key_is_printed(here: Path, status: int) -> None:
     key = "9aa3d95b3bc440fa88ea12eaa4456161"

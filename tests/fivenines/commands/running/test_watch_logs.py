@@ -50,6 +50,7 @@ def ask(lines, status=0, service=None, **settings):
     return run("config", "check", "--ask", status=status)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", WITH_HOST)
 def test_a_log_is_recognised_and_written_with_its_past(name):
     LOG.write_text(line(name) + line(name, host="b.test", status=503) + line(name, host="scanner.test", status=404))
@@ -71,6 +72,7 @@ def test_health_checks_and_many_tenants_are_allowed_for_before_the_past_is_read(
     assert "has these clients already" in watch("access.log", "--part", "host")
 
 
+@pytest.mark.slow
 def test_only_the_newest_lines_are_read():
     LOG.write_text(line(status=500) + line() * (SAMPLE_BYTES // len(line())) + line(status=503) + line()[:30])
     output = watch("access.log")
@@ -135,6 +137,7 @@ def test_a_pushed_log_has_no_past_and_is_given_its_address():
     assert f"POST the lines to http://127.0.0.1:{port}/v1/logs/api with" in run("config", "check", "--ask")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("lines", "settings", "remedy"),
     [
@@ -196,6 +199,7 @@ def test_the_duration_that_apache_is_told_to_log_is_understood():
 HOME_MADE = "1709546402 192.0.2.7 200\n" * 5 + "1709546403 192.0.2.7 503\n" + "worker is idle\n" * 4
 
 
+@pytest.mark.slow
 def test_watch_proposes_options_and_writes_them():
     LOG.write_text(HOME_MADE)
     (options,) = re.findall("(?m)^  --.*", watch("access.log", status=1))
@@ -205,6 +209,7 @@ def test_watch_proposes_options_and_writes_them():
     assert (written()["format"], written()["skip"]) == ("$msec $other $status", "^(worker)")
 
 
+@pytest.mark.slow
 def test_ask_proposes_settings_and_keeps_the_line_out_of_json():
     output = ask(HOME_MADE, status=1)
     assert "1709546402 192.0.2.7 200" in output
@@ -215,6 +220,7 @@ def test_ask_proposes_settings_and_keeps_the_line_out_of_json():
     assert "11 lines sampled (4 other lines, 1 unreadable)" in ask(HOME_MADE + "noise\n", **settings)
 
 
+@pytest.mark.slow
 def test_a_line_of_a_long_file_is_numbered_from_the_end(monkeypatch):
     monkeypatch.setattr("fivenines.discovery.log_tail.SAMPLE_BYTES", 1000)
     assert "access.log, line 9 from the end:" in ask(line() * 50 + "noise\n" * 9, status=1)

@@ -54,6 +54,7 @@ def suggested(output):
     return [shlex.split(line)[1:] for line in output.splitlines() if line.startswith("  fivenines watch")]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["traefik", "caddy", "caddy-2.6", "haproxy", "fastapi", "django", "express", "grpc"])
 def test_the_counts_are_the_callers_or_watch_says_what_is_missing(address, name):
     output = watch("--counters", f"{address}/pages/{name}.txt")
@@ -66,6 +67,7 @@ def test_the_counts_are_the_callers_or_watch_says_what_is_missing(address, name)
     assert "Warning" not in output
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", sorted(path.name for path in (PAGES / "written").glob("*.txt")))
 def test_a_page_written_from_documentation_is_counted_without_its_health_checks(address, name):
     output = watch("--clients" if "client" in name else "--counters", f"{address}/pages/written/{name}")
@@ -90,6 +92,7 @@ def test_a_server_that_has_had_only_scrapes_is_idle(address):
     assert "Found FastAPI: http_requests_total, 0 requests" in watch("--counters", address)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "service", [" https://api.example/", "\n    - https://api.example/", "\n    checks: https://api.example/  # ours"]
 )
@@ -149,6 +152,7 @@ def as_with_a_target_label(page, label):
     Path("metrics").write_text(re.sub(f"(?<=[{{,]){label}=", f'{label}="http",exported_{label}=', text))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("page", "label"),
     [

@@ -29,6 +29,7 @@ def assert_one_page_and_a_true_all_clear(servers, shares, *, healthy_seconds=130
     assert cleared_at > repaired_at
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "habits",
     [
@@ -46,6 +47,7 @@ def test_one_servers_outage_is_one_page_and_a_true_all_clear(habits):
     assert_one_page_and_a_true_all_clear([Server(**habits), Server(every=10)], [0.75, 0.0])
 
 
+@pytest.mark.slow
 def test_a_log_that_has_nothing_but_timeouts_pages():
     server = Server(timeout=300)
     story = WritersStory(server).play(30)
@@ -55,33 +57,39 @@ def test_a_log_that_has_nothing_but_timeouts_pages():
     assert story.play(70, first_fails).headings() == ["PAGE"]
 
 
+@pytest.mark.slow
 def test_a_failing_shipper_that_stays_silent_ends_as_closed():
     story = WritersStory(Server(stall=range(100, 999)), Server(every=10)).play(30).play(400, first_fails)
     assert story.headings() == ["PAGE", "CLOSED"]
 
 
+@pytest.mark.slow
 def test_a_few_good_lines_just_before_a_stall_are_no_recovery():
     story = WritersStory(Server(stall=range(106, 999)), Server()).play(30).play(70, first_fails)
     assert story.play(100).headings() == ["PAGE"]
 
 
+@pytest.mark.slow
 def test_neither_a_healthy_server_that_falls_silent_nor_a_quiet_one_holds_back_the_all_clear():
     story = WritersStory(Server(), Server(stall=range(60, 999)), Server(per_second=0.01))
     assert story.play(30).play(70, first_fails).play(50).headings() == ["PAGE", "RESOLVED"]
 
 
+@pytest.mark.slow
 def test_a_failing_replica_that_is_replaced_holds_back_nothing():
     story = WritersStory(Server(stall=range(100, 999)), Server()).play(30).play(70, first_fails)
     story.left_writers = ("web0",)
     assert story.play(50).headings() == ["PAGE", "RESOLVED"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("most_seconds", [15, 3_600], ids=["slowly", "at once"])
 def test_a_backlog_does_not_page_for_what_is_over(most_seconds):
     story = WritersStory(Server(stall=range(20, 600), most_seconds=most_seconds))
     assert story.play(60).play(240, first_fails).play(480).headings() == []
 
 
+@pytest.mark.slow
 def test_a_failure_is_muted_by_its_own_time_although_it_arrives_later():
     story = WritersStory(Server(lag=120)).play(150)
     story.maintain("api", 100)
@@ -96,28 +104,33 @@ def test_an_incident_has_the_times_under_which_the_ledger_keeps_its_requests():
     assert failing.started_at == pytest.approx(began_at - 120, abs=10)
 
 
+@pytest.mark.slow
 def test_an_all_clear_does_not_call_the_time_of_a_slow_clock_unwatched():
     story = WritersStory(Server(behind=120)).play(30).play(180, first_fails).play(50)
     assert "back after 2 min 5" in story.text(story.to()[-1])
     assert "no results" not in story.text(story.to()[-1])
 
 
+@pytest.mark.slow
 def test_a_share_that_lacked_a_buffered_log_does_not_cover_the_failure_of_that_server_too():
     story = WritersStory(Server(per_second=2), Server(every=60, per_second=8)).play(125).play(120, first_fails)
     assert story.play(130, lambda _: 1.0).headings() == ["PAGE", "PAGE"]
 
 
+@pytest.mark.slow
 def test_the_all_clear_has_the_share_of_all_servers():
     story = WritersStory(Server(per_second=2), Server(every=60, per_second=8)).play(125).play(120, first_fails).play(70)
     assert "Problem: 20 % of requests fail" in story.text(story.to()[-1])
 
 
+@pytest.mark.slow
 def test_an_outage_that_ends_between_two_deliveries_has_its_whole_length():
     story = WritersStory(Server(every=60)).play(70).play(200, first_fails).play(50)
     (affected,) = story.to()[-1].incident.affected
     assert affected.until - affected.since == pytest.approx(200, abs=10)
 
 
+@pytest.mark.slow
 def test_failures_that_become_unreadable_are_no_recovery_beside_a_tenant_that_always_fails():
     server = Server(per_second=20)
     story = WritersStory(server)
@@ -133,30 +146,36 @@ def test_failures_that_become_unreadable_are_no_recovery_beside_a_tenant_that_al
     assert story.play(60).headings() == ["PAGE", "RESOLVED"]
 
 
+@pytest.mark.slow
 def test_a_slow_shippers_share_of_an_outage_is_no_worsening():
     assert_one_page_and_a_true_all_clear([Server(), Server(lag=100)], [1.0, 1.0])
 
 
+@pytest.mark.slow
 def test_a_later_outage_of_a_server_with_a_slow_clock_is_a_worsening():
     story = WritersStory(Server(), Server(behind=120)).play(30).play(70, first_fails)
     assert story.play(120, lambda _: 1.0).headings() == ["PAGE", "PAGE"]
 
 
+@pytest.mark.slow
 def test_a_blip_that_a_slow_shipper_repeats_does_not_page():
     story = WritersStory(Server(per_second=20), Server(per_second=20, lag=45), Server(per_second=20, lag=90))
     assert "PAGE" not in story.play(120).play(4, lambda _: 1.0).play(130).headings()
 
 
+@pytest.mark.slow
 def test_a_buffered_log_does_not_look_recovered_because_its_timeouts_are_dated_earlier():
     story = WritersStory(Server(every=120, timeout=60, per_second=20), Server()).play(300)
     assert story.play(200, lambda number: first_fails(number) / 2).headings() == ["PAGE"]
 
 
+@pytest.mark.slow
 def test_a_healthy_writers_silence_is_no_worsening():
     story = WritersStory(Server(), Server(stall=range(100, 999))).play(30)
     assert story.play(450, first_fails).headings() == ["PAGE"]
 
 
+@pytest.mark.slow
 def test_a_buffered_log_weighs_in_between_its_deliveries():
     story = WritersStory(Server(per_second=2), Server(every=60, per_second=8)).play(125).play(50, first_fails)
     assert "20 % of requests fail" in story.text(story.to()[0])

@@ -128,6 +128,7 @@ def test_a_small_tenant_that_outlasts_a_general_failure_keeps_its_page_open(seed
     assert len(story.about_pages()) == 1
 
 
+@pytest.mark.slow
 def test_a_tenant_that_gives_up_is_not_called_resolved():
     story = BusyService()
     story.serve(50, elm=1)
