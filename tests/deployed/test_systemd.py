@@ -20,7 +20,6 @@ pytestmark = pytest.mark.proof(part="installations")
 GUIDE = "guide/operating.md"
 BACKUPS = "Backups and a dead-man's switch"
 PAIR = "reference/components.md"
-PAIR_IN_OLD_RELEASE = "reference/shared-file.md"
 TWO_MACHINES = "Two machines with systemd"
 PAIR_BACKUPS = "Back up and restore a pair"
 VARIABLES = "/etc/fivenines/fivenines.env"
@@ -194,7 +193,7 @@ def test_a_pair_reads_its_variables_backs_up_restores_and_recovers_from_a_freeze
 
 
 def test_an_upgrade_of_a_pair_keeps_an_open_incident(tmp_path: Path) -> None:
-    set_up, start, *_ = blocks_in(old_file(f"docs/{PAIR_IN_OLD_RELEASE}"), TWO_MACHINES)
+    set_up, start, *_ = blocks_in(old_file(f"docs/{PAIR}"), TWO_MACHINES)
     with hosts(tmp_path, "one", "two") as (world, pair):
         on_each(pair, Host.install_last_release)
         set_up_pair(pair, set_up)
