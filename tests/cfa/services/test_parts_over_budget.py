@@ -14,7 +14,9 @@ from tests.cfa.status_story import CountedStory
 pytestmark = pytest.mark.slow
 
 
-@pytest.mark.parametrize(("part", "words"), [("birch", "s, and over its 30-day budget of"), ("acme", "s of its")])
+@pytest.mark.parametrize(
+    ("part", "words"), [("birch", "s, and over its 30-day budget of"), ("acme", "s, against a 30-day budget of")]
+)
 def test_the_first_page_knows_of_earlier_outages(part, words):
     story = CountedStory({"api": ALL_THREE})
     story.play(60)
