@@ -1,4 +1,4 @@
-"""How much history a new source reads from the time before it was added (pure)."""
+"""Define the length of the past that a new source reads (pure)."""
 
 PAST_DAYS = 62
 """Two long months always cover last month."""

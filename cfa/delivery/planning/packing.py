@@ -139,7 +139,7 @@ def pack(context: PlanningContext, steps: Steps, heading: Heading, shown: Incide
         events=in_pager.events,  # the keys to trigger, update or resolve
         ended=in_pager.ended,  # the entries that end, which Alertmanager must be told one by one
         # The destination's record is rebuilt from the last three fields after a restart.
-        told=_told_afterwards(context, steps, in_pager, stated_reason, action),
+        told=_reported_alerts(context, steps, in_pager, stated_reason, action),
         held=in_pager.held,  # the keys that stay open
         latest_page=in_pager.latest_page,  # the number in the latest page's key, so that the next page gets a new key
     )
@@ -240,7 +240,7 @@ def _services_for_link(context: PlanningContext, steps: Steps, shown: Incident) 
     return tuple(sorted(covered))
 
 
-def _told_afterwards(
+def _reported_alerts(
     context: PlanningContext, steps: Steps, in_pager: PagerChange, stated_reason: str, action: PagerAction
 ) -> tuple[Reported, ...]:
     """Return what the destination will know of each alert, including the keys under which a pager has its service."""
