@@ -81,7 +81,7 @@ WORDING = {
     TroubleKind.COUNTERS_UNREADABLE: Wording(
         "reading of request counters or logs",
         "fivenines cannot read a service's request counters or log",
-        "It began two minutes earlier. An outage could go unnoticed.",
+        "An outage could go unnoticed.",
         "check that the service runs; `fivenines config check --ask` shows what cannot be read, and why",
         "readable again",
     ),

@@ -108,10 +108,15 @@ def _is_due(
         return True
     if incident and _is_named_in(trouble, incident):
         return True
-    # The collector reports this trouble only after ``UNREADABLE_SECONDS``, so it began that much earlier.
-    unreadable_since = trouble.since - UNREADABLE_SECONDS
     is_unchecked = not _unreadable_services([trouble]).isdisjoint(unchecked)
-    return now - unreadable_since >= (UNCHECKED_SECONDS if is_unchecked else STILL_WATCHED_SECONDS)
+    return now - _began_at(trouble) >= (UNCHECKED_SECONDS if is_unchecked else STILL_WATCHED_SECONDS)
+
+
+def _began_at(trouble: Trouble) -> float:
+    if trouble.kind is TroubleKind.COUNTERS_UNREADABLE:
+        # The collector reports this trouble only after ``UNREADABLE_SECONDS``, so it began that much earlier.
+        return trouble.since - UNREADABLE_SECONDS
+    return trouble.since
 
 
 def _was_resolved(trouble: Trouble, incidents: Iterable[Incident]) -> bool:
@@ -192,7 +197,7 @@ def _details(troubles: Sequence[Trouble], unwatched: Sequence[str]) -> IncidentD
     """Return an incident's details, with one example for each component."""
     first = troubles[0]
     summary = f"{WORDING[first.kind].title}: " + "; ".join(f"{t.component}: {t.detail}" for t in troubles)
-    details = internal_problem_details({"trouble": first.kind.value}, first.since, summary)
+    details = internal_problem_details({"trouble": first.kind.value}, _began_at(first), summary)
     if service := _service_of(first):
         details["scope"]["service"] = service
     details["examples"] = tuple(warning_example(t.since, "internal_error", t.component, t.detail) for t in troubles)

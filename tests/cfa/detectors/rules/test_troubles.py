@@ -177,6 +177,14 @@ def test_each_further_unreadable_service_is_announced_once():
     assert site.messages[-1].is_all_clear
 
 
+def test_unreadable_counters_are_dated_from_the_first_failed_read():
+    site = Site()
+    site.board.report(TroubleKind.COUNTERS_UNREADABLE, service_component("api"), "timeout")
+    site.wait(REST_OF_TEN_MINUTES)
+    (ticket,) = site.messages
+    assert ticket.lead == "Ongoing since 01:44:40 UTC (10 min). An outage could go unnoticed."
+
+
 def test_a_restarted_collector_does_not_repeat_an_open_ticket():
     site = Site()
     site.board.report(TroubleKind.COUNTERS_UNREADABLE, service_component("api"), "timeout")
