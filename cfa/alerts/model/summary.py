@@ -146,6 +146,13 @@ def _place(alerts: Sequence[Alert], scope: dict[str, str]) -> str:
     return place
 
 
+def _failing_since(alert: Alert) -> float:
+    """Return the start of what fails now. The alert may have begun with a tenant that is muted or has recovered."""
+    if alert.only_traffic:
+        return max(alert.started_at, alert.only_traffic.since)
+    return alert.started_at
+
+
 def summary(lead: str, subjects: Sequence[Alert], recovered: Sequence[Alert], evidence: IncidentEvidence) -> str:
     """Return the headline ``lead`` with the failure ratio or the duration, and then clauses with the remaining facts.
 
@@ -156,7 +163,8 @@ def summary(lead: str, subjects: Sequence[Alert], recovered: Sequence[Alert], ev
     started_at = min(alert.started_at for alert in everything)
     is_open = subjects[0].ended_at is None  # the subjects are either all open or all ended
     if is_open and subjects[0].only_traffic:
-        clauses = [f"{lead} since {time_of_day(started_at)}"]
+        failing_since = min(_failing_since(alert) for alert in subjects)
+        clauses = [f"{lead} since {time_of_day(failing_since)}"]
     elif is_open:
         clauses = [f"{lead}, {percent(evidence.share)} since {time_of_day(started_at)}"]
     else:

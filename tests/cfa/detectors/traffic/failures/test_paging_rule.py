@@ -33,6 +33,17 @@ def test_a_page_names_the_tenants_their_cost_and_the_status():
 
 
 @slow
+def test_a_recovered_tenant_does_not_date_the_next_ones_failure():
+    story = BusyService()
+    story.serve(30)
+    story.serve(300, dogwood=1)
+    story.serve(100, elm=1)
+    page = story.about_pages()[-1]
+    assert "Failing since 16:05:30 UTC" in story.text(page)
+    assert page.incident.summary.startswith("api: tenant elm is down since 16:05:30;")
+
+
+@slow
 @pytest.mark.parametrize(
     ("share", "earliest", "latest"), [(0.03, 30, 40), (0.011, 100, 300), (0.005, 600, 900), (0.002, 2_400, HOUR)]
 )
