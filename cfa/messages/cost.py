@@ -51,7 +51,7 @@ def _downtime(situation: Situation, affected_services: Sequence[AffectedService]
         # figure alone would look harmless.
         text = f"{shorten(part.name, MAX_NAME_CHARS)} {_seconds(min(part.downtime_seconds, lasted))}"
         if allowance and (part.is_over_budget or part.downtime_seconds > allowance):
-            text += f", and over its 30-day budget of {duration(allowance)}"
+            text += f", now over its 30-day budget of {duration(allowance)}"
         elif allowance:
             text += f", against a 30-day budget of {duration(allowance)}"
         text += f"; the service {_seconds(seconds)}"

@@ -15,7 +15,7 @@ pytestmark = pytest.mark.slow
 
 
 @pytest.mark.parametrize(
-    ("part", "words"), [("birch", "s, and over its 30-day budget of"), ("acme", "s, against a 30-day budget of")]
+    ("part", "words"), [("birch", "s, now over its 30-day budget of"), ("acme", "s, against a 30-day budget of")]
 )
 def test_the_first_page_knows_of_earlier_outages(part, words):
     story = CountedStory({"api": ALL_THREE})
@@ -38,4 +38,4 @@ def test_an_outage_that_alone_is_over_the_budget_needs_no_ledger():
     story.play(60)
     story.play(300, failing(1, part="birch"))
     story.play(60)
-    assert "birch 5 min, and over its 30-day budget of 4 min 19 s" in story.text(story.sent[-1])
+    assert "birch 5 min, now over its 30-day budget of 4 min 19 s" in story.text(story.sent[-1])
