@@ -103,7 +103,7 @@ def availability(series: Series, objective: float | None, *, by_source: bool = F
         )
     return Graph(
         lines={name: step_path(values, floor, 1.0) for name, values in lines.items()},
-        bands=_bands(series),
+        bands=_bands(series, ratios),
         limit=None if objective is None else y_of(objective, floor, 1.0),
         axis=[wording.objective(round(value, 6)) for value in (1.0, (1 + floor) / 2, floor)],
         summary=summary,
@@ -120,7 +120,7 @@ def latency(series: Series, slow_ms: float | None) -> Graph:
             name: step_path(_hold(series, values), 0.0, top)
             for name, values in (("p50", series.p50_ms), ("p99", series.p99_ms))
         },
-        bands=_bands(series),
+        bands=_bands(series, _hold(series, series.p99_ms)),
         limit=None if slow_ms is None else y_of(slow_ms, 0.0, top),
         axis=[wording.milliseconds(top), wording.milliseconds(top / 2), "0"],
         summary="no data" if highest is None else _latency_summary(series, highest),
@@ -139,7 +139,7 @@ def requests(series: Series) -> Graph:
     top = _axis_top(max(filter(None, rates), default=1.0))
     return Graph(
         lines={"requests": step_path(rates, 0.0, top), "failed-requests": _columns(failed, top)},
-        bands=_bands(series),
+        bands=_bands(series, _ratios(series)),
         limit=None,
         axis=[f"{value:,.10g}" for value in (top, top / 2, 0)],
         summary=f"{sum(bad for _, bad in counts):,} of {sum(map(sum, counts)):,} failed",
@@ -289,13 +289,13 @@ def gap_bands(values: Sequence[float | None]) -> list[Band]:
     return [Band("unknown", round(x, 2), round(width, 2)) for x, width, run in _runs(values) if not run]
 
 
-def _bands(series: Series) -> list[Band]:
-    """Return the bands for missing data, followed by those for incidents.
+def _bands(series: Series, values: Sequence[float | None]) -> list[Band]:
+    """Return the bands for the gaps in a graph's ``values``, followed by those for incidents.
 
     An incident's band begins with the step that it affects first, so that no line falls before its cause. The steps
     of real requests are too long for that: they would date it minutes early.
     """
-    bands = gap_bands(_ratios(series))
+    bands = gap_bands(values)
     scale = 100 / length(series)
     for incident in series.incidents:
         offset = incident.start - series.start
