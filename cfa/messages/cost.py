@@ -48,12 +48,12 @@ def _downtime(situation: Situation, affected_services: Sequence[AffectedService]
     is_limited_to_parts = worst.only_traffic is not None and worst.only_traffic.is_limited_to_parts
     if part and part.downtime_seconds and (is_limited_to_parts or part.downtime_seconds > seconds + 1):
         # Name the worst tenant or route first. Its outage costs a large service next to nothing, so the service's
-        # figure alone would look harmless.
+        # figure alone would look harmless. The words are few, because a page leaves out a fact that does not fit.
         text = f"{shorten(part.name, MAX_NAME_CHARS)} {_seconds(min(part.downtime_seconds, lasted))}"
         if allowance and (part.is_over_budget or part.downtime_seconds > allowance):
-            text += f", now over its 30-day budget of {duration(allowance)}"
+            text += " (30-day budget used up)"
         elif allowance:
-            text += f", against a 30-day budget of {duration(allowance)}"
+            text += f" (30-day budget: {duration(allowance)})"
         text += f"; the service {_seconds(seconds)}"
     else:
         text = f"down {_seconds(seconds)}"

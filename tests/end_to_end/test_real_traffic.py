@@ -327,9 +327,7 @@ def test_the_message_names_the_sources_and_the_part(outcomes, fault):
 def test_a_dead_tenants_page_has_its_name_and_its_cost(outcomes):
     _, body = outcomes[ONE_TENANT].announcements[0]
     assert title_of(body) == "billing: tenant elm is down"
-    assert re.search(
-        r"elm \d+ s, against a 30-day budget of 4 min 19 s; the service", body["commonAnnotations"]["description"]
-    )
+    assert re.search(r"elm \d+ s \(30-day budget: 4 min 19 s\); the service", body["commonAnnotations"]["description"])
 
 
 @pytest.mark.parametrize("fault", ANNOUNCED, ids=str)

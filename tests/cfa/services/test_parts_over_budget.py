@@ -15,7 +15,7 @@ pytestmark = pytest.mark.slow
 
 
 @pytest.mark.parametrize(
-    ("part", "words"), [("birch", "s, now over its 30-day budget of"), ("acme", "s, against a 30-day budget of")]
+    ("part", "words"), [("birch", "s (30-day budget used up)"), ("acme", "s (30-day budget: 4 min 19 s)")]
 )
 def test_the_first_page_knows_of_earlier_outages(part, words):
     story = CountedStory({"api": ALL_THREE})
@@ -30,7 +30,7 @@ def test_the_first_page_knows_of_earlier_outages(part, words):
     asyncio.run(OverBudgetReader(story.evaluator, lambda service: LiveParts(uptime, service)).poll(0))
     story.play(20, failing(1, part=part))
     assert story.kinds()[-1] == "trigger"
-    assert f"{words} 4 min 19 s" in story.text(story.sent[-1])
+    assert words in story.text(story.sent[-1])
 
 
 def test_an_outage_that_alone_is_over_the_budget_needs_no_ledger():
@@ -38,4 +38,4 @@ def test_an_outage_that_alone_is_over_the_budget_needs_no_ledger():
     story.play(60)
     story.play(300, failing(1, part="birch"))
     story.play(60)
-    assert "birch 5 min, now over its 30-day budget of 4 min 19 s" in story.text(story.sent[-1])
+    assert "birch 5 min (30-day budget used up)" in story.text(story.sent[-1])

@@ -10,9 +10,7 @@ def a_page_names_the_tenants_the_status_and_the_worst_cost(script: Script) -> No
     script.change_traffic(has_mixed_statuses=True, rate=1000)
     script.fail(40, 90, 0.4, part="hooli")
     script.fail(40, 90, 1.0, part="initech")
-    script.pages(
-        40, says="tenants .*mostly HTTP 503.*Cost so far: initech .* budget of 4 min 19 s", omits="acme|globex"
-    )
+    script.pages(40, says="tenants .*mostly HTTP 503.*Cost so far: initech .* budget: 4 min 19 s", omits="acme|globex")
     script.clears(130, says="initech 1 min")
 
 

@@ -7,6 +7,7 @@ from tests.worlds.planted.traffic import SLOW_FAULTS
 from tests.worlds.playing.play import play
 from tests.worlds.scripts.generate import LONG, SHORT, long_scripted_world, scripted_world
 from tests.worlds.scripts.oracle import judge_script
+from tests.worlds.scripts.tenants import a_page_names_the_tenants_the_status_and_the_worst_cost
 from tests.worlds.stories import tell
 from tests.worlds.world import World
 
@@ -24,6 +25,12 @@ def assert_follows_script(world: World, known_misses=()) -> None:
 @pytest.mark.parametrize("seed", range(2 * len(SHORT)))
 def test_a_short_world_follows_its_script(seed):
     assert_follows_script(scripted_world(seed), KNOWN_MISSES.get(seed, ()))
+
+
+@pytest.mark.slow
+def test_a_long_page_about_two_tenants_has_room_for_the_cost():
+    """CI plays this script too, because a few more words in a message can push its cost out."""
+    assert_follows_script(scripted_world(SHORT.index(a_page_names_the_tenants_the_status_and_the_worst_cost)))
 
 
 @pytest.mark.proof(part="worlds")

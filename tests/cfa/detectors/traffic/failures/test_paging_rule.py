@@ -26,7 +26,7 @@ def test_a_page_names_the_tenants_their_cost_and_the_status():
     assert title == "PAGE api: tenants dogwood and elm are down"
     assert "(35 s): 100 % of their requests" in lead
     assert lead.endswith("mostly HTTP 503. Seen by servers.")
-    assert cost == "Cost so far: dogwood 35 s, against a 30-day budget of 4 min 19 s; the service 3 s"
+    assert cost == "Cost so far: dogwood 35 s (30-day budget: 4 min 19 s); the service 3 s"
     story.serve(20, elm=1)
     story.serve(60)
     assert "tenants dogwood and elm" in story.text(story.about_pages()[-1])
