@@ -8,6 +8,7 @@ Most troubles last, such as a full disk. An *event* happens once, such as the re
 
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
+from dataclasses import replace
 
 from cfa.incidents.incident import Incident, IncidentEvent
 from cfa.incidents.lifecycle import (
@@ -22,7 +23,7 @@ from cfa.incidents.lifecycle import (
     warning_example,
 )
 from cfa.messages.troubles import WORDING
-from fivenines_core.wire.incident import BlastRadius
+from fivenines_core.wire.incident import BlastRadius, RecoveryEvidence
 from fivenines_core.wire.troubles import UNREADABLE_SECONDS, Trouble, TroubleKind, service_component, service_in
 
 OVER, REPORTED, NOT_REPORTED = "trouble_over", "trouble_reported", "trouble_no_longer_reported"
@@ -73,8 +74,8 @@ def evaluate(
                 events += open_incident(Detection(signal, kind.value, now, _details(unexplained, unwatched)))
         elif troubles:
             events += _update(incident, unexplained, unwatched, now)
-        elif reason := _end_reason(kind, incident, reports, now, watched_since):
-            events.append(close_incident(incident, now, reason))
+        elif closed := _close(kind, incident, reports, now, watched_since):
+            events.append(closed)
     return events
 
 
@@ -175,22 +176,34 @@ def _is_further_report(trouble: Trouble, named_since: float) -> bool:
     return is_news and trouble.since > named_since
 
 
-def _end_reason(
+def _close(
     kind: TroubleKind, incident: Incident, reports: Sequence[Trouble], now: float, watched_since: float
-) -> str | None:
-    """Return why an incident without a current trouble ends. It is an all-clear only if every component says so."""
+) -> IncidentEvent | None:
+    """Close an incident without a current trouble, if it is time. It is an all-clear only if every component says so."""
     if kind.is_event:
-        return REPORTED if all(now - example.at >= EVENT_SECONDS for example in incident.examples) else None
-    # In a report that a trouble is over, ``since`` is its end. ``abs`` allows for a clock that was set back.
+        has_expired = all(now - example.at >= EVENT_SECONDS for example in incident.examples)
+        return close_incident(incident, now, REPORTED) if has_expired else None
+    # In a report that a trouble is over, ``since`` is its end.
     over_since = {report.component: report.since for report in reports if report.kind is kind}
     if kind is TroubleKind.COUNTERS_UNREADABLE:  # another service's reports must not hold this ticket open
         over_since = {
             each.endpoint: over_since[each.endpoint] for each in incident.examples if each.endpoint in over_since
         }
     if all(example.endpoint in over_since for example in incident.examples):
-        return OVER if all(abs(now - at) >= RECOVERY_SECONDS for at in over_since.values()) else None
+        return _close_as_over(incident, over_since, now)
     timeout = UNREPORTED_BACKUP_SECONDS if kind is TroubleKind.BACKUP_FAILED else UNREPORTED_SECONDS
-    return NOT_REPORTED if now - max(watched_since, incident.opened_at) >= timeout else None
+    has_timed_out = now - max(watched_since, incident.opened_at) >= timeout
+    return close_incident(incident, now, NOT_REPORTED) if has_timed_out else None
+
+
+def _close_as_over(incident: Incident, over_since: dict[str, float], now: float) -> IncidentEvent | None:
+    """Close an incident once the recovery of each component has lasted. That wait is no part of its duration."""
+    # ``abs`` allows for a clock that was set back.
+    if any(abs(now - at) < RECOVERY_SECONDS for at in over_since.values()):
+        return None
+    ended_at = max((over_since[example.endpoint] for example in incident.examples), default=now)
+    recovery = RecoveryEvidence(last_failure_at=ended_at, quiet_seconds=RECOVERY_SECONDS, successes=1)
+    return close_incident(replace(incident, recovery=recovery), now, OVER)
 
 
 def _details(troubles: Sequence[Trouble], unwatched: Sequence[str]) -> IncidentDetails:

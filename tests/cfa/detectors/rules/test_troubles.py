@@ -74,6 +74,17 @@ def test_a_full_disk_is_one_page_however_many_components_report_it():
     assert site.messages[1].is_all_clear
 
 
+def test_the_wait_for_a_lasting_recovery_is_no_part_of_a_troubles_duration():
+    site = Site()
+    site.board.report(TroubleKind.CANNOT_STORE, "collector", "disk is full")
+    site.wait(45)
+    site.board.clear(TroubleKind.CANNOT_STORE, "collector")
+    site.wait(31)
+    (incident,) = site.incidents.values()
+    assert incident.duration_seconds == 45
+    assert site.messages[-1].title.endswith("after 45 s")
+
+
 @pytest.mark.parametrize("kind", TroubleKind)
 def test_each_message_has_the_error_and_a_remedy(kind):
     site = Site()
