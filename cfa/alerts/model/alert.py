@@ -208,6 +208,8 @@ class Alert(msgspec.Struct, kw_only=True):
     """The downtime of earlier outages that were too short to page, if it would not yet have fired without them."""
     traffic: FailingTraffic | None = None
     """Set if it is a standing or a joint alert (:mod:`cfa.alerts.traffic.joint`). ``counts`` are still those of its probes."""
+    checks_failed_since: Timestamp = NEVER
+    """In a joint alert, the start of the failure that ``counts`` describes. Its traffic may have failed earlier."""
     traffic_failed_at: Timestamp = NEVER
     """A time after which a real request has certainly failed."""
     traffic_late_seconds: float = 0.0

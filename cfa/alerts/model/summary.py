@@ -147,10 +147,10 @@ def _place(alerts: Sequence[Alert], scope: dict[str, str]) -> str:
 
 
 def _failing_since(alert: Alert) -> float:
-    """Return the start of what fails now. The alert may have begun with a tenant that is muted or has recovered."""
+    """Return the start of the failure that the headline describes. The alert may have begun with a tenant's."""
     if alert.only_traffic:
         return max(alert.started_at, alert.only_traffic.since)
-    return alert.started_at
+    return max(alert.started_at, alert.checks_failed_since)
 
 
 def summary(lead: str, subjects: Sequence[Alert], recovered: Sequence[Alert], evidence: IncidentEvidence) -> str:
@@ -166,7 +166,9 @@ def summary(lead: str, subjects: Sequence[Alert], recovered: Sequence[Alert], ev
         failing_since = min(_failing_since(alert) for alert in subjects)
         clauses = [f"{lead} since {time_of_day(failing_since)}"]
     elif is_open:
-        clauses = [f"{lead}, {percent(evidence.share)} since {time_of_day(started_at)}"]
+        # The ratio includes the probes of the services that have recovered.
+        failing_since = min(_failing_since(alert) for alert in everything)
+        clauses = [f"{lead}, {percent(evidence.share)} since {time_of_day(failing_since)}"]
     else:
         outcome = "back" if subjects[0].end_reason in RECOVERY_REASONS else "closed"
         ended_at = max(alert.ended_at or NEVER for alert in subjects)

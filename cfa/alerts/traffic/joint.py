@@ -113,6 +113,9 @@ class JointRule(msgspec.Struct, omit_defaults=True):
         for failure in reported:
             self.traffic_until = max(self.traffic_until, *failure.last_count)
         self._raise_severity(alert)
+        for failure in reported:
+            if failure.end_reason and failure.severity == alert.severity and not failure.echo_of:
+                self.retrospect.count_ended(failure)
 
         failing = self._failing(alert)
         current = [failure for failure in failing if failure.has_failed_in_tick]
@@ -308,6 +311,7 @@ class JointRule(msgspec.Struct, omit_defaults=True):
         elif fired:
             alert.targets = list(fired[0].targets)
             alert.counts = fired[0].counts
+            alert.checks_failed_since = fired[0].started_at
             alert.down_span = fired[0].down_span
 
     def _update_scope(self, alert: Alert, failing_members: Sequence[Alert]) -> None:

@@ -5,7 +5,7 @@ from dataclasses import replace
 
 import msgspec
 
-from cfa.detectors.traffic.model.report import MAX_WORST_PARTS
+from cfa.detectors.traffic.model.report import MAX_WORST_PARTS, TrafficFailure
 from cfa.messages.traffic import named_parts
 from fivenines_core.wire.marks import Timestamp
 from fivenines_core.wire.traffic import FailedShare, FailingTraffic
@@ -26,6 +26,9 @@ class Retrospect(msgspec.Struct, omit_defaults=True):
     part_count: int = 0
     unmuted_since: Timestamp | None = None
     """The start of the first failure that was not muted, if the alert began with muted parts."""
+    failed_requests: dict[str, int] = {}
+    requests: dict[str, int] = {}
+    """The requests of all failures that have ended, by source."""
 
     def add(self, traffic: FailingTraffic, *, is_provisional: bool) -> None:
         """Take in the description of a tick. A provisional one lacks the requests of a slow host."""
@@ -36,6 +39,12 @@ class Retrospect(msgspec.Struct, omit_defaults=True):
             for part in traffic.worst_parts:
                 self.parts[part.name] = max(part.share, self.parts.get(part.name, 0.0))
             self.part_count = max(self.part_count, traffic.part_count, len(self.parts))
+
+    def count_ended(self, failure: TrafficFailure) -> None:
+        """Add the requests of a failure that has just ended."""
+        source = failure.source
+        self.failed_requests[source] = self.failed_requests.get(source, 0) + failure.failed_requests
+        self.requests[source] = self.requests.get(source, 0) + failure.requests
 
     def leave_out(self, part: str) -> None:
         """Forget a muted part, which the all-clear is not about."""
@@ -52,6 +61,10 @@ class Retrospect(msgspec.Struct, omit_defaults=True):
         if self.at_its_worst and self.at_its_worst.share > MUCH_WORSE_FACTOR * latest.share:
             traffic = self.at_its_worst
         traffic = replace(traffic, unmuted_since=self.unmuted_since)
+        source = traffic.sources[0].name
+        # A description counts only the failures that were open at its time, and only up to then.
+        if self.failed_requests.get(source, 0) > traffic.failures:
+            traffic = replace(traffic, failures=self.failed_requests[source], requests=self.requests[source])
         if not self.parts or (traffic.only_part and self.part_count == 1):
             return traffic
         parts = [FailedShare(name, share) for name, share in self.parts.items()]

@@ -85,12 +85,12 @@ def describe(
             counted_by_part, sources[counted_by_part.source], tables[counted_by_part.source]
         )
 
-    counted = [sources[worst_source].failures[each.part].counted for each in shown if each.source == worst_source]
+    counted = [each for each in shown if each.source == worst_source]
     return FailingTraffic(
         since=min(failure.traced_to for failure in shown),
         sources=tuple(_worst_first(FailedShare(name, share) for name, share in shares.items())),
         healthy_sources=tuple(healthy),
-        failures=sum(each.bad for each in counted),
+        failures=sum(each.failed_requests for each in counted),
         requests=sum(each.requests for each in counted),
         status=_commonest_status(part_failures if is_limited else shown, sources)
         or _commonest_status(relevant, sources),

@@ -70,6 +70,8 @@ def measure_failures(
             severity=severity if failure.is_due else "watch",
             first_count=failure.counted.first_failing,
             last_count=failure.counted.last_failing,
+            failed_requests=failure.counted.bad,
+            requests=failure.counted.requests,
             traced_to=failure.traced_to,
             onset_seconds=0.0 if subject == WHOLE else onset_seconds(failure, counts),
             worked_at=failure.worked_at,

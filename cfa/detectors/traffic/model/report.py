@@ -52,6 +52,9 @@ class TrafficFailure(msgspec.Struct, frozen=True, kw_only=True):
     first_count: Span
     last_count: Span
     """The times that its first and its latest count with a failure cover."""
+    failed_requests: int = 0
+    requests: int = 0
+    """Its subject's requests from the first of these counts to the latest."""
     traced_to: Timestamp
     """Its subject has looked like this since then. That may be long before it met the paging rule."""
     onset_seconds: float = 0.0

@@ -57,6 +57,15 @@ def test_one_tenant_is_named_and_costs_its_share():
 
 
 @pytest.mark.slow
+def test_an_earlier_tenant_does_not_date_the_failed_probes():
+    story = started()
+    story.play(100, failing(1, part="elm"))
+    story.run(40, down("api"))
+    incident = story.sent[-1].incident
+    assert "100 % since 16:01:54;" in incident.summary
+
+
+@pytest.mark.slow
 def test_the_page_names_the_zone_that_has_the_failures():
     story = started()
     story.play(40, failing(0.3, host="az2"))

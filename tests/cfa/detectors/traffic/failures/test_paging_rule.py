@@ -45,6 +45,27 @@ def test_a_recovered_tenant_does_not_date_the_next_ones_failure():
 
 @slow
 @pytest.mark.parametrize(
+    ("first", "then", "failed_requests"),
+    [
+        ({"dogwood": 1}, {"elm": 1}, 2_000),
+        ({"everybody": 1}, {"elm": 1}, 30_200),
+        ({"acme": 1}, {"everybody": 1}, 25_000),
+        ({"everybody": 1}, {"everybody": 0.1}, 31_000),
+    ],
+)
+def test_a_closed_incident_counts_the_requests_of_all_its_failures(first, then, failed_requests):
+    story = BusyService()
+    story.serve(30)
+    story.serve(300, **first)
+    story.serve(100, **then)
+    story.serve(200)
+    incident = story.about_pages()[-1].incident
+    assert incident.state == "closed"
+    assert incident.evidence.failures == pytest.approx(failed_requests, rel=0.06)
+
+
+@slow
+@pytest.mark.parametrize(
     ("share", "earliest", "latest"), [(0.03, 30, 40), (0.011, 100, 300), (0.005, 600, 900), (0.002, 2_400, HOUR)]
 )
 def test_a_milder_failure_of_the_service_pages_later(share, earliest, latest):
