@@ -115,12 +115,11 @@ def latency(series: Series, slow_ms: float | None) -> Graph:
     """Build the graph of median and 99th-percentile latency."""
     highest = max((value for value in series.p99_ms if value is not None), default=None)
     top = _axis_top(max(highest or 0.0, slow_ms or 0.0, 1.0))
+    p50 = _hold(series, series.p50_ms)
+    p99 = _hold(series, series.p99_ms)
     return Graph(
-        lines={
-            name: step_path(_hold(series, values), 0.0, top)
-            for name, values in (("p50", series.p50_ms), ("p99", series.p99_ms))
-        },
-        bands=_bands(series, _hold(series, series.p99_ms)),
+        lines={"p50": step_path(p50, 0.0, top), "p99": step_path(p99, 0.0, top)},
+        bands=_bands(series, p99),
         limit=None if slow_ms is None else y_of(slow_ms, 0.0, top),
         axis=[wording.milliseconds(top), wording.milliseconds(top / 2), "0"],
         summary="no data" if highest is None else _latency_summary(series, highest),
