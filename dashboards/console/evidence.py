@@ -113,9 +113,9 @@ def _confidence(incident: Incident) -> str:
 
 
 def _recovery(incident: Incident) -> str:
-    """Describe the evidence of recovery. Empty if the incident is still open, or ended without any success."""
+    """Describe the evidence of recovery. Empty if the incident is still open, or no successes bound its failures."""
     recovery = incident.recovery
-    if recovery is None or not recovery.successes:
+    if recovery is None or recovery.share_at_most == 1:
         return ""
     successes = wording.plural(recovery.successes, "success", "successes")
     text = f"{successes} from {wording.plural(len(recovery.hosts), 'observer')} in the {wording.duration(recovery.quiet_seconds)} after the last failure"

@@ -209,3 +209,12 @@ def test_the_evidence_has_the_statistics_and_the_observers() -> None:
     assert "once in > 1000 billion years" in facts["Confidence"]
     assert (facts["Healthy from"], facts["Not trusted"]) == ("az3-canary-2", "az1-canary-1")
     assert [bar.phrase for bar in section.reasons] == ["connection refused", "HTTP 500", "timeout"]
+
+
+def test_a_recovery_is_evidence_only_if_it_bounds_the_failures() -> None:
+    measured = read(samples.recovered(), Incident)
+    assert dict(evidence.build(measured).facts)["Recovery"].startswith("182 successes from 3 observers")
+
+    only_an_end = {"last_failure_at": samples.NOW - 40, "quiet_seconds": 30, "successes": 1}
+    reported = read(samples.recovered() | {"recovery": only_an_end}, Incident)
+    assert "Recovery" not in dict(evidence.build(reported).facts)
