@@ -132,6 +132,8 @@ class IncidentWriter:
         services = tuple(alert.service for alert in everything)
         checks = tuple(sorted({check for alert in everything for check in alert.counts.checks}))
         succeeding_hosts = {host for alert in everything for host in alert.counts.succeeding_hosts}
+        affected = tuple(self.entry_with_figures(alert) for alert in everything)
+        ended_at = max(each.until or NEVER for each in affected)
         # These fields also describe database incidents. For checks, ``endpoints`` holds the names of the checks,
         # ``tables`` holds the services, and the operations are fixed values.
         details = IncidentDetails(
@@ -141,7 +143,7 @@ class IncidentWriter:
             operations=("read",),
             side=side_of(NO_SERVERS, phases),
             first_failure_at=min(alert.started_at for alert in everything),
-            summary=summary(headline(subjects, cause, scope), subjects, recovered, evidence),
+            summary=summary(headline(subjects, cause, scope), subjects, recovered, evidence, ended_at),
             evidence=evidence,
             witnesses=IncidentObservers(bad=evidence.hosts, good=tuple(sorted(succeeding_hosts - set(evidence.hosts)))),
             servers=NO_SERVERS,
@@ -152,7 +154,7 @@ class IncidentWriter:
             checks=checks,
             faults=faults_of(everything),
             cause=cause.service if cause else None,
-            affected=tuple(self.entry_with_figures(alert) for alert in everything),
+            affected=affected,
         )
         # So far, ``side``, ``servers`` and ``finding`` say only what the checks have seen.
         _add_traffic(details, everything)

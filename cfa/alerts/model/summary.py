@@ -153,11 +153,13 @@ def _failing_since(alert: Alert) -> float:
     return max(alert.started_at, alert.checks_failed_since)
 
 
-def summary(lead: str, subjects: Sequence[Alert], recovered: Sequence[Alert], evidence: IncidentEvidence) -> str:
+def summary(
+    lead: str, subjects: Sequence[Alert], recovered: Sequence[Alert], evidence: IncidentEvidence, ended_at: float
+) -> str:
     """Return the headline ``lead`` with the failure ratio or the duration, and then clauses with the remaining facts.
 
     While the incident is open, ``subjects`` are its open alerts and ``recovered`` are its alerts that have ended. Once
-    all alerts have ended, they are the ``subjects``, and the duration takes the place of the failure ratio.
+    all alerts have ended, they are the ``subjects``, and the duration up to ``ended_at`` replaces the failure ratio.
     """
     everything = [*subjects, *recovered]
     started_at = min(alert.started_at for alert in everything)
@@ -171,7 +173,6 @@ def summary(lead: str, subjects: Sequence[Alert], recovered: Sequence[Alert], ev
         clauses = [f"{lead}, {percent(evidence.share)} since {time_of_day(failing_since)}"]
     else:
         outcome = "back" if subjects[0].end_reason in RECOVERY_REASONS else "closed"
-        ended_at = max(alert.ended_at or NEVER for alert in subjects)
         healthy = healthy_seconds([fault for fault in faults_of(everything) if fault.since >= started_at])
         clauses = [f"{lead}, {outcome} after {duration(ended_at - started_at - healthy)}"]
 

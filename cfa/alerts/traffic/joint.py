@@ -283,7 +283,7 @@ class JointRule(msgspec.Struct, omit_defaults=True):
         if alert.traffic:
             still_muted = {failure.part for failure in self.failures if failure.is_muted and failure.is_failing}
             alert.traffic = self.retrospect.describe(alert.traffic)
-            alert.note = self.retrospect.note(alert.traffic, sorted(still_muted - {WHOLE})) or alert.note
+            alert.note = self.retrospect.note(alert, alert.traffic, sorted(still_muted - {WHOLE})) or alert.note
         alert.end(Signal.RECOVERED, self._up_since(alert), reason)
         self.forget(alert)
         return True

@@ -5,12 +5,17 @@ from dataclasses import replace
 
 import msgspec
 
+from cfa.alerts.model.alert import Alert
+from cfa.alerts.model.faults import TOGETHER_SECONDS
 from cfa.detectors.traffic.model.report import MAX_WORST_PARTS, TrafficFailure
 from cfa.messages.traffic import named_parts
+from fivenines_core.model.formatting import duration
 from fivenines_core.wire.marks import Timestamp
 from fivenines_core.wire.traffic import FailedShare, FailingTraffic
 
 MUCH_WORSE_FACTOR = 2
+LONG_COUNT_SECONDS = 90.0
+"""A longer count, as after a server was unreadable, dates a failure so roughly that the all-clear says so."""
 
 
 class Retrospect(msgspec.Struct, omit_defaults=True):
@@ -29,6 +34,8 @@ class Retrospect(msgspec.Struct, omit_defaults=True):
     failed_requests: dict[str, int] = {}
     requests: dict[str, int] = {}
     """The requests of all failures that have ended, by source."""
+    longest_count_seconds: float = 0.0
+    """The longest of the counts in which those failures began or ended."""
 
     def add(self, traffic: FailingTraffic, *, is_provisional: bool) -> None:
         """Take in the description of a tick. A provisional one lacks the requests of a slow host."""
@@ -45,6 +52,8 @@ class Retrospect(msgspec.Struct, omit_defaults=True):
         source = failure.source
         self.failed_requests[source] = self.failed_requests.get(source, 0) + failure.failed_requests
         self.requests[source] = self.requests.get(source, 0) + failure.requests
+        since, until = failure.last_count
+        self.longest_count_seconds = max(self.longest_count_seconds, failure.dating_seconds, until - since)
 
     def leave_out(self, part: str) -> None:
         """Forget a muted part, which the all-clear is not about."""
@@ -77,10 +86,18 @@ class Retrospect(msgspec.Struct, omit_defaults=True):
             only_part=None,
         )
 
-    def note(self, traffic: FailingTraffic, still_muted: Sequence[str]) -> str:
-        """Return what the description leaves out."""
+    def note(self, alert: Alert, traffic: FailingTraffic, still_muted: Sequence[str]) -> str:
+        """Return what the description of the alert leaves out."""
+        # If checks have failed, the title is theirs, and names no part.
+        have_checks_failed_later = (
+            not alert.only_traffic and alert.checks_failed_since - alert.started_at > TOGETHER_SECONDS
+        )
+        remarks = []
         if still_muted:
-            return f"muted, and still failing: {named_parts(traffic, still_muted)}"
-        if self.parts and not traffic.is_limited_to_parts:
-            return f"for some of that time, only {named_parts(traffic, list(self.parts), self.part_count)} failed"
-        return ""
+            remarks.append(f"muted, and still failing: {named_parts(traffic, still_muted)}")
+        elif self.parts and (have_checks_failed_later or not traffic.is_limited_to_parts):
+            parts = named_parts(traffic, list(self.parts), self.part_count)
+            remarks.append(f"for some of that time, only {parts} failed")
+        if alert.only_traffic and self.longest_count_seconds > LONG_COUNT_SECONDS:
+            remarks.append(f"the times are estimates, because one count covers {duration(self.longest_count_seconds)}")
+        return "; ".join(remarks)

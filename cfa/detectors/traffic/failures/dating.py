@@ -51,6 +51,7 @@ def date(failure: Failure, counts: Sequence[Tally], of_others: float = 0.0) -> N
         end -= 1
 
     failure.counted = _with_likely_start(total(counts[first:end]), counts[first], failure.sample_seconds)
+    failure.dating_seconds = counts[first].until - counts[first].since
     failure.recent_share = failure.counted.share
     failure.quiet = total(counts[end:])
     failure.usual_per_second = total(counts[:first]).per_second

@@ -53,6 +53,8 @@ class Failure(msgspec.Struct, kw_only=True):
     usual_share: float = 0.0
     counted: Tally = Tally()
     """The requests from its first to its latest failing count."""
+    dating_seconds: float = 0.0
+    """The length of the count within which its start was estimated."""
     recent_share: float = 0.0
     """The share of about the latest ``RECENT_FAILURES``."""
     quiet: Tally = Tally()

@@ -72,6 +72,7 @@ def measure_failures(
             last_count=failure.counted.last_failing,
             failed_requests=failure.counted.bad,
             requests=failure.counted.requests,
+            dating_seconds=failure.dating_seconds,
             traced_to=failure.traced_to,
             onset_seconds=0.0 if subject == WHOLE else onset_seconds(failure, counts),
             worked_at=failure.worked_at,

@@ -55,6 +55,8 @@ class TrafficFailure(msgspec.Struct, frozen=True, kw_only=True):
     failed_requests: int = 0
     requests: int = 0
     """Its subject's requests from the first of these counts to the latest."""
+    dating_seconds: float = 0.0
+    """The length of the count within which its start was estimated. ``first_count`` may be only a piece of that."""
     traced_to: Timestamp
     """Its subject has looked like this since then. That may be long before it met the paging rule."""
     onset_seconds: float = 0.0

@@ -66,6 +66,17 @@ def test_an_earlier_tenant_does_not_date_the_failed_probes():
 
 
 @pytest.mark.slow
+def test_the_all_clear_of_a_check_names_the_tenant_that_failed_before_it():
+    story = started()
+    story.play(100, failing(1, part="elm"))
+    story.play(40, failing(1, part="elm"), down("api"))
+    story.play(70)
+    all_clear = story.text(story.sent[-1])
+    assert "Problem: HTTP 500" in all_clear
+    assert "for some of that time, only tenant elm failed" in all_clear
+
+
+@pytest.mark.slow
 def test_the_page_names_the_zone_that_has_the_failures():
     story = started()
     story.play(40, failing(0.3, host="az2"))

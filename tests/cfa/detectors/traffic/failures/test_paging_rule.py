@@ -4,6 +4,7 @@ from dataclasses import replace
 
 import pytest
 
+from fivenines_core.model.formatting import duration
 from fivenines_core.wire.observation import Level, OperationClass, Outcome, Vantage
 from fivenines_core.wire.series import PartReadings, Series
 from tests.cfa.detectors.traffic.busy_service import BALANCER, HOUR, PER_SECOND, BusyService
@@ -62,6 +63,21 @@ def test_a_closed_incident_counts_the_requests_of_all_its_failures(first, then, 
     incident = story.about_pages()[-1].incident
     assert incident.state == "closed"
     assert incident.evidence.failures == pytest.approx(failed_requests, rel=0.06)
+    assert f"back after {duration(incident.duration_seconds)};" in incident.summary
+    assert "estimates" not in incident.summary
+
+
+@slow
+@pytest.mark.parametrize("counts", [[(10, 1)] * 12 + [(120, 0.3)], [(120, 0.3)] + [(10, 1)] * 12], ids=["end", "start"])
+def test_an_all_clear_says_if_a_long_count_dates_it(counts):
+    story = BusyService()
+    story.serve(300)
+    for seconds, share in counts:
+        story.sample_seconds = seconds
+        story.serve(seconds, dogwood=share)
+    story.sample_seconds = 10
+    story.serve(600)
+    assert "the times are estimates, because one count covers 2 min" in story.text(story.about_pages()[-1])
 
 
 @slow
