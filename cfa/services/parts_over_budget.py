@@ -12,7 +12,8 @@ from cfa.services.live_parts import LiveParts
 from cfa.uptime.part_book import divided_services
 
 POLL_SECONDS = 5.0
-RENEW_SECONDS = 300.0
+RENEW_SECONDS = 30.0
+"""An outage may use up what earlier ones have left. With thousands of parts, ``LiveParts`` rests for longer."""
 
 
 class OverBudgetReader:

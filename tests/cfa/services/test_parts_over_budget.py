@@ -14,6 +14,16 @@ from tests.cfa.status_story import CountedStory
 pytestmark = pytest.mark.slow
 
 
+def reader_of(story):
+    def parts_of(service):
+        uptime = SimpleNamespace(
+            refresh=AsyncMock(), read_ledger=AsyncMock(return_value=story._ledger), book=story.book, known_exclusions=()
+        )
+        return LiveParts(uptime, service)
+
+    return OverBudgetReader(story.evaluator, parts_of)
+
+
 @pytest.mark.parametrize(
     ("part", "words"), [("birch", "s (30-day budget used up)"), ("acme", "s (30-day budget: 4 min 19 s)")]
 )
@@ -24,13 +34,27 @@ def test_the_first_page_knows_of_earlier_outages(part, words):
     story.play(100)
     story.play(25, failing(1, part=part))
     story.situation()
-    uptime = SimpleNamespace(
-        refresh=AsyncMock(), read_ledger=AsyncMock(return_value=story._ledger), book=story.book, known_exclusions=()
-    )
-    asyncio.run(OverBudgetReader(story.evaluator, lambda service: LiveParts(uptime, service)).poll(0))
+    asyncio.run(reader_of(story).poll(0))
     story.play(20, failing(1, part=part))
     assert story.kinds()[-1] == "trigger"
     assert words in story.text(story.sent[-1])
+
+
+def test_a_second_outage_uses_up_what_the_first_has_left():
+    story = CountedStory({"api": ALL_THREE})
+    reader = reader_of(story)
+
+    def over_budget_after(seconds, share):
+        for _ in range(seconds // 10):
+            story.play(10, failing(share, part="birch", source="servers"))
+            story.situation()
+            asyncio.run(reader.poll(story.second))
+        return story.evaluator.recorder.parts_over_budget.get("api")
+
+    story.play(60)
+    assert not over_budget_after(220, share=1)
+    assert not over_budget_after(180, share=0)
+    assert over_budget_after(90, share=1) == {"birch"}
 
 
 def test_an_outage_that_alone_is_over_the_budget_needs_no_ledger():
