@@ -46,7 +46,9 @@ async def publish(folder: Path) -> dict[str, float]:
             week.end,
             titled_from=week.start,
         )
-        record = read_record(state / "cfa" / "cfa.sqlite", engine.region, incidents_needed_from(week, NOW), NOW)
+        record = read_record(
+            state / "cfa" / "cfa.sqlite", engine.region, engine.inventory, incidents_needed_from(week, NOW), NOW
+        )
         await run_in_child(
             "publish", Order(engine, engine.default_report, week, NOW, incidents, record), folder / week.name
         )

@@ -45,6 +45,8 @@ if TYPE_CHECKING:
     from cfa.deployments.gate.routes import GateApi
     from cfa.deployments.mitigation.mitigator import CallHook, Mitigator
     from cfa.detectors.counters.routes import TablesApi
+    from cfa.excluding.computing import Computer
+    from cfa.excluding.recording_routes import RecordingApi
     from cfa.excluding.routes import ExclusionsApi
     from cfa.reports.routes import ReportsApi
 
@@ -97,6 +99,11 @@ class Features:
         router.add_get("/v1/incidents/{id}/exclusions/preview", _on_request(lambda: self._exclusions.preview))
         router.add_post("/v1/incidents/{id}/exclude", _on_request(lambda: self._exclusions.exclude))
         router.add_post("/v1/incidents/{id}/include", _on_request(lambda: self._exclusions.include))
+        router.add_get("/v1/recorded-times", _on_request(lambda: self._recording.list_recorded))
+        router.add_post("/v1/recorded-times", _on_request(lambda: self._recording.record))
+        router.add_get("/v1/recorded-times/preview", _on_request(lambda: self._recording.preview))
+        router.add_delete("/v1/recorded-times/{id}", _on_request(lambda: self._recording.undo))
+        router.add_get("/v1/recorded-times/{id}/preview", _on_request(lambda: self._recording.preview_undo))
         router.add_get("/v1/tables", _on_request(lambda: self._tables.tables))
         router.add_get("/v1/tables/{name}", _on_request(lambda: self._tables.table))
         router.add_post(SUBSCRIBE_PATH, _on_request(lambda: self._subscriptions.api.subscribe))
@@ -277,10 +284,22 @@ class Features:
     def _exclusions(self) -> "ExclusionsApi":
         from cfa.excluding.routes import ExclusionsApi
 
+        return ExclusionsApi(self.engine, self.uptime, self.operators, self._computer)
+
+    @cached_property
+    def _recording(self) -> "RecordingApi":
+        from cfa.excluding.recording_routes import RecordingApi
+
+        return RecordingApi(self.engine, self.uptime, self.operators, self._computer)
+
+    @cached_property
+    def _computer(self) -> "Computer":
+        from cfa.excluding.computing import Computer
+
         def was_sent(customer: str, period: str) -> bool:
             return bool(self._customers.sent.versions(customer, period))
 
-        return ExclusionsApi(self.engine, self.uptime, self.operators, was_sent)
+        return Computer(self.engine, self.uptime, was_sent)
 
     # --- subscriptions by mail ---
 

@@ -1,6 +1,6 @@
 """Sum and list the downtime of a service or part under a contract that counts by intervals (pure)."""
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import cached_property
 
@@ -9,7 +9,8 @@ import numpy as np
 from cfa.contracts.costs import series_of
 from cfa.contracts.counted_time import CountedTime
 from cfa.contracts.interval_costs import IntervalCosts
-from cfa.contracts.proof import Proof, column, excuses_in, requests_column
+from cfa.contracts.intervals import Grid
+from cfa.contracts.proof import Proof, column, excuses_in, recorded_in, requests_column
 from cfa.contracts.volumes import Volume
 from cfa.uptime.evidence import UptimeEvidence
 from cfa.uptime.masks import masks_of
@@ -17,10 +18,12 @@ from cfa.uptime.record import FailingTime, RecordedOutage
 from cfa.uptime.requests.counts import divided
 from cfa.uptime.requests.downtime import Array, overlap_seconds
 from cfa.uptime.rows import DowntimeRow, Seconds
+from cfa.uptime.service_gaps import unexplained
 from cfa.uptime.timeline import ExclusionRow, Uptime, budget_remaining, verdict_of
 from fivenines_core.model.contracts import Counting, allowed_seconds
-from fivenines_core.model.spans import clip, intersect, length, union
+from fivenines_core.model.spans import Span, clip, intersect, length, union
 from fivenines_core.model.status_page import is_part
+from fivenines_core.wire.api_customers import LongRun
 from fivenines_core.wire.interval import BAD_MINUTE_PERCENT
 
 MAX_OUTAGES = 50
@@ -81,6 +84,26 @@ class IntervalFigure:
     def _failed_in(self, rows: slice) -> int:
         return round(float((self._unexcused.unexcused[rows] * self._costs.is_counted[rows]).sum()))
 
+    def unexplained(self, gaps: Sequence[Span]) -> list[Span]:
+        """Return the pieces of some gaps that are neither downtime nor excused, and are long enough to count."""
+        if not gaps:
+            return []
+        is_down = self._everything.seconds >= self._grid.seconds
+        down = zip(self._grid.start[is_down].tolist(), self._grid.end[is_down].tolist(), strict=True)
+        pieces = unexplained(gaps, self._evidence, down)
+        return [piece for piece in pieces if length([piece]) >= self._counting.min_outage_seconds]
+
+    def longest_run(self, allowed_seconds: float) -> LongRun | None:
+        """Return the longest lasting run of failures in the period, if all of them together exceed the allowance."""
+        masks = self._evidence.masks_of(self._evidence.excuses)
+        for source in self._evidence.requests:
+            runs = clip(source.lasting_runs(masks), self.time.start, self.time.end)
+            if length(intersect(runs, self.time.spans)) > allowed_seconds:
+                start, end = max(runs, key=lambda run: length(clip(self.time.spans, *run)))
+                _, failed = source.requests.counted_in(start, end)
+                return LongRun(start, end, round(failed))
+        return None
+
     def outage_rows(self) -> list[DowntimeRow]:
         """Return the longest series of intervals with more than scattered failures, in order."""
         costs = self._unexcused
@@ -97,7 +120,7 @@ class IntervalFigure:
         began_at = float(self._grid.start[rows][0])
         ended_at = float(self._grid.end[rows][-1])
         during = [each for each in self._with_incident if each.started_at < ended_at and began_at < each.ended_at]
-        return DowntimeRow(
+        row = DowntimeRow(
             service=self._evidence.service,
             kind="outage",
             began_at=began_at,
@@ -109,6 +132,9 @@ class IntervalFigure:
             estimated_downtime_seconds=round(float(self._unexcused.estimated[rows].sum()), 6),
             failed_requests=self._failed_in(rows),
         )
+        records = (outage.by_operator for outage in self._evidence.outages if outage.by_operator)
+        record = next((each for each in records if each.start < ended_at and began_at < each.end), None)
+        return row.as_recorded(record) if record and not during else row
 
     @cached_property
     def _with_incident(self) -> list[RecordedOutage | FailingTime]:
@@ -163,6 +189,7 @@ class IntervalFigure:
             seconds=self._grid.seconds[rows].astype(int).tolist(),
             checks_seconds=column((costs.everybody_seconds if has_counts else costs.failed_seconds)[rows]),
             excuse=excuses[rows].tolist(),
+            recorded=recorded_in(Grid(self._grid.start[rows], self._grid.end[rows]), self._evidence),
             is_counted=self._costs.is_counted[rows].tolist(),
             downtime_seconds=column(costs.seconds[rows]),
         )

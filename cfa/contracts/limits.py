@@ -56,7 +56,7 @@ def _without_short_outages(evidence: UptimeEvidence, least_seconds: float) -> Up
     recorded = [piece.stretch.span for piece in pieces_of(evidence) if not piece.is_excused]
     estimated = evidence.estimated
     # A restart in the middle of an outage adds nothing to its length, but must not cut it in two.
-    whole_outages = union((outage.started_at, outage.ended_at) for outage in evidence.outages)
+    whole_outages = union((outage.started_at, outage.ended_at) for outage in evidence.outages if not outage.by_operator)
     unwatched = subtract(whole_outages, evidence.checked_time)
     failing = union([*recorded, *unwatched, *(stretch.span for stretch in estimated.stretches([(-inf, inf)]))])
 

@@ -1,5 +1,6 @@
 """Sum and list fivenines' own figure within the time that a contract counts (pure)."""
 
+from collections.abc import Sequence
 from dataclasses import replace
 
 from cfa.contracts.counted_time import CountedTime
@@ -7,8 +8,9 @@ from cfa.contracts.own_proof import own_proof
 from cfa.contracts.proof import Proof
 from cfa.uptime.evidence import UptimeEvidence
 from cfa.uptime.rows import DowntimeRow
+from cfa.uptime.service_gaps import unexplained_in
 from cfa.uptime.timeline import ExclusionRow, Timeline, Uptime
-from fivenines_core.model.spans import clip, intersect
+from fivenines_core.model.spans import Span, clip, intersect
 
 
 class OwnFigure:
@@ -25,6 +27,14 @@ class OwnFigure:
     def uptime(self, start: float, end: float, target: float) -> Uptime:
         """Return the figures of the period, or of some of it."""
         return self._timeline.uptime_in(clip(self.time.spans, start, end), target)
+
+    def unexplained(self, gaps: Sequence[Span]) -> list[Span]:
+        """Return the pieces of some gaps that are neither downtime nor excused."""
+        return unexplained_in(self._timeline, gaps)
+
+    def open_run_seconds(self, now: float) -> float:
+        """Return how much more downtime the period would have if the runs that are still open went on."""
+        return self._timeline.open_run_seconds(self.time.spans, now)
 
     def outage_rows(self) -> list[DowntimeRow]:
         """Return the outages that count, in order. What was excused of them is left out, as it may be another tenant's."""

@@ -7,7 +7,7 @@ import numpy as np
 
 from cfa.contracts.counted_time import CountedTime
 from cfa.contracts.intervals import Grid, counts_in, downtime_for_everybody, grid_of
-from cfa.contracts.proof import Proof, ProofSlots, column, excuses_in, requests_column
+from cfa.contracts.proof import Proof, ProofSlots, column, excuses_in, recorded_in, requests_column
 from cfa.uptime.evidence import UptimeEvidence
 from cfa.uptime.ledger.interval_shares import are_inside
 from cfa.uptime.pieces import pieces_of
@@ -45,6 +45,7 @@ def own_proof(name: str, evidence: UptimeEvidence, stages: Stages, time: Counted
         servers_seconds=_seconds_of("servers", evidence, by_source),
         clients_seconds=_seconds_of("clients", evidence, by_source),
         excuse=excuses[rows].tolist(),
+        recorded=recorded_in(grid, evidence),
         is_counted=is_counted.tolist(),
         downtime_seconds=column(seconds * is_counted),
     )

@@ -40,6 +40,8 @@ class ProofRow:
     is_counted: bool
     """False outside the contract's hours or its period. Such a row costs nothing, but makes an outage longer."""
     downtime_seconds: float
+    recorded: str | None = None
+    """The public reason of downtime that an operator has recorded. Its seconds are among the ``checks_seconds``."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -70,6 +72,7 @@ class Proof:
     excuse: Sequence[str]
     is_counted: Sequence[bool]
     downtime_seconds: Sequence[float]
+    recorded: Sequence[str] = ()
     slots: tuple[ProofSlots, ...] = ()
     period_requests: int | None = None
     elapsed_seconds: float | None = None
@@ -91,6 +94,16 @@ def column(values: Array) -> list[float]:
 def requests_column(requests: Array) -> list[float | None]:
     """Return the requests of some rows. Intervals without a failed request are not read, so their zero means unknown."""
     return [count or None for count in column(requests)]
+
+
+def recorded_in(grid: Grid, evidence: UptimeEvidence) -> list[str]:
+    """Return the recorded downtime that touches each row, in words for the customer, or nothing if no row has any."""
+    texts = np.full(len(grid.start), "", object)
+    for outage in evidence.outages:
+        if record := outage.by_operator:
+            text = f"Recorded downtime: {record.public_reason}" if record.public_reason else "Recorded downtime"
+            texts[overlap_seconds([(record.start, record.end)], *grid) > 0] = text
+    return texts.tolist() if any(texts) else []
 
 
 def excuses_in(grid: Grid, evidence: UptimeEvidence) -> Array:

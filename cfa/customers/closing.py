@@ -76,7 +76,7 @@ class Closing:
             await sleep(POLL_SECONDS)
 
     async def set_baselines(self) -> None:
-        """Compute the periods whose reports 0.4.0 sent, before an exclusion or a late count can pass for the upgrade."""
+        """Compute the periods that earlier releases sent, before an exclusion or a late count can pass for the upgrade."""
         customers = {customer.name for customer in self._config.customers}
         periods = {report.period for report in self._sent.without_baseline() if report.customer in customers}
         for name in sorted(periods, reverse=True):

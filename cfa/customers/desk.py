@@ -30,8 +30,8 @@ class Desk:
         computed = await self._drafts.get(period)
         for draft in computed.drafts:
             latest = self._sent.latest(draft.row.name, draft.row.period)
-            if latest and latest.baseline is None:
-                await self._sent.update(replace(latest, baseline=stated(draft.row.lines)))
+            if latest and not latest.has_baseline:
+                await self._sent.update(latest.with_baseline(stated(draft.row.lines)))
         return computed._replace(drafts=[self._with_state(draft, computed.at) for draft in computed.drafts])
 
     def _with_state(self, draft: Draft, computed_at: float) -> Draft:
@@ -68,8 +68,8 @@ class Desk:
                 if not is_wanted(row):
                     skipped[row.name] = state
                 elif (row.is_unsent or row.is_outdated) and row.to:
-                    report = SentReport(row.name, row.period, next_version(row, by, self._clock()), stated(row.lines))
-                    released.append((report, next_document(draft)))
+                    report = SentReport(row.name, row.period, next_version(row, by, self._clock()))
+                    released.append((report.with_baseline(stated(row.lines)), next_document(draft)))
                     queued.append(row.name)
                 elif state in ("sending", "sent", "refused", "cancelled") and row.unreached:
                     await self._sent.send_again(ReportKey(row.name, row.period, row.sent[-1].version), row.unreached)

@@ -40,7 +40,7 @@ class Computed(NamedTuple):
 
 
 class _Basis(NamedTuple):
-    """Drafts are out of date as soon as an operator has excluded downtime, or has published or retracted an update."""
+    """Drafts are out of date as soon as an operator has excluded or recorded downtime, or has changed a public update."""
 
     last_action: int
     ledger_exclusions: list[LedgerExclusion]

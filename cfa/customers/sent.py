@@ -14,6 +14,9 @@ from cfa.customers.releasing import Stated
 from cfa.state.database import EngineDatabase
 from fivenines_core.wire.api_customers import SentVersion
 
+RULES_VERSION = 1
+"""It rises with each release whose rules give earlier periods other figures."""
+
 
 class ReportKey(NamedTuple):
     """Names one version of a customer's report."""
@@ -37,10 +40,21 @@ class SentReport(msgspec.Struct, frozen=True):
     baseline: Stated | None = None
     """Its figures when the present rules for downtime first gave them. Only a move from these is a change.
 
-    0.4.0 had other rules, so its reports have none until their period has been computed again.
+    Earlier releases had other rules, so their reports have none until their period has been computed again.
     """
+    rules: int = 0
+    """The version of the rules that gave the ``baseline``. Releases up to 0.5.0 did not store it."""
     refused_at: float | None = None
     """When an address was last refused. Earlier releases did not store it, and their refusals open no ticket."""
+
+    @property
+    def has_baseline(self) -> bool:
+        """True if the ``baseline`` is that of the present rules."""
+        return self.baseline is not None and self.rules == RULES_VERSION
+
+    def with_baseline(self, baseline: Stated) -> "SentReport":
+        """Return a copy with the figures that the present rules give."""
+        return replace(self, baseline=baseline, rules=RULES_VERSION)
 
     @property
     def key(self) -> ReportKey:
@@ -87,7 +101,7 @@ class SentReports:
 
     def without_baseline(self) -> list[SentReport]:
         """Return the latest versions that have no baseline yet."""
-        reports = [report for report in self._reports.values() if report.baseline is None]
+        reports = [report for report in self._reports.values() if not report.has_baseline]
         return [report for report in reports if report is self.latest(report.customer, report.period)]
 
     def waiting(self) -> list[SentReport]:

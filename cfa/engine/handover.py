@@ -49,7 +49,7 @@ def ingest_traffic(state: EvaluatorState, entry: FeedEntry, at: float) -> None:
         state.lead_faults.run("leads", state.tallies.ingest, entry, at)
     for target in entry.targets:
         if target.is_log:
-            state.recorder.record_log(owner_of(target.target), at)
+            state.recorder.record_log(owner_of(target.target), at, can_be_read=target.up)
     for reading in entry.readings:
         # A probe may fail with a status below 500, which the servers count as a success. The recorder notes those
         # times.

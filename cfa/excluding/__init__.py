@@ -1,4 +1,5 @@
-"""Let an operator find an outage, exclude it or its incident, and see beforehand whose figures that changes.
+"""Let an operator correct the figures, and see beforehand whose figures that changes.
 
-An exclusion is an entry in the journal of operators' actions. :mod:`cfa.uptime.excuses` gives it its effect.
+They can exclude an outage or its incident, and record downtime that nothing has measured. Both are entries in the journal
+of operators' actions. :mod:`cfa.uptime.excuses` and :mod:`cfa.uptime.evidence` give them their effect.
 """

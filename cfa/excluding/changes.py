@@ -1,4 +1,4 @@
-"""Compare the figures with and without an exclusion (pure)."""
+"""Compare the figures with and without an exclusion or recorded downtime (pure)."""
 
 from collections.abc import Iterable, Iterator
 

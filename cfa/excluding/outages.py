@@ -1,6 +1,6 @@
 """List the outages of a service or a part (shell). This blocks the event loop, so it needs its own process."""
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from dataclasses import asdict
 
 import msgspec
@@ -13,10 +13,13 @@ from cfa.services.ledgers import LedgerSource
 from cfa.services.part_reading import read_part_counts
 from cfa.uptime.book import UptimeBook, UptimeRecord
 from cfa.uptime.part_book import divided_services
+from cfa.uptime.service_gaps import gaps_of, unexplained_in
 from fivenines_core.model.outage_id import OutageTime, outage_id, parse_outage_id
+from fivenines_core.model.renames import Renames
 from fivenines_core.model.subject import owner_of
 from fivenines_core.wire.api_outages import Outage, Outages
 from fivenines_core.wire.exclusion import IncidentExclusion
+from fivenines_core.wire.recorded_times import RecordedTime
 
 
 async def read_outages(
@@ -49,7 +52,22 @@ async def read_outages(
         scattered_seconds=sum(row.downtime_seconds for row in rows if row.kind == "counted"),
         outages=outages,
         exclusions=list(_exclusions(asked, outages, book)),
+        gaps=unexplained_in(timeline, gaps_of(book, owner_of(name), (start, end), zone)),
+        recorded=recorded_for(asked, record.recorded_times, config.inventory.renames),
     )
+
+
+def recorded_for(asked: OutageTime, recorded: Iterable[RecordedTime], renames: Renames) -> list[RecordedTime]:
+    """Return the records that concern a service or part in some time, the latest first and under their current names."""
+    current = (msgspec.structs.replace(each, service=renames.name(each.service)) for each in recorded)
+    own = [each for each in current if _is_related(each.service, asked.name)]
+    during = [each for each in own if each.start < asked.end and asked.start < each.end]
+    return sorted(during, key=lambda each: -each.start)
+
+
+def _is_related(name: str, other: str) -> bool:
+    """Return whether two names are the same, or one is a part of the other."""
+    return name in (other, owner_of(other)) or owner_of(name) == other
 
 
 def _exclusions(asked: OutageTime, outages: list[Outage], book: UptimeBook) -> Iterator[IncidentExclusion]:
@@ -60,6 +78,5 @@ def _exclusions(asked: OutageTime, outages: list[Outage], book: UptimeBook) -> I
         else:
             is_during = any(each.incident == exclusion.incident for each in outages)
         whom = book.inventory.renames.name(exclusion.service or asked.name)
-        is_related = whom in (asked.name, owner_of(asked.name)) or owner_of(whom) == asked.name
-        if is_during and is_related:
+        if is_during and _is_related(whom, asked.name):
             yield exclusion

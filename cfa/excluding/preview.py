@@ -1,4 +1,4 @@
-"""Work out whose figures an exclusion would change (shell). This blocks the event loop, so it needs its own process."""
+"""Work out whose figures an exclusion or recorded downtime would change (shell). It blocks, so it needs its own process."""
 
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
@@ -19,59 +19,100 @@ from cfa.services.reading import read_shares
 from cfa.services.request_reading import add_excused_places
 from cfa.uptime.book import UptimeBook, UptimeRecord
 from cfa.uptime.part_book import divided_services
+from cfa.uptime.requests.runs import REACH_SECONDS
 from cfa.uptime.terms import TermsHistory
+from fivenines_core.model.spans import Span, clip, union
 from fivenines_core.model.status_page import is_part
 from fivenines_core.model.subject import owner_of
 from fivenines_core.wire.api_exclusions import Change
 from fivenines_core.wire.exclusion import IncidentExclusion, LedgerExclusion
+from fivenines_core.wire.recorded_times import RecordedTime
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Proposal:
-    """All exclusions as they would be. They differ from today's only for ``services``, between ``start`` and ``end``."""
+    """All corrections as they would be. They differ from today's only for ``services``, between ``start`` and ``end``."""
 
     services: frozenset[str]
     start: float
     end: float
     of_incidents: Sequence[IncidentExclusion]
     of_ledger: Sequence[LedgerExclusion]
+    recorded_times: Sequence[RecordedTime]
 
 
 async def changes_by(
     proposal: Proposal, config: CfaConfig, record: UptimeRecord, ledger: LedgerSource, now: float
 ) -> list[Change]:
     """Return the changes of customers in their contracts' periods, and of everybody else in calendar months."""
-    history = TermsHistory(record.terms, config.inventory.renames)
-    services = proposal.services.intersection(config.inventory.services)
-    until = min(proposal.end, now)
-    months = list(_months(proposal.start, until, config.report_zone))
-    contracts = list(_contracts(config, history, services, proposal.start, until))
-    of_customers = {name for contract in contracts for name in contract.customer.services if is_part(name)}
-    selected = SelectedLedger(ledger, config.inventory, services)
-    proposed_record = structs.replace(record, excluded=proposal.of_incidents)
+    comparison = _Comparison(proposal, config, record, ledger, now)
+    await comparison.add_periods(proposal.start, proposal.end)
+    # An exclusion ends a run of failures, and what it leaves of the run in another period may be too short to count.
+    for start, end in union(comparison.runs):
+        await comparison.add_periods(start, end)
+    return sorted(comparison.changes, key=weightiest_first)
 
-    changes: list[Change] = []
-    for period in dict.fromkeys([*months, *(contract.period for contract in contracts)]):
-        inventory = history.config_at(config, period.end).inventory
-        book = UptimeBook(inventory, record, now, await ledger.excluded_times())
-        counted_until = min(period.end, ceil(now))
-        await read_shares(book, selected, period.start, counted_until)
-        divided = services.intersection(divided_services(inventory))
-        counts = await read_part_counts(selected, book, divided, period.start, counted_until)
-        proposed = UptimeBook(inventory, proposed_record, now, proposal.of_ledger, book.shares)
-        await add_excused_places(proposed, selected, period.start, counted_until)
-        of_period = [contract for contract in contracts if contract.period == period]
-        volumes = await read_volumes(book, selected, period, of_period)
-        before = Lines(book, counts, volumes, period)
-        after = Lines(proposed, counts, volumes, period)
 
-        for contract in of_period:
-            names = [name for name in contract.customer.services if owner_of(name) in services]
-            changes += changes_of_customer(contract, names, before, after)
-        if period in months:
-            other_parts = [name for name in before.parts() if name not in of_customers]
-            changes += changes_of_services(period, [*services, *other_parts], before, after)
-    return sorted(changes, key=weightiest_first)
+class _Comparison:
+    """The ``changes`` in the periods so far, and the lasting ``runs`` that the proposal's time touches."""
+
+    def __init__(
+        self, proposal: Proposal, config: CfaConfig, record: UptimeRecord, ledger: LedgerSource, now: float
+    ) -> None:
+        self._proposal = proposal
+        self._config = config
+        self._record = record
+        self._now = now
+        self._history = TermsHistory(record.terms, config.inventory.renames)
+        self._services = proposal.services.intersection(config.inventory.services)
+        self._ledger = SelectedLedger(ledger, config.inventory, self._services)
+        self._compared: set[Period | ContractPeriod] = set()
+        self.changes: list[Change] = []
+        self.runs: list[Span] = []
+
+    async def add_periods(self, start: float, end: float) -> None:
+        """Compare the months and the contracts' periods that a time touches, unless that has been done."""
+        until = min(end, self._now)
+        months = [each for each in _months(start, until, self._config.report_zone) if each not in self._compared]
+        contracts = list(_contracts(self._config, self._history, self._services, start, until))
+        of_customers = {name for contract in contracts for name in contract.customer.services if is_part(name)}
+        contracts = [each for each in contracts if each not in self._compared]
+        self._compared.update(months, contracts)
+
+        for period in dict.fromkeys([*months, *(contract.period for contract in contracts)]):
+            of_period = [contract for contract in contracts if contract.period == period]
+            before, after = await self._read(period, of_period)
+            for contract in of_period:
+                names = [name for name in contract.customer.services if owner_of(name) in self._services]
+                self.changes += changes_of_customer(contract, names, before, after)
+            if period in months:
+                other_parts = sorted({*before.parts(), *after.parts()} - of_customers)
+                self.changes += changes_of_services(period, [*self._services, *other_parts], before, after)
+            self.runs += [run for run in self._runs_in(before) if clip([run], self._proposal.start, self._proposal.end)]
+
+    async def _read(self, period: Period, contracts: Sequence[ContractPeriod]) -> tuple[Lines, Lines]:
+        """Return a period's lines as they are, and as they would be."""
+        proposal = self._proposal
+        ledger = self._ledger
+        inventory = self._history.config_at(self._config, period.end).inventory
+        book = UptimeBook(inventory, self._record, self._now, await ledger.excluded_times())
+        counted_until = min(period.end, ceil(self._now))
+        await read_shares(book, ledger, period.start, counted_until)
+        divided = self._services.intersection(divided_services(inventory))
+        counts = await read_part_counts(ledger, book, divided, period.start, counted_until)
+        volumes = await read_volumes(book, ledger, period, contracts)
+
+        record = structs.replace(self._record, excluded=proposal.of_incidents, recorded_times=proposal.recorded_times)
+        proposed = UptimeBook(inventory, record, self._now, proposal.of_ledger, book.shares)
+        await add_excused_places(proposed, ledger, period.start - REACH_SECONDS, counted_until + REACH_SECONDS)
+        return Lines(book, counts, volumes, period), Lines(proposed, counts, volumes, period)
+
+    def _runs_in(self, lines: Lines) -> Iterator[Span]:
+        for service in self._services:
+            for source in lines.book.traffic(service).sources.values():
+                yield from source.lasting_runs(masks=[])
+        for line in lines.counts.lines_with_many_failures():
+            yield from lines.counts.lasting_runs(line)
 
 
 def _months(start: float, end: float, zone: str) -> Iterator[Period]:

@@ -1,24 +1,18 @@
 """HTTP endpoints that list outages, exclude one or an incident, undo that, and preview either (shell)."""
 
-import asyncio
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from dataclasses import replace
 from typing import Literal, NamedTuple
 
-import msgspec
 from aiohttp import web
 
 from cfa.api.operators import OperatorApi, parse_body
 from cfa.api.parameters import parse_time
 from cfa.engine.engine import Engine
-from cfa.excluding.preview import Proposal
-from cfa.feeds.port import FeedUnavailable
+from cfa.excluding.computing import Computer
 from cfa.incidents.actions import OperatorAction
-from cfa.incidents.exclusions import after_action
 from cfa.incidents.incident import Incident
 from cfa.incidents.public_updates import is_about_parts
-from cfa.reports.generating.customers import record_needed_from
-from cfa.reports.generating.job_process import ReportFailed, run_in_child
 from cfa.reports.model.period import Period
 from cfa.services.live import LiveUptime
 from cfa.uptime.part_book import divided_services
@@ -30,7 +24,7 @@ from fivenines_core.model.outage_id import OutageTime, parse_outage_id
 from fivenines_core.model.part_name import counted_form
 from fivenines_core.model.status_page import is_part
 from fivenines_core.model.subject import owner_of
-from fivenines_core.wire.api_exclusions import Change, ExcludeBody, IncidentExclusions, Preview
+from fivenines_core.wire.api_exclusions import ExcludeBody, IncidentExclusions, Preview
 from fivenines_core.wire.api_requests import IncidentActionBody
 from fivenines_core.wire.exclusion import IncidentExclusion
 
@@ -45,21 +39,14 @@ class _Target(NamedTuple):
 
 
 class ExclusionsApi:
-    """Handlers for outages and exclusions. ``was_sent`` says whether a customer has the report of a period."""
+    """Handlers for outages and exclusions."""
 
-    def __init__(
-        self,
-        engine: Engine,
-        uptime: LiveUptime,
-        operators: OperatorApi,
-        was_sent: Callable[[str, str], bool],
-    ) -> None:
+    def __init__(self, engine: Engine, uptime: LiveUptime, operators: OperatorApi, computer: Computer) -> None:
         self._engine = engine
         self._uptime = uptime
         self._operators = operators
-        self._was_sent = was_sent
+        self._computer = computer
         self._renames = engine.config.inventory.renames
-        self._computing = asyncio.Lock()
 
     async def list_outages(self, request: web.Request) -> web.Response:
         """Serve ``GET /v1/outages?service=&period=&since=&until=``. The default is the last 30 days."""
@@ -83,7 +70,7 @@ class ExclusionsApi:
         return await self._outages(outage)
 
     async def _outages(self, asked: OutageTime) -> web.Response:
-        body = await self._compute("outages", self._checked(asked))
+        body = await self._computer.outages(self._checked(asked))
         return web.Response(body=body, content_type="application/json")
 
     def _checked(self, asked: OutageTime) -> OutageTime:
@@ -134,38 +121,9 @@ class ExclusionsApi:
         is_undo = request.query.get("undo") == "true"
         target = await self._target(request)
         action = await self._action(target, "include" if is_undo else "exclude", request.query.getall("service", []))
-        try:
-            changes = await self._changes(target, action) if target.times else []
-        except FeedUnavailable as error:
-            raise _not_computed(error) from error
-        marked = tuple(
-            msgspec.structs.replace(each, was_sent=bool(each.customer and self._was_sent(each.customer, each.period)))
-            for each in changes
+        return json_response(
+            Preview(changes=await self._computer.changes(action, target.times), is_open=target.is_open)
         )
-        return json_response(Preview(changes=marked, is_open=target.is_open))
-
-    async def _changes(self, target: _Target, action: OperatorAction) -> list[Change]:
-        """Return which figures an action would change."""
-        # The period is widened, because excluding some failures can end a run that reaches into another period.
-        proposal = Proposal(
-            services=frozenset(owner_of(each.name) for each in target.times),
-            start=min(each.start for each in target.times) - MAX_UNREAD_SECONDS,
-            end=max(each.end for each in target.times) + MAX_UNREAD_SECONDS,
-            of_incidents=after_action(await self._uptime.incident_exclusions(), action, self._engine.now()),
-            of_ledger=await self._uptime.ledger_exclusions(),
-        )
-        return msgspec.json.decode(await self._compute("preview", proposal), type=list[Change])
-
-    async def _compute(self, job: str, asked: Proposal | OutageTime) -> bytes:
-        """Run one of :mod:`cfa.excluding.jobs` in a child process, one at a time."""
-        config = self._engine.config
-        first_day = Period.containing(asked.start, "day", config.report_zone)
-        async with self._computing:
-            record = await self._uptime.record(record_needed_from(config, first_day))
-            try:
-                return await run_in_child(job, asked, config, record, self._engine.now(), program="cfa.excluding.jobs")
-            except ReportFailed as error:
-                raise _not_computed(error) from error
 
     async def _action(
         self, target: _Target, kind: Literal["exclude", "include"], typed: Sequence[str]
@@ -210,10 +168,6 @@ class ExclusionsApi:
 
     async def _in_force(self, name: str) -> tuple[IncidentExclusion, ...]:
         return tuple(each for each in await self._uptime.incident_exclusions() if each.incident == name)
-
-
-def _not_computed(error: Exception) -> RequestRejected:
-    return RequestRejected(502, "not_computed", f"the figures cannot be computed: {error}")
 
 
 def _check_excludable(target: _Target, names: Sequence[str]) -> None:

@@ -27,6 +27,9 @@ ActionKind = Literal[
     "retract",
     "exclude",
     "include",
+    "record_downtime",
+    "record_idle",
+    "undo_record",
     "resolve",
     "mute",
     "expire",
@@ -59,7 +62,15 @@ _TIMELINE_ENTRIES: Mapping[ActionKind, tuple[EventName, str]] = {
     "resolve": ("closed", RESOLVED),
 }
 """The event and reason of every action on an incident."""
-_KINDS_WITH_SERVICES: tuple[ActionKind, ...] = ("acknowledge", "publish", "notice", "exclude", "include")
+ON_RECORDED_TIMES: tuple[ActionKind, ...] = ("record_downtime", "record_idle", "undo_record")
+_KINDS_WITH_SERVICES: tuple[ActionKind, ...] = (
+    "acknowledge",
+    "publish",
+    "notice",
+    "exclude",
+    "include",
+    *ON_RECORDED_TIMES,
+)
 """The actions that can be limited to some services."""
 
 
@@ -73,6 +84,9 @@ class OperatorAction:
 
     ``exclude`` takes an incident's downtime out of the figures of ``services``, or of all, for the reason in ``text``.
     ``include`` undoes that. The subject of both may also be the id of an outage.
+
+    ``record_downtime`` and ``record_idle`` record a time for ``services``, and ``undo_record`` takes that back. Their
+    subject has the form of an outage's id, and so holds the times.
     """
 
     kind: ActionKind
@@ -88,9 +102,13 @@ class OperatorAction:
     worse_since: tuple[ServiceName, ...] = ()
     """For such an acknowledgement: the services that have got worse since it was given."""
     public_reason: str = ""
-    """For an exclusion: the reason that customers read."""
+    """For an exclusion or recorded downtime: the reason that customers read."""
     update: int | None = None
     """For a retraction: the number of the public update. None means the newest that has not been retracted."""
+
+    def names(self, subject: str, service: str | None) -> bool:
+        """Return whether it replaces or undoes what an earlier action did to this subject, for this service or part."""
+        return subject == self.subject and (not self.services or service in self.services)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -134,6 +152,8 @@ def validate_fields(action: OperatorAction, at: float) -> ActionRejection | None
         return ActionRejection("bad_value", "the text must not be empty")
     if action.kind == "exclude" and not action.text.strip():
         return ActionRejection("bad_value", "give the reason for the exclusion")
+    if action.kind in ("record_downtime", "record_idle") and not action.text.strip():
+        return ActionRejection("bad_value", "give the reason for recording this time")
     if len(action.public_reason) > MAX_TEXT_CHARACTERS:
         return ActionRejection("bad_value", f"the public reason has at most {MAX_TEXT_CHARACTERS} characters")
     if action.services and action.kind not in _KINDS_WITH_SERVICES:
@@ -159,7 +179,7 @@ def validate_action(
     """
     if rejection := validate_fields(action, at):
         return rejection
-    if action.kind in ("notice", "end_notice"):
+    if action.kind in ("notice", "end_notice", *ON_RECORDED_TIMES):
         return None
     if action.kind in ("exclude", "include") and parse_outage_id(action.subject):
         return None

@@ -8,7 +8,7 @@ from fivenines_core.wire.exclusion import IncidentExclusion
 
 def after_action(exclusions: Sequence[IncidentExclusion], action: OperatorAction, at: float) -> list[IncidentExclusion]:
     """Return the exclusions in force after an ``exclude`` or an ``include``. Excluding again replaces the reasons."""
-    others = [each for each in exclusions if not _is_named_by(each, action)]
+    others = [each for each in exclusions if not action.names(each.incident, each.service)]
     if action.kind == "include":
         return others
     services: Sequence[str | None] = action.services or [None]
@@ -24,8 +24,3 @@ def after_action(exclusions: Sequence[IncidentExclusion], action: OperatorAction
         for service in services
     ]
     return [*others, *added]
-
-
-def _is_named_by(exclusion: IncidentExclusion, action: OperatorAction) -> bool:
-    is_for_everybody = not action.services
-    return exclusion.incident == action.subject and (is_for_everybody or exclusion.service in action.services)

@@ -1,4 +1,4 @@
-"""Reconstruct maintenance windows, notices and excluded incidents from the journal of operator actions (pure).
+"""Reconstruct maintenance windows, notices, exclusions and recorded times from the journal of actions (pure).
 
 The *journal* is the stored, numbered list of all operator actions. A *notice* is an operator's post on the status page.
 A *mute* is a silence or a scheduled maintenance, which may repeat; each occurrence of a maintenance is a *window*.
@@ -14,11 +14,13 @@ from typing import NamedTuple, Self
 
 import msgspec
 
-from cfa.incidents.actions import RecordedAction
+from cfa.incidents.actions import ON_RECORDED_TIMES, RecordedAction
 from cfa.incidents.exclusions import after_action
+from cfa.incidents.recorded_times import recorded_after
 from cfa.incidents.silence import Mute
 from fivenines_core.wire.exclusion import IncidentExclusion
 from fivenines_core.wire.notice import Notice
+from fivenines_core.wire.recorded_times import RecordedTime
 
 
 class Revision(NamedTuple):
@@ -84,6 +86,7 @@ class MaintenanceLog:
         self.applied = 0
         self.notices: dict[str, Notice] = {}
         self.exclusions: list[IncidentExclusion] = []
+        self.recorded_times: list[RecordedTime] = []
         self._created: dict[int, tuple[float, Mute]] = {}
         """The time of creation and the mute of each maintenance, by the number of the action that created it."""
         self._numbers: dict[str, int] = {}
@@ -109,6 +112,8 @@ class MaintenanceLog:
                 self._end_notice(action.subject, recorded.at)
             elif action.kind in ("exclude", "include"):
                 self.exclusions = after_action(self.exclusions, action, recorded.at)
+            elif action.kind in ON_RECORDED_TIMES:
+                self.recorded_times = recorded_after(self.recorded_times, action, recorded.at)
 
     def _add_mute(self, mute: Mute, recorded: RecordedAction) -> None:
         # The number is recorded for a silence too. If a silence reuses the id of an old maintenance, a later "expire"

@@ -19,6 +19,7 @@ from cfa.config.report import Receiver, ReportConfig
 from cfa.feeds.port import FeedUnavailable
 from cfa.reports.generating.collectors import fetch_counters, open_collectors
 from cfa.reports.generating.files import has_pdf
+from cfa.reports.generating.job_process import Output
 from cfa.reports.generating.order import Order
 from cfa.reports.model.public_fields import to_document
 from cfa.reports.model.report import Report
@@ -26,6 +27,7 @@ from cfa.reports.publishing.edition import DESCRIPTION_FILE, MAIL_HTML, MAIL_TEX
 from cfa.reports.publishing.saving import save_files
 from cfa.reports.rendering.layout import one_line_summary
 from cfa.reports.rendering.page import render, render_mail_body
+from cfa.services.ledgers import ObservedLedger
 from fivenines_core.io.buckets import connect_to_bucket
 from fivenines_core.io.durable_files import make_folder, replace_durably
 
@@ -36,23 +38,26 @@ DETAILED_SERVICES_MAX = 50
 """A page on demand passes through the alarm engine's memory, so only the worst services get details."""
 
 
-async def _load_and_compute(order: Order) -> Report:
-    """Fetch the period's request counts from the configured collectors, and compute the report."""
+async def _load_and_compute(order: Order) -> tuple[Report, float]:
+    """Compute the report from the configured collectors, and return it with the end of the counts that it needed."""
     counters = await fetch_counters(order.config, order.period.starts_before(order.now))
     async with open_collectors(order.config) as ledgers:
-        return await order.compute(ledgers, counters)
+        ledger = ObservedLedger(ledgers)
+        return await order.compute(ledger, counters), ledger.read_until
 
 
 def as_json(order: Order, extra_fields: dict[str, object]) -> None:
-    """Print the report as JSON, with ``extra_fields`` added."""
-    report = asyncio.run(_load_and_compute(order))
-    sys.stdout.buffer.write(msgspec.json.encode(to_document(report) | extra_fields))
+    """Print the ``Output`` of the report as JSON, with ``extra_fields`` added."""
+    report, read_until = asyncio.run(_load_and_compute(order))
+    body = msgspec.json.encode(to_document(report) | extra_fields)
+    sys.stdout.buffer.write(msgspec.msgpack.encode(Output(body, read_until)))
 
 
 def as_html(order: Order) -> None:
-    """Print the report's page."""
-    report = asyncio.run(_load_and_compute(order))
-    sys.stdout.buffer.write(render(report, max_services=DETAILED_SERVICES_MAX).encode())
+    """Print the ``Output`` of the report's page."""
+    report, read_until = asyncio.run(_load_and_compute(order))
+    body = render(report, max_services=DETAILED_SERVICES_MAX).encode()
+    sys.stdout.buffer.write(msgspec.msgpack.encode(Output(body, read_until)))
 
 
 def publish(order: Order, folder: Path) -> None:
@@ -60,7 +65,7 @@ def publish(order: Order, folder: Path) -> None:
     tempfile.tempdir = str(folder)  # in a container only the data folder may be writable
     page = f"{order.period.name}/fivenines-{edition_name(order.period.name, order.report.key)}.html"
     link = "" if order.report.public else f"{order.config.console_url.rstrip('/')}/reports/{page}"
-    report = asyncio.run(_load_and_compute(order))
+    report, _ = asyncio.run(_load_and_compute(order))
     save_edition(order.report, report, folder, link, logo_file=order.config.supplier.logo_file)
 
 

@@ -6,14 +6,15 @@ from contextlib import asynccontextmanager
 from math import inf
 from typing import NamedTuple
 
+import msgspec
 from aiohttp import web
 
 from cfa.api.parameters import parse_timestamp
 from cfa.config import CfaConfig
 from cfa.config.report import ReportConfig
 from cfa.delivery.sending.time_to_page import summary
-from cfa.reports.generating.fingerprint import fingerprint_of
-from cfa.reports.generating.job_process import ReportFailed, run_in_child
+from cfa.reports.generating.fingerprint import AROUND_SECONDS, fingerprint_of
+from cfa.reports.generating.job_process import Output, ReportFailed, run_in_child
 from cfa.reports.generating.order import Order, with_engine_state
 from cfa.reports.generating.stored_incidents import load_incidents
 from cfa.reports.model.period import Period
@@ -37,8 +38,9 @@ MAX_KEPT_BYTES = 32 * 1024 * 1024
 
 
 class _Kept(NamedTuple):
-    """A finished period's report, with the fingerprint of what it was computed from."""
+    """A finished period's report, with the fingerprint of what it was computed from, which reaches ``until`` a time."""
 
+    until: float
     fingerprint: bytes
     body: bytes
 
@@ -130,19 +132,26 @@ class ReportsApi:
         if kept := self._kept.get(key):
             async with self._turn(request, self._listing):
                 order = await self._order(report, period)
-                if kept.fingerprint == await fingerprint_of(order, *arguments):
+                if kept.fingerprint == await fingerprint_of(order, kept.until, *arguments):
                     return kept.body
         async with self._turn(request, self._computing):
             order = await self._order(report, period)
             # The fingerprint comes first, so that a change during the computation is noticed next time.
-            fingerprint = await fingerprint_of(order, *arguments)
+            until: float = period.end + AROUND_SECONDS
+            fingerprint = await fingerprint_of(order, until, *arguments)
             try:
-                body = await run_in_child(job, order, *arguments)
+                body, read_until = msgspec.msgpack.decode(await run_in_child(job, order, *arguments), type=Output)
             except ReportFailed as error:
                 raise web.HTTPBadGateway(text=str(error)) from error
+            # A run of failures or a silence needed later counts. While a run is open, they reach to the present, of
+            # which there is no fingerprint.
+            if read_until > until and fingerprint is not None:
+                is_unchanged = fingerprint == await fingerprint_of(order, until, *arguments)
+                until = read_until
+                fingerprint = await fingerprint_of(order, until, *arguments) if is_unchanged else None
         self._kept.pop(key, None)
         if fingerprint is not None:
-            self._keep(key, _Kept(fingerprint, body))
+            self._keep(key, _Kept(until, fingerprint, body))
         return body
 
     async def _order(self, report: ReportConfig, period: Period) -> Order:

@@ -3,7 +3,7 @@
 from itertools import pairwise
 
 from fivenines_core.model.inventory import Inventory
-from fivenines_core.wire.interval import INTERVAL_SECONDS
+from fivenines_core.wire.interval import INTERVAL_SECONDS, whole_intervals
 from fivenines_core.wire.totals import KINDS
 
 CHUNK_BYTES = 10_000_000
@@ -22,6 +22,11 @@ def chunk_seconds(inventory: Inventory, kind: str) -> int:
         if hours * rows_per_hour * row_bytes <= CHUNK_BYTES:
             return hours * 3600
     return 3600
+
+
+def chunks_of_parts(inventory: Inventory, start: float, end: float) -> list[tuple[int, int]]:
+    """Divide the intervals that a time touches into the chunks in which the counts of parts are read."""
+    return split(*whole_intervals(start, end), chunk_seconds(inventory, "checks"))
 
 
 def split(start: int, end: int, seconds: int) -> list[tuple[int, int]]:

@@ -28,7 +28,9 @@ from cfa.statistics.cube import NO_NODE, scope_of
 from cfa.statistics.current_cells import current_cells
 from cfa.statistics.windows import BAD
 from cfa.uptime.burn_down import budget_spent_by_day
-from fivenines_core.model.inventory import Inventory
+from cfa.uptime.service_gaps import decisive_gaps
+from fivenines_core.model.inventory import BUDGET_SECONDS, Inventory
+from fivenines_core.model.spans import Span
 from fivenines_core.wire.api_services import Blip, Check, CheckResult, ServiceComponent, ServiceDetail
 from fivenines_core.wire.api_status import Cell
 
@@ -77,7 +79,17 @@ def service_detail(
         blips=[_blip(blip, evaluator.config.inventory) for blip in blips[:MAX_LISTED_BLIPS]],
         blips_total=len(blips),
         budget_spent_seconds=spent,
+        gaps=[] if row.downtime_seconds is None else _gaps(board, row.name, row.objective),
     )
+
+
+def _gaps(board: ServiceBoard, service: str, objective: float) -> list[Span]:
+    book = board.book
+    if not book.counts_traffic(service):
+        return []
+    period = (ceil(board.at) - BUDGET_SECONDS, ceil(board.at))
+    timeline = book.timeline(service)
+    return decisive_gaps(book, timeline, period, book.inventory.time_zone, [timeline.uptime(*period, objective)])
 
 
 def _blip(blip: Incident, inventory: Inventory) -> Blip:

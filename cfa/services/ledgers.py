@@ -42,6 +42,27 @@ class LedgerSource(Protocol):
         ...
 
 
+class ObservedLedger:
+    """A ledger that notes the end of the latest counts that were read from it."""
+
+    def __init__(self, ledger: LedgerSource) -> None:
+        self._ledger = ledger
+        self.read_until = 0.0
+
+    async def totals(self, kind: str, start: float, end: float, parts: PartDetail = "all") -> Totals:
+        """Return the ledger's sums."""
+        self.read_until = max(self.read_until, end)
+        return await self._ledger.totals(kind, start, end, parts)
+
+    async def unobserved(self, start: float, end: float) -> list[UnobservedRow]:
+        """Return the ledger's unobserved probes."""
+        return await self._ledger.unobserved(start, end)
+
+    async def excluded_times(self) -> list[LedgerExclusion]:
+        """Return the ledger's exclusions."""
+        return await self._ledger.excluded_times()
+
+
 class CombinedLedgers:
     """Several ledgers read as one, by adding their sums. If any ledger does not respond, the read fails."""
 

@@ -20,19 +20,20 @@ from cfa.feeds.collector_client import CollectorClient
 from cfa.feeds.port import FeedUnavailable
 from cfa.incidents.maintenance import MaintenanceLog
 from cfa.services.ledgers import CombinedLedgers
-from cfa.services.reading import read_intervals
+from cfa.services.reading import read_intervals, read_surroundings
 from cfa.state.database import EngineDatabase
 from cfa.uptime.book import KeptTraffic, UptimeBook, UptimeRecord
 from cfa.uptime.excuses import excluded_windows
 from cfa.uptime.ledger.estimate import LedgerShares
 from cfa.uptime.masks import Mask
 from cfa.uptime.record import MEMORY_SECONDS
-from cfa.uptime.requests.runs import SURROUNDING_SECONDS
+from cfa.uptime.requests.runs import REACH_SECONDS
 from fivenines_core.io.background_refresh import BackgroundRefresh
 from fivenines_core.model.spans import Span, clip, subtract, union
 from fivenines_core.model.subject import service_of
 from fivenines_core.wire.exclusion import IncidentExclusion, LedgerExclusion
 from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of
+from fivenines_core.wire.recorded_times import RecordedTime
 
 logger = logging.getLogger("cfa.api")
 
@@ -47,7 +48,8 @@ UNSEALED_SECONDS = 3 * INTERVAL_SECONDS
 LOOK_BACK_SECONDS = 86_400
 LOOK_BACK_EVERY_SECONDS = 3_600.0
 """Counts of requests may be delivered later still, so the last day is read again once an hour."""
-Exclusions = tuple[LedgerExclusion | IncidentExclusion, ...]
+Corrections = tuple[LedgerExclusion | IncidentExclusion | RecordedTime, ...]
+"""What operators have taken out of the figures or added to them."""
 
 
 class _Basis(NamedTuple):
@@ -89,9 +91,10 @@ class LiveUptime:
     async def record(self, since: float) -> UptimeRecord:
         """Return a copy of the record from ``since`` on, for a report. Older outages are read from the database."""
         await self._read_journal()
-        is_in_memory = since >= self._engine.now() - MEMORY_SECONDS
-        stored = () if is_in_memory else await self._database.run(self._database.outages, since)
-        stored_times = () if is_in_memory else await self._database.run(self._database.failing_times, since)
+        needed_from = since - REACH_SECONDS  # an excluded incident ends a run, which may have begun that much earlier
+        is_in_memory = needed_from >= self._engine.now() - MEMORY_SECONDS
+        stored = () if is_in_memory else await self._database.run(self._database.outages, needed_from)
+        stored_times = () if is_in_memory else await self._database.run(self._database.failing_times, needed_from)
         terms = await self._database.run(self._database.terms)
         record = self._record(since, self._engine.now()).with_outages(stored).with_failing_times(stored_times)
         # The engine goes on changing its outages and watched times, so the report gets copies.
@@ -100,10 +103,12 @@ class LiveUptime:
 
     def _record(self, since: float, at: float) -> UptimeRecord:
         """Return the engine's record from ``since`` on, with the windows and incidents that do not count."""
-        maintenance = self.maintenance.windows(since - SURROUNDING_SECONDS, at)
+        maintenance = self.maintenance.windows(since - REACH_SECONDS, at)
         windows = excluded_windows(maintenance, self._engine.config.region)
         record = self._engine.evaluator.uptime_record(since, windows)
-        return msgspec.structs.replace(record, excluded=self.maintenance.exclusions)
+        return msgspec.structs.replace(
+            record, excluded=self.maintenance.exclusions, recorded_times=self.maintenance.recorded_times
+        )
 
     async def ledger_exclusions(self) -> list[LedgerExclusion]:
         """Return the ledgers' exclusions as they are this moment. Raises ``FeedUnavailable``."""
@@ -114,10 +119,15 @@ class LiveUptime:
         await self._read_journal()
         return self.maintenance.exclusions
 
+    async def recorded_times(self) -> list[RecordedTime]:
+        """Return the times that operators have recorded as downtime or as idle."""
+        await self._read_journal()
+        return self.maintenance.recorded_times
+
     @property
-    def known_exclusions(self) -> Exclusions:
-        """The exclusions as :meth:`refresh` last read them. Figures that were computed with others are out of date."""
-        return (*self._exclusions, *self.maintenance.exclusions)
+    def known_corrections(self) -> Corrections:
+        """The corrections as :meth:`refresh` last read them. Figures that were computed with others are out of date."""
+        return (*self._exclusions, *self.maintenance.exclusions, *self.maintenance.recorded_times)
 
     @property
     def counted_at(self) -> float | None:
@@ -230,11 +240,13 @@ class LiveUptime:
         book.shares = LedgerShares(inventory)
         for since, until in subtract(needed, already_read):
             await read_intervals(book, ledgers, int(since), int(until))
-        if self._shares is None:
+        if basis.has_counted_services and not already_read:
+            await read_surroundings(book, ledgers, int(start), end)  # a run may reach into the oldest days
+        if self._shares is None or not already_read:
             self._shares = LedgerShares(inventory)
         # Drop the counts that are too old, and those after ``final_until``, which have just been read again.
         final_until = max((until for _, until in already_read), default=start)
-        self._shares.keep(start, final_until)
+        self._shares.keep(start - REACH_SECONDS, final_until)
         self._shares.merge(book.shares)
         self._shares.read_back = read_back
         self._shares.read_at = ceil(book.at)

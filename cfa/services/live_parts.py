@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from math import ceil
 
 from cfa.feeds.port import FeedUnavailable
-from cfa.services.live import Exclusions, LiveUptime
+from cfa.services.live import Corrections, LiveUptime
 from cfa.services.part_reading import read_part_counts
 from cfa.services.part_summary import count_verdicts
 from cfa.uptime.ledger.part_counts import PartCounts
@@ -50,8 +50,8 @@ class LiveParts:
         self._uptime = uptime
         self._service = service
         self._ranking: Ranking | None = None
-        self._exclusions: Exclusions = ()
-        """The exclusions with which the latest computation began."""
+        self._corrections: Corrections = ()
+        """The corrections with which the latest computation began."""
         self._refresh = BackgroundRefresh(WAIT_SECONDS)
         self._expiry: asyncio.TimerHandle | None = None
         self.problem: str | None = None
@@ -59,10 +59,10 @@ class LiveParts:
     async def ranking(self) -> Ranking | None:
         """Start a computation if one is due, and return the latest result, or None if there is none yet."""
         await self._uptime.refresh()
-        if self._exclusions != self._uptime.known_exclusions:
+        if self._corrections != self._uptime.known_corrections:
             self._refresh.rest(0.0)
         if self._refresh.is_due:
-            self._exclusions = self._uptime.known_exclusions
+            self._corrections = self._uptime.known_corrections
             self._refresh.start(self._update())
         await self._refresh.wait_briefly()
         return self._ranking

@@ -2,7 +2,7 @@
 
 A *part* is a tenant or a route, and the *ledger* is the collector's database of counts. Reading every interval of every
 part would be too much. So only each part's sum is read, and the intervals in which it had failures. Its healthy
-intervals are looked up where a rule depends on them.
+intervals are looked up where a rule depends on them (:mod:`cfa.services.run_reading`).
 """
 
 import asyncio
@@ -12,10 +12,12 @@ from itertools import groupby, islice
 from math import ceil
 
 from cfa.contracts.volumes import Volumes
-from cfa.services.chunks import chunk_seconds, split
+from cfa.services.chunks import chunks_of_parts, split
 from cfa.services.ledgers import LedgerSource
 from cfa.services.request_reading import read_all_requests, read_failing_parts
+from cfa.services.run_reading import DETAILED_CHUNK_SECONDS, RunReader, read_silences
 from cfa.uptime.book import UptimeBook
+from cfa.uptime.ledger.edge_walk import Summed
 from cfa.uptime.ledger.part_counts import PartCounts
 from cfa.uptime.requests.counts import Requests
 from cfa.uptime.requests.everybody import (
@@ -29,8 +31,6 @@ from cfa.uptime.requests.runs import SURROUNDING_SECONDS
 from fivenines_core.model.spans import Span, clip, insert
 from fivenines_core.wire.interval import whole_intervals
 
-DETAILED_CHUNK_SECONDS = 2 * 3_600
-"""All intervals of all parts are read for at most this long a time at once."""
 RUNS_TOGETHER_SECONDS = 6 * 3_600
 """A quiet service has many short runs, so the failures of all that begin in such a time are read together."""
 
@@ -46,15 +46,27 @@ async def read_part_counts(
 
 
 async def add_part_counts(counts: PartCounts, ledger: LedgerSource, book: UptimeBook, start: float, end: float) -> None:
-    """Add the intervals that a period touches. The ``book`` must have the services' counts of that period."""
+    """Add all that the figures of a period depend on. The ``book`` must have the services' counts of that period."""
+    if inside := await add_period(counts, ledger, book, start, end):
+        runs = RunReader(counts, ledger, book, inside)
+        await runs.read_earlier()
+        await runs.read_later()
+        await read_silences(counts, ledger)
+
+
+async def add_period(
+    counts: PartCounts, ledger: LedgerSource, book: UptimeBook, start: float, end: float
+) -> list[Summed]:
+    """Add the sums and the failures of the intervals that a period touches, and return the sums in order."""
     counts.read_at = ceil(book.at)
-    for chunk in _chunks(book, start, end):
-        counts.add_sums(chunk, await ledger.totals("tables", *chunk, "summed"))
-    for chunk in _chunks(book, start - SURROUNDING_SECONDS, min(end + SURROUNDING_SECONDS, book.at)):
+    sums = []
+    for chunk in chunks_of_parts(book.inventory, start, end):
+        sums.append(counts.add_sums(chunk, await ledger.totals("tables", *chunk, "summed")))
+    for chunk in chunks_of_parts(book.inventory, start - SURROUNDING_SECONDS, min(end + SURROUNDING_SECONDS, book.at)):
         counts.add_failing(await read_failing_parts(book, ledger, *chunk))
-    await _read_silences(counts, ledger)
     for service in counts.services:
         await _find_total_outages(counts, ledger, book, service, (start, end))
+    return sums
 
 
 async def add_volumes(volumes: Volumes, ledger: LedgerSource, book: UptimeBook, start: float, end: float) -> None:
@@ -62,25 +74,6 @@ async def add_volumes(volumes: Volumes, ledger: LedgerSource, book: UptimeBook, 
     if volumes.names:
         for chunk in split(*whole_intervals(start, end), DETAILED_CHUNK_SECONDS):
             volumes.add(await read_all_requests(book, ledger, *chunk))
-
-
-def _chunks(book: UptimeBook, start: float, end: float) -> list[tuple[int, int]]:
-    return split(*whole_intervals(start, end), chunk_seconds(book.inventory, "checks"))
-
-
-async def _read_silences(counts: PartCounts, ledger: LedgerSource) -> None:
-    """Find out whether the parts that seem dead had a success between their failures."""
-    silences = {}
-    times: list[Span] = []
-    for line, own in counts.silences_to_check():
-        if own:
-            silences[line] = own
-        for span in own:
-            insert(times, *span, max_gap=DETAILED_CHUNK_SECONDS / 4)
-        await asyncio.sleep(0)  # the alarm engine shares this event loop
-    for start, end in times:
-        for chunk in split(int(start), int(end), DETAILED_CHUNK_SECONDS):
-            counts.add_silences(chunk, await ledger.totals("tables", *chunk, "all"), silences)
 
 
 async def _find_total_outages(
@@ -105,7 +98,7 @@ async def _failing_tenants(
     """Return the tenants that fail in each run of a service at a source. All count, whoever is reported on."""
     service, source = counted_by
     everybody = PartCounts([service], book.inventory.renames)
-    for chunk in _chunks(book, runs[0][0], runs[-1][1]):
+    for chunk in chunks_of_parts(book.inventory, runs[0][0], runs[-1][1]):
         everybody.add_failing(await read_failing_parts(book, ledger, *chunk))
     failing: dict[Span, dict[str, Requests]] = defaultdict(dict)
     for part, requests in everybody.failing_parts(service, source):
@@ -120,7 +113,7 @@ async def _had_enough_worked(
 ) -> bool:
     service, source = counted_by
     before = PartCounts([service], book.inventory.renames)
-    for chunk in _chunks(book, *hour_before(run)):
+    for chunk in chunks_of_parts(book.inventory, *hour_before(run)):
         before.add_sums(chunk, await ledger.totals("tables", *chunk, "summed"))
 
     def had_worked(part: str) -> bool:

@@ -12,7 +12,8 @@ from typing import NamedTuple
 
 from cfa.feeds.port import FeedUnavailable
 from cfa.services.live import LOOK_BACK_SECONDS, LiveUptime
-from cfa.services.part_reading import add_part_counts
+from cfa.services.part_reading import add_period
+from cfa.services.run_reading import RunReader, read_silences
 from cfa.uptime.ledger.part_counts import PartCounts
 from fivenines_core.io.background_refresh import BackgroundRefresh
 from fivenines_core.model.subject import owner_of
@@ -90,12 +91,15 @@ class PublishedCounts:
             self._settled = None
         if self._settled is None or self._settled.until != until or self._settled.exclusions != exclusions:
             settled = PartCounts(set(map(owner_of, self._parts)), book.inventory.renames, only=self._parts)
-            await add_part_counts(settled, ledger, book, book.record.since, until)
+            inside = await add_period(settled, ledger, book, book.record.since, until)
+            await RunReader(settled, ledger, book, inside).read_earlier()
+            await read_silences(settled, ledger)
             self._settled = _Settled(until, exclusions, settled, book.at)
 
         started_at = time.monotonic()
         counts = self._settled.counts.copy()
-        await add_part_counts(counts, ledger, book, until, book.at)
+        await add_period(counts, ledger, book, until, book.at)
+        await read_silences(counts, ledger)
         self._counts = counts
         self.counted_at = book.at
         self._read_at = time.monotonic()

@@ -23,13 +23,18 @@ from cfa.state.customer_rows import read_terms
 from cfa.state.outage_rows import read_failing_times, read_outages
 from cfa.uptime.book import UptimeBook, UptimeRecord
 from cfa.uptime.excuses import excluded_windows
+from cfa.uptime.older_releases import LAST_VERSION_WITHOUT_LOG_FILES, note_log_files
 from cfa.uptime.record import RecordedOutage, WatchedTime
 from cfa.uptime.requests.everybody import possible_total_outages
-from cfa.uptime.requests.runs import MAX_SILENCE_SECONDS, SURROUNDING_SECONDS
+from cfa.uptime.requests.runs import DAYS, MINUTES, REACH_SECONDS, SURROUNDING_SECONDS
 from cfa.uptime.run_tally import RunTally
+from cfa.uptime.service_gaps import compared_time
 from fivenines_core.io.read_only_database import connect_read_only
-from fivenines_core.wire.interval import INTERVAL_SECONDS, whole_intervals
+from fivenines_core.model.inventory import Inventory
+from fivenines_core.model.spans import Span, clip, subtract, union
+from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of, whole_intervals
 from fivenines_core.wire.totals import Totals
+from fivenines_core.wire.traffic import ALL_SOURCES
 
 
 async def add_totals(book: UptimeBook, ledger: LedgerSource, tables: Totals) -> None:
@@ -65,23 +70,62 @@ async def read_shares(book: UptimeBook, ledger: LedgerSource, start: int, end: i
     await read_surroundings(book, ledger, start, end)
 
 
-async def read_surroundings(book: UptimeBook, ledger: LedgerSource, start: int, end: int) -> None:
-    """Add the hours around a period, so that a run of failures costs the same in whichever period it is asked for."""
+async def read_surroundings(
+    book: UptimeBook, ledger: LedgerSource, start: int, end: int, *, known_from: int | None = None
+) -> None:
+    """Add the time around a period, so that its runs of failures and its gaps are the same in any period.
+
+    The book may already have the intervals from ``known_from`` to the period's start.
+    """
     services = [service for service in book.services() if book.counts_traffic(service)]
     if not services:
         return
-    since, until = whole_intervals(start - SURROUNDING_SECONDS, min(end + SURROUNDING_SECONDS, book.at))
+    known_from = start if known_from is None else known_from
+    earliest, until = whole_intervals(start - SURROUNDING_SECONDS, min(end + SURROUNDING_SECONDS, book.at))
     await read_intervals(book, ledger, end, until)
-    await read_intervals(book, ledger, since, start)
+    await read_intervals(book, ledger, earliest, known_from)
+    since = min(earliest, known_from)
+
+    # A service with a success in every interval has neither a silence nor a run that goes further.
+    if not all(_has_always_worked(book, service, (earliest, until)) for service in services):
+        earliest, compared_until = compared_time((start, end), book.at)
+        await read_intervals(book, ledger, earliest, since)
+        await read_intervals(book, ledger, until, compared_until)
+        since = min(earliest, since)
+        until = max(until, compared_until)
+    if any(_may_have_open_run(book, service, (end, until)) for service in services):
+        await read_intervals(book, ledger, *whole_intervals(until, min(end + REACH_SECONDS, book.at)))
+
     # Whether a run is a total outage depends on the hour before it, however long ago that was.
-    while any(_has_run_through(book, service, since + MAX_SILENCE_SECONDS, start) for service in services):
+    while any(_has_run_through(book, service, since + MINUTES.max_silence_seconds, start) for service in services):
         await read_intervals(book, ledger, 2 * since - start, since)
         since = 2 * since - start
 
 
+def _has_always_worked(book: UptimeBook, service: str, span: Span) -> bool:
+    """Return whether each source had a success in every finished interval of a time, while the service was watched."""
+    traffic = book.traffic(service)
+    watched = union([*traffic.readable, *book.evidence(service, ALL_SOURCES).read_time])
+    if not watched:
+        return True
+    finished = clip([span], watched[0][0], interval_of(watched[-1][1]))
+    by_source = [source.requests.worked for source in traffic.sources.values()]
+    return not any(subtract(finished, worked) for worked in by_source or [[]])
+
+
+def _may_have_open_run(book: UptimeBook, service: str, after: Span) -> bool:
+    """Return whether a source has had failures, and no success in the time ``after`` a period."""
+    _, until = after
+    for source in book.traffic(service).sources.values():
+        has_failed_lately = source.requests.between(until - DAYS.max_silence_seconds, until).has_failures
+        if has_failed_lately and not clip(source.requests.worked, *after):
+            return True
+    return False
+
+
 def _has_run_through(book: UptimeBook, service: str, start: float, end: float) -> bool:
     for source in book.traffic(service).sources.values():
-        requests = source.requests.between(start - MAX_SILENCE_SECONDS, end + MAX_SILENCE_SECONDS)
+        requests = source.requests.between(start - MINUTES.max_silence_seconds, end + MINUTES.max_silence_seconds)
         if any(since <= start and end <= until for since, until in possible_total_outages(requests, source.readable)):
             return True
     return False
@@ -106,6 +150,7 @@ class _StoredJobs(msgspec.Struct):
 
 
 class _StoredSnapshot(msgspec.Struct):
+    version: int = 0
     checks: _StoredChecks = msgspec.field(default_factory=_StoredChecks)
     jobs: _StoredJobs = msgspec.field(default_factory=_StoredJobs)
 
@@ -131,7 +176,7 @@ def _read_job_runs(database: sqlite3.Connection, jobs: dict[str, _StoredJob]) ->
     return runs
 
 
-def read_record(path: Path, region: str, since: float, now: float) -> UptimeRecord:
+def read_record(path: Path, region: str, inventory: Inventory, since: float, now: float) -> UptimeRecord:
     """Return the record in the engine's database at ``path``. Raises ``OSError``.
 
     The engine may be running. The record ends at the engine's latest snapshot.
@@ -142,20 +187,23 @@ def read_record(path: Path, region: str, since: float, now: float) -> UptimeReco
             # The column ``judgement`` holds the detectors' state, as compressed MessagePack.
             row = database.execute("SELECT judgement FROM snapshots ORDER BY number DESC LIMIT 1").fetchone()
             stored = msgspec.msgpack.decode(zlib.decompress(row[0]), type=_StoredSnapshot) if row else _StoredSnapshot()
-            outages = read_outages(database, since)
-            failing_times = read_failing_times(database, since)
+            outages = read_outages(database, since - REACH_SECONDS)
+            failing_times = read_failing_times(database, since - REACH_SECONDS)
             runs = _read_job_runs(database, stored.jobs.jobs)
             maintenance.extend(read_actions(database))
             terms = read_terms(database)
     except (sqlite3.Error, msgspec.DecodeError, zlib.error) as error:
         raise OSError(f"cannot read the outages in {path}: {error}") from error
-    windows = excluded_windows(maintenance.windows(since - SURROUNDING_SECONDS, now), region)
+    if stored.version <= LAST_VERSION_WITHOUT_LOG_FILES:
+        note_log_files(stored.checks.watched, inventory)
+    windows = excluded_windows(maintenance.windows(since - REACH_SECONDS, now), region)
     record = UptimeRecord(
         since=since,
         watched=stored.checks.watched,
         windows=windows,
         job_runs=runs,
         excluded=maintenance.exclusions,
+        recorded_times=maintenance.recorded_times,
         terms=terms,
     )
     return record.with_outages(outages).with_outages(stored.checks.open_outages).with_failing_times(failing_times)

@@ -21,7 +21,7 @@ from cfa.config.policy import SNAPSHOT_REST_SECONDS
 from cfa.incidents.silence import matches
 from cfa.uptime.evidence import UptimeEvidence
 from cfa.uptime.excuses import Excuse, excused_incident, excused_times
-from cfa.uptime.ledger.estimate import CHECKS, CLIENTS, TABLE_PROBES, TRAFFIC_SOURCES, LedgerShares
+from cfa.uptime.ledger.estimate import CHECKS, CLIENTS, TABLE_PROBES, TRAFFIC_SOURCES, LedgerShares, SourceCounts
 from cfa.uptime.ledger.interval_shares import NO_SHARES, IntervalShares
 from cfa.uptime.masks import Mask
 from cfa.uptime.older_releases import failing_times_of
@@ -29,11 +29,14 @@ from cfa.uptime.record import FailingTime, RecordedOutage, WatchedTime
 from cfa.uptime.run_tally import RunTally
 from cfa.uptime.terms import Terms
 from cfa.uptime.timeline import Timeline
-from cfa.uptime.traffic_book import TrafficBook, read_back_by, traffic_times, with_latest_silence
+from cfa.uptime.traffic_book import TrafficBook, read_back_by
+from cfa.uptime.traffic_times import RequestTimes, traffic_times
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.spans import Span, Stretch, clip, intersect, length, subtract, union
+from fivenines_core.model.subject import owner_of
 from fivenines_core.wire.exclusion import IncidentExclusion, LedgerExclusion
 from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of, whole_intervals
+from fivenines_core.wire.recorded_times import RecordedKind, RecordedTime
 from fivenines_core.wire.traffic import ALL_SOURCES, EvidenceSource
 
 DOWN_SHARE = 0.5
@@ -64,6 +67,7 @@ class UptimeRecord(msgspec.Struct, frozen=True, kw_only=True):
     parts_counted_until: dict[str, float] = {}
     """By service, the time after which the running engine still expects counts by part."""
     excluded: Sequence[IncidentExclusion] = ()
+    recorded_times: Sequence[RecordedTime] = ()
     terms: Sequence[Terms] = ()
     """The objectives and contracts of all times. Only the record for a report has them."""
 
@@ -148,6 +152,7 @@ class UptimeBook:
     def services_with_failures(self) -> set[str]:
         """Return all services that may have any downtime."""
         services = {self.inventory.renames.name(name) for name in self.record.outages}
+        services |= {self.inventory.renames.name(owner_of(each.service)) for each in self.record.recorded_times}
         for name, sources in self.shares.services.items():
             if any(counts.failures.size or counts.requests.has_failures for counts in sources.values()):
                 services.add(name)
@@ -165,6 +170,11 @@ class UptimeBook:
     def _outages_of_checks(self, service: str) -> list[RecordedOutage]:
         return [outage for outage in self._outages(service) if outage.source == "checks"]
 
+    def recorded_times(self, name: str, kind: RecordedKind) -> list[RecordedTime]:
+        """Return the times that operators have recorded for exactly this service or part."""
+        current_name = self.inventory.renames.name
+        return [each for each in self.record.recorded_times if each.kind == kind and current_name(each.service) == name]
+
     # --- One service's timeline ---
 
     def timeline(self, service: str) -> Timeline:
@@ -178,11 +188,14 @@ class UptimeBook:
 
     def source_timeline(self, service: str, source: EvidenceSource, silent: Sequence[Span] = ()) -> Timeline:
         """Return a service's timeline by one source alone, which counted nothing in the ``silent`` times."""
-        evidence = self.evidence(service, [source])
+        evidence = self._measured(service, [source])
         return Timeline(replace(evidence, traffic_time=subtract(evidence.traffic_time, silent)))
 
     def evidence(self, service: str, sources: Sequence[EvidenceSource]) -> UptimeEvidence:
-        """Return what these sources know about a service."""
+        """Return what these sources know about a service, with the downtime that operators have recorded for it."""
+        return self._measured(service, sources).with_recorded(self.recorded_times(service, "downtime"))
+
+    def _measured(self, service: str, sources: Sequence[EvidenceSource]) -> UptimeEvidence:
         names = self.inventory.renames.all_names(service)
         evidence = UptimeEvidence(
             service=service,
@@ -194,21 +207,21 @@ class UptimeBook:
         )
         if not self._has_traffic(service, sources):
             return evidence
-        watched, readable = self._traffic_times(service, sources)
+        times = self._traffic_times(service, sources)
         known = (self.record.since, min(self.at, self.shares.read_at + STALE_SECONDS))
         settings = self.inventory.services.get(service)
         return replace(
             evidence,
             requests=[own for own in self.traffic(service).sources.values() if own.source in sources],
-            traffic_time=clip(watched, *known),
-            read_time=clip(with_latest_silence(readable, self.record.watched, names), *known),
+            traffic_time=clip(times.watched, *known),
+            read_time=clip(times.with_silences, *known),
             sample_seconds=settings.sample_seconds if settings else {},
             failing_times=self.failing_times(service),
         )
 
     def traffic(self, service: str) -> TrafficBook:
         """Return a service's requests by all sources, whether they count for its uptime or not."""
-        _, readable = self._traffic_times(service, ALL_SOURCES)
+        readable = self._traffic_times(service, ALL_SOURCES).readable
         readable = clip(readable, -inf, min(ceil(self.at), self.shares.read_at))
         older = [outage for outage in self._outages(service) if outage.source != "checks"]
         basis = (self.shares, self.shares.revision, readable, len(older))
@@ -261,20 +274,26 @@ class UptimeBook:
         times_with_counts = clip(counts.watched, self.record.since, self.at)
         return IntervalShares(subtract(times_with_counts, self._never_estimated), counts.failures)
 
-    def _traffic_times(self, service: str, sources: Sequence[EvidenceSource]) -> tuple[list[Span], list[Span]]:
-        """Return the times in which a service's requests were watched, and those in which they were readable."""
-        names = self.inventory.renames.all_names(service)
+    def counts_of_requests(self, service: str, sources: Sequence[EvidenceSource]) -> list[SourceCounts]:
+        """Return what the ledger has of a service's requests at these sources."""
         counted = self.shares.services.get(service, {})
-        own = [counts for number, counts in counted.items() if TRAFFIC_SOURCES.get(number) in sources]
-        with_counts = union(span for counts in own for span in counts.watched)
-        watched, readable = traffic_times(self.record.watched, names, with_counts)
+        return [counts for number, counts in counted.items() if TRAFFIC_SOURCES.get(number) in sources]
+
+    def _traffic_times(self, service: str, sources: Sequence[EvidenceSource]) -> RequestTimes:
+        names = self.inventory.renames.all_names(service)
+        with_counts = union(span for counts in self.counts_of_requests(service, sources) for span in counts.watched)
+        times = traffic_times(self.record.watched, names, with_counts)
         if self.shares.read_back is None:
-            return watched, readable
+            return times
 
         # Time that was read back would look flawless until its counts have come from the ledger too.
         announced = read_back_by(ALL_SOURCES, names, self.record.watched.read_back)
         loaded = read_back_by(ALL_SOURCES, names, self.shares.read_back)
-        return subtract(watched, subtract(announced, union([*loaded, *with_counts]))), readable
+        awaited = subtract(announced, union([*loaded, *with_counts]))
+        if not awaited:
+            return times
+        with_their_silences = subtract([(awaited[0][0], awaited[-1][1])], union([*loaded, *with_counts]))
+        return times._replace(watched=subtract(times.watched, with_their_silences))
 
     def _excuses_of(self, names: list[str]) -> list[Excuse]:
         """Return a service's own excuses, and the times in which work took down a service that it needs."""

@@ -14,6 +14,7 @@ from cfa.uptime.requests.downtime import Downtime
 from fivenines_core.model.late_counts import LATE_SECONDS
 from fivenines_core.model.spans import Span, clip, insert, subtract, union
 from fivenines_core.wire.interval import BAD_MINUTE_PERCENT
+from fivenines_core.wire.recorded_times import RecordedTime
 from fivenines_core.wire.slots import SLOT_SECONDS, whole_slots
 
 MIN_SECONDS = 30
@@ -49,6 +50,11 @@ class Episode:
         return any(each.is_ongoing for each in self.of_checks) or any(each.is_ongoing for each in self.of_requests)
 
     @property
+    def by_operator(self) -> RecordedTime | None:
+        """The operator's record, if that is what it is about. Such an episode has no other outage."""
+        return self.of_checks[0].by_operator if self.of_checks else None
+
+    @property
     def parts(self) -> tuple[str, ...]:
         """The tenants or routes to which it was limited. There are none if it has hit the service as a whole."""
         if self.of_checks or not all(time.parts for time in self.of_requests):
@@ -70,7 +76,8 @@ def episodes_of(
 ) -> list[Episode]:
     """Return the outages, from those of checks, the incidents' times, and the downtime of ``requests`` without excuses."""
     episodes = _of_incidents([time for time in failing_times if _has_hit(time, requests, failed_in)])
-    episodes += _join_checks([outage for outage in outages if not outage.is_blip], episodes)
+    episodes += _join_checks([outage for outage in outages if not (outage.is_blip or outage.by_operator)], episodes)
+    episodes += [Episode(each.started_at, each.ended_at, of_checks=[each]) for each in outages if each.by_operator]
     if requests:
         episodes += list(_join_bad_times(requests, episodes, failed_in))
     with_requests = [each for each in episodes if each.of_requests or not each.of_checks]

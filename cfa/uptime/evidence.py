@@ -8,7 +8,8 @@ from cfa.uptime.ledger.interval_shares import NO_SHARES, IntervalShares
 from cfa.uptime.masks import Mask, lone_client_masks, masks_of
 from cfa.uptime.record import FailingTime, RecordedOutage
 from cfa.uptime.source_requests import SourceRequests
-from fivenines_core.model.spans import Span, union
+from fivenines_core.model.spans import Span, Stretch, subtract, union
+from fivenines_core.wire.recorded_times import RecordedTime
 from fivenines_core.wire.traffic import ALL_SOURCES, EvidenceSource, TrafficSource
 
 
@@ -19,7 +20,7 @@ class UptimeEvidence:
     service: str
     sources: Sequence[EvidenceSource] = ALL_SOURCES
     outages: Sequence[RecordedOutage] = ()
-    """The outages of its checks."""
+    """The outages of its checks, and those that operators have recorded."""
     excuses: Sequence[Excuse] = ()
     """Planned work and exclusions. A scope is empty, unless it is limited to a zone, an address, a check or a part."""
     checked_time: Sequence[Span] = ()
@@ -28,13 +29,33 @@ class UptimeEvidence:
     """The failed probes of the other times."""
     requests: Sequence[SourceRequests] = ()
     traffic_time: Sequence[Span] = ()
-    """The times in which servers or clients were read."""
+    """The times in which servers or clients were watched (:mod:`cfa.uptime.traffic_times`)."""
     read_time: Sequence[Span] = ()
-    """The same, with the times in which a log could be read but had no lines."""
+    """The same, with the silences of a pushed log."""
     sample_seconds: Mapping[TrafficSource, float] = field(default_factory=dict)
     """The time between two counts of each source that is no log."""
     failing_times: Sequence[FailingTime] = ()
     """When the engine saw its requests fail."""
+
+    def with_recorded(self, downtime: Sequence[RecordedTime]) -> "UptimeEvidence":
+        """Return the evidence with some downtime that operators have recorded. It takes the place of any estimate."""
+        if not downtime:
+            return self
+        outages = [
+            RecordedOutage(
+                id=f"{each.id} {each.service}",
+                service=self.service,
+                started_at=each.start,
+                stretches=(Stretch(each.start, each.end),),
+                by_operator=each,
+            )
+            for each in downtime
+        ]
+        estimated = IntervalShares(
+            subtract(self.estimated.watched, union((each.start, each.end) for each in downtime)),
+            self.estimated.failures,
+        )
+        return replace(self, outages=[*self.outages, *outages], estimated=estimated)
 
     def masks_of(self, excuses: Iterable[Excuse]) -> list[Mask]:
         """Return the masks of some of its excuses, and those of lone clients."""
@@ -58,8 +79,13 @@ class UptimeEvidence:
 
     @property
     def watched_time(self) -> Sequence[Span]:
-        """The times in which any source had results."""
-        return _joined(self.probed_time, self.traffic_time)
+        """The times in which any source had results, or which an operator has recorded as downtime."""
+        return _joined(_joined(self.probed_time, self.traffic_time), self.recorded_downtime)
+
+    @property
+    def recorded_downtime(self) -> list[Span]:
+        """The times that operators have recorded as downtime."""
+        return union((outage.started_at, outage.ended_at) for outage in self.outages if outage.by_operator)
 
     @property
     def planned_time(self) -> list[Span]:

@@ -1,6 +1,6 @@
-"""Convert the outages of traffic that releases up to 0.4.0 have recorded into today's shapes (pure).
+"""Convert what older releases have recorded into today's shapes (pure).
 
-Such an outage keeps its seconds. Its intervals get slots with steady requests, of which the recorded share fails, and
+Releases up to 0.4.0 recorded outages of traffic. Such an outage keeps its seconds. Its intervals get slots with steady requests, of which the recorded share fails, and
 the rules then arrive at the recorded downtime. These slots stand in for the failed requests that the outage has noted as
 its own, or for all if it has noted none.
 """
@@ -13,15 +13,18 @@ from typing import NamedTuple
 import numpy as np
 
 from cfa.uptime.masks import UNNAMED_CLIENT
-from cfa.uptime.record import FailedRequests, FailingTime, RecordedOutage
+from cfa.uptime.record import FailedRequests, FailingTime, RecordedOutage, WatchedTime
 from cfa.uptime.requests.counts import Requests, Slots, divided
-from cfa.uptime.requests.downtime import Array, Downtime, overlap_seconds, slot_times, spans_of
+from cfa.uptime.requests.downtime import Array, Downtime, overlap_seconds, slot_times
 from cfa.uptime.requests.rules import MIN_REQUESTS, intervals_of
+from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.late_counts import LATE_SECONDS
 from fivenines_core.model.spans import Span, Stretch, added_up, intersect, seconds_between, subtract, union
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 from fivenines_core.wire.slots import SLOT_SECONDS, SLOTS_PER_INTERVAL
 
+LAST_VERSION_WITHOUT_LOG_FILES = 16
+"""The snapshots up to this version need :func:`note_log_files`."""
 NEXT_TO_NOTHING = 1e-9
 """Where no real request is known, this fraction still gives the failed share, but adds no failed request."""
 
@@ -31,6 +34,14 @@ class _Record(NamedTuple):
 
     stretches: Sequence[Stretch]
     failed: Sequence[FailedRequests]
+
+
+def note_log_files(watched: WatchedTime, inventory: Inventory) -> None:
+    """Complete a record of releases up to 0.5.0, which does not say whether a log was read from files or pushed."""
+    for name, at in watched.logged_until.items():
+        service = inventory.services.get(inventory.renames.name(name))
+        if service and service.has_log_files:
+            watched.followed_until[name] = at
 
 
 def failing_times_of(outages: Sequence[RecordedOutage]) -> Iterator[FailingTime]:
@@ -73,10 +84,14 @@ def _parts_of(outage: RecordedOutage, outages: Sequence[RecordedOutage]) -> dict
 
 
 class RecordedTraffic:
-    """A service's recorded outages at one source. The counts know better for the times that were ``read_back``."""
+    """A service's recorded outages at one source. The counts know better for the times that were ``read_back``.
 
-    def __init__(self, outages: Sequence[RecordedOutage], read_back: Sequence[Span]) -> None:
+    Any counts before ``counted_from`` have expired.
+    """
+
+    def __init__(self, outages: Sequence[RecordedOutage], read_back: Sequence[Span], counted_from: float) -> None:
         self._read_back = read_back
+        self._counted_from = counted_from
         self._of_service = [_Record(outage.stretches, outage.failed) for outage in outages if outage.seconds]
         self._of_parts: dict[str, list[_Record]] = defaultdict(list)
         for outage in outages:
@@ -101,9 +116,15 @@ class RecordedTraffic:
         measured = subtract(readable, self._read_back)
         slots, real_failures = _made_up_slots(_outages_of(records, measured), counted, readable)
         fractions = divided(real_failures, slots.failed.sum(axis=1)).clip(NEXT_TO_NOTHING)
+        # Expired counts do not show that nothing succeeded, neither in an outage nor between two.
+        expired = (
+            [(slots.starts[0], min(self._counted_from, slots.starts[-1] + INTERVAL_SECONDS))]
+            if slots.starts.size
+            else []
+        )
         return replace(
             counted.replaced_by(Requests(slots=slots)),
-            worked=counted.worked or spans_of(slots.starts),  # expired counts do not show that nothing succeeded
+            worked=union([*counted.worked, *expired]),
             real_fractions=dict(zip(slots.starts.tolist(), fractions.tolist(), strict=True)),
         )
 

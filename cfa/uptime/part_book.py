@@ -17,15 +17,16 @@ from cfa.uptime.evidence import UptimeEvidence
 from cfa.uptime.excuses import Excuse
 from cfa.uptime.ledger.estimate import TRAFFIC_SOURCES
 from cfa.uptime.ledger.part_counts import PartCounts
-from cfa.uptime.record import FailingTime
+from cfa.uptime.record import FailingTime, RecordedOutage
 from cfa.uptime.requests.counts import Place, Requests
 from cfa.uptime.requests.rules import NOTHING_SHARED, Shared
-from cfa.uptime.requests.runs import SURROUNDING_SECONDS
+from cfa.uptime.requests.runs import REACH_SECONDS, SURROUNDING_SECONDS
 from cfa.uptime.source_requests import SourceRequests
 from cfa.uptime.timeline import Timeline, Uptime, worst_first
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.late_counts import LATE_SECONDS
-from fivenines_core.model.spans import Span, clip, seconds_between
+from fivenines_core.model.spans import Span, clip, seconds_between, union
+from fivenines_core.model.subject import part_of, service_of
 from fivenines_core.wire.traffic import EvidenceSource
 
 UNCOUNTED = Requests()
@@ -75,6 +76,7 @@ class PartBook:
         sources: Sequence[EvidenceSource] | None = None,
     ) -> None:
         self.period = period
+        self._book = book
         self._counts = counts
         self._settings = book.inventory.services[service]
         self._names = book.inventory.renames.all_names(service)
@@ -84,13 +86,18 @@ class PartBook:
 
         since = period[0] - SURROUNDING_SECONDS
         until = period[1] + SURROUNDING_SECONDS
-        self._readable = clip(self._traffic.readable, since, min(until, counts.read_at))
+        readable_until = min(period[1] + REACH_SECONDS, counts.read_at)
+        self._readable = clip(self._traffic.readable, period[0] - REACH_SECONDS, readable_until)
+        excluded = {excuse.incident for excuse in evidence.excuses if excuse.incident}
+
+        def matters(failure: RecordedOutage | FailingTime) -> bool:
+            # An excluded incident ends a run, which may have begun weeks before the period.
+            return failure.incident in excluded or (since <= failure.ended_at and failure.started_at <= until)
+
         self._shared = replace(
             evidence,
-            outages=[each for each in evidence.outages if since <= each.ended_at and each.started_at <= until],
-            failing_times=[
-                each for each in evidence.failing_times if since <= each.ended_at and each.started_at <= until
-            ],
+            outages=list(filter(matters, evidence.outages)),
+            failing_times=list(filter(matters, evidence.failing_times)),
         )
         self._needs_requests = sources != ("checks",) and not self._have_checks_failed()
         """True if a part without requests has no uptime. An outage of the checks, or a contract on them, gives it one."""
@@ -109,14 +116,17 @@ class PartBook:
                     self._hosts[number, place.part][place] = requests
 
         self._named = {part for older in self._traffic.older.values() for part in older.parts_in(period)}
-        """The parts that have recorded downtime. Their counts may have expired."""
+        """The parts that have downtime from requests, but maybe no counts: those have expired, or lie around the period."""
+        self._named.update(counts.parts_in_a_silence(service, period))
 
     def parts(self) -> Collection[str]:
-        """Return the parts that had requests in the period."""
-        return {*self._counts.parts_of(self._settings.name), *self._named}
+        """Return the parts that had requests in the period, or downtime of their own."""
+        recorded = [each for each in self._book.record.recorded_times if clip([(each.start, each.end)], *self.period)]
+        of_parts = {part_of(each.service) for each in recorded if service_of(each.service) in self._names}
+        return {*self._counts.parts_of(self._settings.name), *self._named, *of_parts}
 
     def has_requests(self, part: str) -> bool:
-        """Return whether a part is among the :meth:`parts`."""
+        """Return whether a part's requests give it a figure for the period."""
         return bool(self._counts.sums_of(self._settings.name, part)) or part in self._named
 
     def counted_by(self, part: str) -> list[str]:
@@ -129,19 +139,26 @@ class PartBook:
         return Timeline(self.evidence(part))
 
     def evidence(self, part: str) -> UptimeEvidence:
-        """Return what is known about a part, in the period and the hours around it."""
+        """Return what is known about a part, in the period and the time around it."""
         has_requests = self.has_requests(part)
-        if not has_requests and self._needs_requests:
+        recorded = self._book.recorded_times(f"{self._settings.name}/{part}", "downtime")
+        is_recorded = clip(
+            union([*self._shared.recorded_downtime, *((each.start, each.end) for each in recorded)]), *self.period
+        )
+        if not has_requests and not is_recorded and self._needs_requests:
             return UptimeEvidence(service=self._settings.name)  # a misspelt name must not show 100 %
         requests = list(self._requests_of(part)) if has_requests else []
-        return replace(
+        # An idle part would have an uptime of 0 if only its recorded downtime were watched.
+        is_watched = bool(requests or is_recorded)
+        evidence = replace(
             self._shared,
             excuses=list(self._excuses_of(part)),
             requests=requests,
-            traffic_time=self._shared.traffic_time if requests else (),
-            read_time=self._shared.read_time if requests else (),
+            traffic_time=self._shared.traffic_time if is_watched else (),
+            read_time=self._shared.read_time if is_watched else (),
             failing_times=list(self.failing_times_of(part)),
         )
+        return evidence.with_recorded(recorded)
 
     def _requests_of(self, part: str) -> Iterator[SourceRequests]:
         counted = self._counts.requests_of(self._settings.name, part)

@@ -12,8 +12,9 @@ from typing import NamedTuple
 from cfa.incidents.silence import lies_inside
 from cfa.uptime.evidence import UptimeEvidence
 from cfa.uptime.excuses import Excuse
+from cfa.uptime.masks import masks_of
 from cfa.uptime.record import FailingTime, RecordedOutage
-from fivenines_core.model.spans import Span, Stretch, clip, subtract
+from fivenines_core.model.spans import Span, Stretch, clip, intersect, subtract, union
 
 
 class Piece(NamedTuple):
@@ -34,13 +35,16 @@ class Piece(NamedTuple):
 
 
 def pieces_of(evidence: UptimeEvidence) -> list[Piece]:
-    """Return the worst piece of each moment in which the checks had results, in order."""
+    """Return the worst piece of each moment in which the checks had results, or that an operator has recorded, in order."""
     if not evidence.outages:
         return []
     kept = []
     for span, simultaneous in _moments(_split_at_excuses(evidence)):
         # Work on one address does not excuse another's failure at the same time, so an unexcused piece comes first.
-        worst = max(simultaneous, key=lambda piece: (not piece.is_excused, piece.stretch.share))
+        # What the checks saw stays theirs, even if an operator has recorded the same time.
+        worst = max(
+            simultaneous, key=lambda piece: (not piece.is_excused, piece.stretch.share, not piece.outage.by_operator)
+        )
         kept += worst.cut_to([span])
     return kept
 
@@ -52,15 +56,24 @@ def _split_at_excuses(evidence: UptimeEvidence) -> list[Piece]:
     probed_time = evidence.probed_time
     pieces = []
     for outage in evidence.outages:
-        covering = [excuse for excuse in excuses if _covers(excuse, outage, evidence.failing_times)]
+        covering = [(excuse, times) for excuse in excuses if (times := _excused_times(excuse, outage, evidence))]
         for stretch in outage.stretches:
-            spans = clip(probed_time, *stretch.span)
-            for excuse in covering:
-                excused = clip(spans, excuse.start, excuse.end)
+            spans = [stretch.span] if outage.by_operator else clip(probed_time, *stretch.span)
+            for excuse, times in covering:
+                excused = intersect(spans, times)
                 pieces += Piece(stretch, outage, excuse).cut_to(excused)
                 spans = subtract(spans, excused)
             pieces += Piece(stretch, outage).cut_to(spans)
     return pieces
+
+
+def _excused_times(excuse: Excuse, outage: RecordedOutage, evidence: UptimeEvidence) -> list[Span]:
+    """Return the times in which an excuse applies to an outage."""
+    if outage.by_operator and excuse.incident and not excuse.scope:
+        # It belongs to no incident, so an excluded one covers it only for as long as that lasted.
+        masks = masks_of(excuse, evidence.outages, evidence.failing_times)
+        return union((mask.start, mask.end) for mask in masks if mask.part is None)
+    return [(excuse.start, excuse.end)] if _covers(excuse, outage, evidence.failing_times) else []
 
 
 def _covers(excuse: Excuse, outage: RecordedOutage, failing_times: Sequence[FailingTime]) -> bool:

@@ -13,6 +13,7 @@ import msgspec
 from fivenines_core.model.spans import Span, Stretch, clip, intersect, subtract, union
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 from fivenines_core.wire.marks import NEVER, Scope, ServiceName, Timestamp
+from fivenines_core.wire.recorded_times import RecordedTime
 from fivenines_core.wire.traffic import EvidenceSource, TrafficSource
 
 RETENTION_SECONDS = 400 * 86400.0
@@ -51,6 +52,8 @@ class RecordedOutage(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=Tr
     hosts: tuple[str, ...] = ()
     is_blip: bool = False
     is_ongoing: bool = False
+    by_operator: RecordedTime | None = None
+    """It is set if nothing saw the outage, and an operator has recorded it. That is stored as an action, and not here."""
     source: EvidenceSource = "checks"
     """Who saw it. Only releases up to 0.4.0 recorded outages of traffic, and only those have the fields below."""
     parts: dict[str, tuple[Stretch, ...]] = {}
@@ -138,6 +141,8 @@ class WatchedTime(msgspec.Struct):
     """The spans in which the alerts had counts from a writer that is behind. Uptime goes by the writer's own times."""
     logged_until: dict[str, Timestamp] = {}
     """Until when each service had an access log. Up to then, a gap in ``traffic`` is a silence, unless ``unreadable``."""
+    followed_until: dict[str, Timestamp] = {}
+    """Until when each service's log was read from files. No line can have been lost on its way, so silences are watched."""
     unreadable: dict[str, list[Span]] = {}
     """The spans in which the lines of each service's log could not be counted."""
     refused_probes: dict[str, dict[str, list[Span]]] = {}
@@ -195,6 +200,7 @@ class WatchedTime(msgspec.Struct):
         self.traffic = _clipped(self.traffic, start, end)
         self.unreadable = _clipped(self.unreadable, start, end)
         self.logged_until = {name: min(at, end) for name, at in self.logged_until.items() if at > start}
+        self.followed_until = {name: min(at, end) for name, at in self.followed_until.items() if at > start}
         self.redated = _clipped(self.redated, start, end)
         self.stops = {
             name: kept

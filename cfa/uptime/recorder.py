@@ -85,9 +85,19 @@ class UptimeRecorder:
         """Count a service as watched in a time in which its servers or clients could be read."""
         insert(self.watched.traffic.setdefault(service, []), since, until, max_gap=BLIND_SECONDS)
 
-    def record_log(self, service: str, at: float) -> None:
+    def record_log(self, service: str, at: float, *, can_be_read: bool = True) -> None:
         """Note that a service's requests come from an access log."""
-        self.watched.logged_until[service] = at
+        watched = self.watched
+        settings = self._inventory.services.get(service)
+        if settings is None or not settings.has_log_files:
+            watched.logged_until[service] = at
+        elif can_be_read:
+            watched.logged_until[service] = at
+            watched.followed_until[service] = at
+        elif spans := watched.traffic.get(service):
+            # Another file may still have lines. The time after the last of them is not known to be a silence.
+            _, last_line_at = spans[-1]
+            watched.logged_until[service] = max(last_line_at, watched.logged_until.get(service, NEVER))
 
     def record_redated(self, service: str, since: float, until: float) -> None:
         """Note a time in which the alerts have judged the counts of a writer that is behind."""

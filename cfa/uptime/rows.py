@@ -16,10 +16,11 @@ from cfa.uptime.requests.downtime import Downtime, spans_of
 from cfa.uptime.requests.worst import worst_source
 from fivenines_core.model.formatting import failed_percent
 from fivenines_core.model.spans import Span, clip, length, subtract, union
+from fivenines_core.wire.recorded_times import RecordedTime
 from fivenines_core.wire.slots import SLOT_SECONDS
 from fivenines_core.wire.traffic import ALL_SOURCES, EvidenceSource
 
-RowKind = Literal["outage", "blip", "estimated", "counted"]
+RowKind = Literal["outage", "blip", "estimated", "counted", "recorded"]
 UNKNOWN_SHARE = "some requests failed"
 
 
@@ -30,6 +31,9 @@ class DowntimeRow:
     The kind ``counted`` is a run of five-minute intervals with scattered failed requests. ``estimated`` has no incident
     and is mostly an estimate: from failed probes, unless its ``summary`` says otherwise. A ``blip`` is a failure of checks
     that was too short to page. ``parts`` are the tenants or routes that it hit, if it is known to have spared the others.
+
+    An operator has entered a row that is ``recorded``. Its ``summary`` says who and why, and customers get only its
+    ``public_reason``.
     """
 
     service: str
@@ -46,6 +50,12 @@ class DowntimeRow:
     parts: tuple[str, ...] = ()
     estimated_downtime_seconds: float = 0.0
     failed_requests: int = 0
+    public_reason: str = ""
+
+    def as_recorded(self, record: RecordedTime) -> "DowntimeRow":
+        """Return the row as that of an operator's record."""
+        summary = f"recorded by {record.by}: {record.reason}"
+        return replace(self, kind="recorded", summary=summary, public_reason=record.public_reason, seen_by=())
 
 
 class Stages(NamedTuple):
@@ -152,7 +162,7 @@ class Rows:
         span = (times[0][0], times[-1][1])
         failed = sum(self._stages.unexcused.failed_in(*time) for time in spans)
         described = self._stages.unexcused if seconds.unexcused else self._stages.everything
-        return replace(
+        row = replace(
             self._row(_kind(episode, everything), span, seconds, unexcused.estimated_seconds, failed),
             incident=episode.incident,
             summary=_summary_of_checks(episode, everything) or _summary_of_requests(described, span),
@@ -160,6 +170,7 @@ class Rows:
             seen_by=self._seen_by(episode),
             parts=episode.parts,
         )
+        return row.as_recorded(episode.by_operator) if episode.by_operator else row
 
     def _seen_by(self, episode: Episode) -> tuple[EvidenceSource, ...]:
         sources = {outage.source for outage in episode.of_checks} | {time.source for time in episode.of_requests}

@@ -11,6 +11,7 @@ from cfa.uptime.requests.counts import Place, Requests
 from cfa.uptime.requests.downtime import Downtime, spans_of
 from cfa.uptime.requests.masking import without_places, without_times
 from cfa.uptime.requests.rules import NOTHING_SHARED, Shared, downtime_of
+from cfa.uptime.requests.runs import failed_slots, open_run
 from fivenines_core.model.spans import Span, subtract, union
 from fivenines_core.wire.observation import OperationClass
 from fivenines_core.wire.slots import whole_slots
@@ -32,6 +33,15 @@ class Charged(NamedTuple):
         counts = [self.requests.counted_in(*span) for span in subtract([(start, end)], self.masked)]
         failures = sum(failed for _, failed in counts)
         return failures / sum(good + failed for good, failed in counts) if failures else 0.0
+
+    def open_run(self, readable: Sequence[Span], now: float) -> Span | None:
+        """Return the run that one more failure would prolong, until ``now``."""
+        if not readable or not self.requests.has_failures:
+            return None
+        slots = self.requests.by_slot(self.requests.detailed_intervals, readable)
+        # A log is readable only up to its latest line, but the next one will show the time since to be a silence.
+        counting = subtract(union([*readable, (readable[-1][1], now)]), self.masked)
+        return open_run(slots, self.requests.worked, counting, now)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -63,6 +73,12 @@ class SourceRequests:
         requests = self.unexcused(masks)
         masked = self.masked_times(masks)
         return Charged(requests, downtime_of(requests, self.readable, masked, self.shared), masked)
+
+    def lasting_runs(self, masks: Sequence[Mask]) -> list[Span]:
+        """Return the times that lie in a lasting run in spite of these masks."""
+        requests = self.unexcused(masks)
+        slots = requests.by_slot(requests.detailed_intervals, self.readable)
+        return failed_slots(slots, requests.worked, subtract(self.readable, self.masked_times(masks))).lasting()
 
     def masked_times(self, masks: Sequence[Mask]) -> list[Span]:
         """Return the slots in which the masks cover all of its requests."""

@@ -88,7 +88,7 @@ class Timeline:
     def __init__(self, evidence: UptimeEvidence) -> None:
         self.service = evidence.service
         self.planned = evidence.planned_time
-        self._evidence = evidence
+        self.evidence = evidence
         self._pieces = pieces_of(evidence)
         # An excuse without a note is planned work.
         self._work = [excuse for excuse in evidence.excuses if excuse.note is None]
@@ -98,13 +98,13 @@ class Timeline:
         self.stages = Stages(everything, unplanned, unexcused)
 
         self.watched = evidence.watched_time
-        # A log's silence is not watched, unless it is downtime.
+        # A pushed log's silence is not watched, unless it is downtime.
         for source in everything.by_source:
             if source.downtime.estimated_seconds:
                 self.watched = union([*self.watched, *source.downtime.spans()])
 
     def _charge(self, excuses: Sequence[Excuse]) -> Charges:
-        return charge(self._evidence, self._pieces, excuses)
+        return charge(self.evidence, self._pieces, excuses)
 
     def _between(self, start: float, end: float) -> Iterator[Piece]:
         """Yield the recorded pieces in a period, cut off at its edges."""
@@ -140,7 +140,7 @@ class Timeline:
             planned_seconds=length(intersect(spans, self.planned)) if self.planned else 0,
             planned_downtime_seconds=planned_down,
             excluded_downtime_seconds=excluded_down,
-            uptime_estimated=bool(estimated or intersect(spans, self._evidence.estimated.watched)),
+            uptime_estimated=bool(estimated or intersect(spans, self.evidence.estimated.watched)),
             estimated_downtime_seconds=estimated,
             failed_requests=failed,
             has_only_failures=has_only_failures,
@@ -150,7 +150,7 @@ class Timeline:
         if end - start < SHORTEST_DAY_SECONDS:
             return False
         return not any(
-            intersect(clip(each.readable, start, end), each.requests.worked) for each in self._evidence.requests
+            intersect(clip(each.readable, start, end), each.requests.worked) for each in self.evidence.requests
         )
 
     def estimated_seconds(self, start: float, end: float) -> float:
@@ -159,14 +159,24 @@ class Timeline:
         of_requests = charges.of_requests.between(start, end)
         return charges.of_probes.seconds_in([(start, end)]) + of_requests.estimated_seconds
 
+    def open_run_seconds(self, spans: Sequence[Span], now: float) -> float:
+        """Return how much more downtime some times would have if the runs that are still open went on."""
+        runs = []
+        for source, charged in zip(self.evidence.requests, self.stages.unexcused.by_source, strict=True):
+            if run := charged.open_run(source.readable, now):
+                runs.append(run)
+        times = intersect(spans, union(runs))
+        down = sum(stretch.seconds for span in times for stretch in self._check_stretches(*span))
+        return round(length(times) - down - self.stages.unexcused.of_requests.within(times).total_seconds, 3)
+
     def awaits_counts_from(self) -> float:
         """Return the time after which failing traffic has not been counted yet, or infinity if none fails now.
 
         Counts lag behind the checks, so a lack of downtime after this time is no recovery.
         """
         now = self.watched[-1][1] if self.watched else inf
-        ends = [time.ended_at for time in self._evidence.failing_times if time.is_ongoing]
-        read_until = [each.readable[-1][1] for each in self._evidence.requests if each.readable]
+        ends = [time.ended_at for time in self.evidence.failing_times if time.is_ongoing]
+        read_until = [each.readable[-1][1] for each in self.evidence.requests if each.readable]
         # The counts may show a failure earlier and for longer than the detector has recorded it.
         for until in sorted(read_until):
             if now - until <= OLDEST_COUNTS_SECONDS and self._was_failing_at(until):
@@ -175,7 +185,7 @@ class Timeline:
         if not ends or now - max(ends) > 2 * LATE_SECONDS:
             return inf
         if not read_until:
-            return min(time.started_at for time in self._evidence.failing_times if time.is_ongoing)
+            return min(time.started_at for time in self.evidence.failing_times if time.is_ongoing)
         return min(max(ends), *read_until)
 
     def _was_failing_at(self, at: float) -> bool:
@@ -191,20 +201,21 @@ class Timeline:
         return self._stretches(start, end, of_requests=clip(self._rows.outage_times, start, end))
 
     def _stretches(self, start: float, end: float, of_requests: Sequence[Span]) -> list[Stretch]:
-        charges = self.stages.unexcused
-        stretches = [piece.stretch for piece in self._between(start, end) if not piece.is_excused]
-        stretches += charges.of_probes.stretches([(start, end)])
-        stretches += charges.of_requests.within(of_requests).stretches()
-        return sorted(stretches)
+        stretches = self.stages.unexcused.of_requests.within(of_requests).stretches()
+        return sorted([*self._check_stretches(start, end), *stretches])
+
+    def _check_stretches(self, start: float, end: float) -> list[Stretch]:
+        recorded = [piece.stretch for piece in self._between(start, end) if not piece.is_excused]
+        return [*recorded, *self.stages.unexcused.of_probes.stretches([(start, end)])]
 
     @cached_property
     def _rows(self) -> Rows:
-        return Rows(self._evidence, self.stages)
+        return Rows(self.evidence, self.stages)
 
     def rows(self, start: float, end: float) -> list[DowntimeRow]:
         """Return the outages and the scattered failures of a period in order, including those that are excused."""
         rows = self.outage_rows(start, end)
-        if self._evidence.requests:
+        if self.evidence.requests:
             rows += self._rows.of_scattered(start, end)
         return sorted(rows, key=lambda row: row.began_at)
 
@@ -223,8 +234,8 @@ class Timeline:
         rows = []
         applied = list(self._work)
         after = self.stages.unplanned
-        for excuse in self._evidence.excuses:
-            masks = masks_of(excuse, self._evidence.outages, self._evidence.failing_times)
+        for excuse in self.evidence.excuses:
+            masks = masks_of(excuse, self.evidence.outages, self.evidence.failing_times)
             # The key ``table`` limits an excuse to a part.
             if excuse.note is None or "table" in excuse.scope or not masks:
                 continue

@@ -12,44 +12,9 @@ from cfa.uptime.requests.downtime import Downtime
 from cfa.uptime.requests.everybody import lost_downtime
 from cfa.uptime.requests.worst import worst_source
 from cfa.uptime.source_requests import SourceRequests
-from fivenines_core.model.spans import Span, clip, intersect, subtract, union
-from fivenines_core.wire.interval import whole_intervals
+from fivenines_core.model.spans import Span, clip, union
 from fivenines_core.wire.slots import SLOT_SECONDS
 from fivenines_core.wire.traffic import TrafficSource
-
-
-def traffic_times(
-    watched: WatchedTime, names: Sequence[str], intervals_with_counts: Sequence[Span]
-) -> tuple[list[Span], list[Span]]:
-    """Return the times in which a service's requests were watched, and those in which they were *readable*.
-
-    The two differ for a log. A dead server logs nothing, so an interval without a line proves no uptime. But nobody had
-    a success in it either, so a run of failures goes on through it.
-    """
-    recorded = union(span for name in names for span in watched.traffic.get(name, ()))
-    logged_until = max(watched.logged_until.get(name, -inf) for name in names)
-    # An interval with counts of which the record knows nothing is watched as a whole: they came late, or under an older
-    # release. Except in a log, a single second is the trace of a pushed count that did not say what time it covers.
-    exact = (span for span in recorded if span[1] - span[0] > 1 or span[0] < logged_until)
-    unrecorded = subtract(intervals_with_counts, union(whole_intervals(*span) for span in exact))
-    times = union([*recorded, *unrecorded])
-    if not times or logged_until == -inf:
-        return times, times
-
-    # The latest line may be a few seconds newer than the latest sign of the log.
-    silences = [gap for gap in subtract([(times[0][0], times[-1][1])], times) if gap[0] < logged_until]
-    unreadable = union(span for name in names for span in watched.unreadable.get(name, ()))
-    readable = union([*times, *subtract(silences, unreadable)])
-    return union([*times, *intersect(intervals_with_counts, readable)]), readable
-
-
-def with_latest_silence(readable: Sequence[Span], watched: WatchedTime, names: Sequence[str]) -> list[Span]:
-    """Return the readable times, and that since a log's last line in which it could still be read."""
-    if not readable:
-        return []
-    logged_until = max(watched.logged_until.get(name, -inf) for name in names)
-    unreadable = union(span for name in names for span in watched.unreadable.get(name, ()))
-    return union([*readable, *subtract([(readable[-1][1], logged_until)], unreadable)])
 
 
 def read_back_by(
@@ -76,9 +41,10 @@ class TrafficBook:
         self._labels = labels
         self._counted = {number: counts for number, counts in counted.items() if number in TRAFFIC_SOURCES}
         self.older: dict[int, RecordedTraffic] = {}
+        counted_from = min((counts.watched[0][0] for counts in self._counted.values() if counts.watched), default=inf)
         for number, source in TRAFFIC_SOURCES.items():
             own = [outage for outage in older if outage.source == source]
-            self.older[number] = RecordedTraffic(own, read_back_by([source], names, watched.read_back))
+            self.older[number] = RecordedTraffic(own, read_back_by([source], names, watched.read_back), counted_from)
             if own and source not in map(TRAFFIC_SOURCES.get, self._counted):  # its counts may have expired
                 self._counted[number] = SourceCounts()
 

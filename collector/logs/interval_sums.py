@@ -30,6 +30,7 @@ _CELLS_PER_DAY = DAY_SECONDS // INTERVAL_SECONDS * _PART_NUMBERS
 _SLOT_CELLS_PER_INTERVAL = _PART_NUMBERS * _COLUMNS
 _SLOT_CELLS_PER_HOUR = _HOUR_SECONDS // INTERVAL_SECONDS * _SLOT_CELLS_PER_INTERVAL
 _IS_COUNTED = np.isin(np.arange(max(Verdict) + 1), COUNTED)
+_IS_OWN = ~np.isin(np.arange(max(Verdict) + 1), (Verdict.UNREADABLE, Verdict.OTHER_SERVICE))
 
 _Ints = NDArray[np.int64]
 
@@ -55,6 +56,8 @@ class IntervalSums:
         self.last_at = -inf
         self._beginnings: set[float] = set()
         """The times that may follow a long silence. One of them becomes ``first_at`` if strays are dropped."""
+        self._with_lines: set[int] = set()
+        """The number of each interval in which the service has a line, even one that counts neither way."""
         self._by_day: defaultdict[int, _Ints] = defaultdict(lambda: np.zeros((3, 0), np.int64))
         """For each day, a row of sorted cells, one of their good requests and one of their failed requests."""
         self._slots_by_hour: defaultdict[int, list[bytes]] = defaultdict(list)
@@ -64,6 +67,9 @@ class IntervalSums:
 
     def add(self, requests: Requests) -> None:
         """Add the requests of some lines."""
+        self._with_lines.update(
+            np.unique(requests.ended_at[_IS_OWN[requests.verdict]] // INTERVAL_SECONDS).astype(int).tolist()
+        )
         is_counted = _IS_COUNTED[requests.verdict]
         ended_at = requests.ended_at[is_counted]
         self.first_at = float(ended_at.min(initial=self.first_at))
@@ -128,10 +134,12 @@ class IntervalSums:
         self.first_at = max(first, self.first_at)
         return unnamed_seconds
 
-    def watched(self) -> list[Span]:
-        """Return the watched times. A dead server logs nothing, so an interval without a request is not among them."""
-        intervals = union((start, start + INTERVAL_SECONDS) for start in self.starts())
-        return clip(intervals, floor(self.first_at), floor(self.last_at) + 1) if intervals else []
+    def with_lines(self) -> list[Span]:
+        """Return the intervals that have a line, from the second of the first request through that of the last."""
+        if self.last_at < self.first_at:
+            return []
+        intervals = union((number * INTERVAL_SECONDS, (number + 1) * INTERVAL_SECONDS) for number in self._with_lines)
+        return clip(intervals, floor(self.first_at), floor(self.last_at) + 1)
 
     def _first_real_start(self, without_part: int | None) -> float:
         """Return the first interval after the strays, or ``-inf`` if there is no request."""

@@ -147,7 +147,7 @@ class PastLines:
 
     @cached_property
     def _watched(self) -> list[Span]:
-        return self._sums.watched()
+        return self._sums.with_lines()
 
     @cached_property
     def _series(self) -> list[Series]:

@@ -7,6 +7,8 @@ from fivenines_core.wire.interval import INTERVAL_SECONDS
 
 SILENCE_SECONDS = 86_400
 """Strays are followed by more than this much silence for each of their failures and their intervals without one."""
+MAX_FAILURES = 4
+"""More failures are an outage, however long the log is silent after it."""
 RARITY = 100
 """At the pace of the later requests, that silence would have had this many requests for each stray."""
 
@@ -23,4 +25,5 @@ def first_real_start(starts: NDArray[np.int64], good: NDArray[np.int64], failed:
     # For a service that is used once a week, days of silence are usual.
     later_per_second = after / np.maximum(starts[-1] - starts[1:], SILENCE_SECONDS)
     are_few = (before < after) & (RARITY * before <= later_per_second * silence)
+    are_few &= failed.cumsum()[:-1] <= MAX_FAILURES
     return int(starts[1:][is_far & are_few].max(initial=starts[0]))

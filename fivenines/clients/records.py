@@ -22,7 +22,7 @@ from cfa.reports.model.incidents import ReportedIncident
 from cfa.services.ledgers import LedgerSource
 from cfa.services.reading import read_record
 from cfa.uptime.book import UptimeRecord
-from cfa.uptime.requests.runs import SURROUNDING_SECONDS
+from cfa.uptime.requests.runs import REACH_SECONDS
 from collector.config import CollectorConfig
 from collector.history.manifest import ManifestError
 from collector.history.reading import History
@@ -103,7 +103,7 @@ class Records:
     async def open_ledger(self, span: tuple[int, int] | None = None) -> AsyncIterator[LedgerSource]:
         """Yield the source of counts. If only a ``span`` of time will be read, it opens faster."""
         if span:
-            span = (span[0] - SURROUNDING_SECONDS, span[1] + SURROUNDING_SECONDS)
+            span = (span[0] - REACH_SECONDS, span[1] + REACH_SECONDS)
         try:
             if self.counts is None:
                 async with open_collectors(self.config) as collectors:
@@ -159,7 +159,9 @@ class Records:
             if running := running_in(self.incidents.parent.parent):  # its file is up to two minutes behind
                 with contextlib.suppress(OSError):
                     return await fetch_record(running.url, since, AlarmEngineClient.from_config(self.config).headers)
-            return await asyncio.to_thread(read_record, self.incidents, self.config.region, since, now)
+            return await asyncio.to_thread(
+                read_record, self.incidents, self.config.region, self.config.inventory, since, now
+            )
         return await fetch_record(self.incidents, since, AlarmEngineClient.from_config(self.config).headers)
 
 

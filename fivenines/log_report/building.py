@@ -11,10 +11,13 @@ from cfa.reports.model.period import Period
 from cfa.reports.model.report import Report
 from cfa.uptime.book import UptimeRecord
 from cfa.uptime.record import WatchedTime
+from cfa.uptime.requests.runs import REACH_SECONDS
+from cfa.uptime.traffic_times import traffic_times
 from collector.logs.interval_sums import DAY_SECONDS, IntervalSums, Sums
 from collector.logs.slot_counts import slot_totals
 from fivenines.log_report.wording import ACCOUNTING, FROM_LOGS, limits_of_figures
 from fivenines_core.model.part_detail import PartDetail
+from fivenines_core.model.spans import Span
 from fivenines_core.wire.codec import UnobservedRow
 from fivenines_core.wire.counts import OUTCOMES
 from fivenines_core.wire.exclusion import LedgerExclusion
@@ -109,8 +112,19 @@ def covered_period(sums: IntervalSums, zone: str) -> Period:
 
 def record_of(service: str, sums: IntervalSums) -> UptimeRecord:
     """Return what an alarm engine would have recorded, had it followed the log."""
-    watched = sums.watched()
-    return UptimeRecord(watched=WatchedTime(traffic={service: watched}, logged_until={service: watched[-1][1]}))
+    with_lines = sums.with_lines()
+    until = {service: with_lines[-1][1]}
+    return UptimeRecord(watched=WatchedTime(traffic={service: with_lines}, logged_until=until, followed_until=until))
+
+
+def watched_time(sums: IntervalSums) -> list[Span]:
+    """Return the time that a log has watched."""
+    return traffic_times(record_of("", sums).watched, [""], intervals_with_counts=[]).watched
+
+
+def computed_as_of(period: Period, now: float) -> float:
+    """Return the time as of which a period is computed. Nothing in a log expires, as the alarm engine's records do."""
+    return min(now, period.end + REACH_SECONDS)
 
 
 async def build_report(
@@ -120,13 +134,12 @@ async def build_report(
     (service,) = config.inventory.services
     (failure_rule,) = config.inventory.services[service].failure_rules.values()
     record = record_of(service, sums)
-    # It is computed as on the next day, because nothing in a log expires as the alarm engine's records do.
-    order = Order(config, config.default_report, period, min(now, period.end + DAY_SECONDS), record=record)
+    order = Order(config, config.default_report, period, computed_as_of(period, now), record=record)
     report = await order.compute(LogLedger(service, parts, sums))
     return replace(
         report,
         computed_at=now,
         from_logs=True,
         accounting=(f"{FROM_LOGS} {failure_rule}", *ACCOUNTING),
-        missing=tuple(limits_of_figures(report, sums.watched())),
+        missing=tuple(limits_of_figures(report, watched_time(sums))),
     )

@@ -8,9 +8,8 @@ from cfa.config import CfaConfig
 from cfa.reports.contracts.periods import ContractPeriod
 from cfa.reports.generating.customers import CustomerFigures
 from cfa.reports.model.period import Period
-from collector.logs.interval_sums import DAY_SECONDS
 from fivenines.config import parse
-from fivenines.log_report.building import LogLedger, record_of
+from fivenines.log_report.building import LogLedger, computed_as_of, record_of
 from fivenines.log_report.counted_log import CountedLog, Statement
 from fivenines.log_report.terms import source_for
 from fivenines.log_report.wording import FROM_LOGS, ONLY_THE_LOG, uncovered_time, unreadable_lines
@@ -29,8 +28,7 @@ async def statements_of(
     statements = []
     for source, period in dict.fromkeys(map(_source_and_period, contracts)):
         alike = [contract for contract in contracts if _source_and_period(contract) == (source, period)]
-        # It is computed as on the next day, because nothing in a log expires as the alarm engine's records do.
-        figures = CustomerFigures(_config_of(log, source, settings), record, min(now, period.end + DAY_SECONDS))
+        figures = CustomerFigures(_config_of(log, source, settings), record, computed_as_of(period, now))
         ledger = LogLedger(log.service, log.parts, log.sums, source, share)
         async for row, report in figures.reports(ledger, alike):
             accounting = (FROM_LOGS, ONLY_THE_LOG, *report.accounting)

@@ -8,6 +8,7 @@ from cfa.reports.contracts.rows import worst_first
 from cfa.reports.model.period import Period
 from cfa.reports.model.report import Report, ReportedPart, ServiceUptime
 from fivenines.log_report import wording
+from fivenines.log_report.building import watched_time
 from fivenines.log_report.counted_log import CountedLog, Statement
 from fivenines.log_report.terms import contract_for, is_as_long_as
 from fivenines_core.model import customer_wording
@@ -61,7 +62,7 @@ def _notes(log: CountedLog, sla: Sla, report: Report, any_statement: Statement) 
         yield wording.no_credit(sla, report.span)
     yield from wording.uncovered_time(log.sums, report.span)
     if sla.counting.interval is None:
-        yield from wording.limits_of_figures(report, log.sums.watched())
+        yield from wording.limits_of_figures(report, watched_time(log.sums))
     else:
         if silence := customer_wording.silence(any_statement.row):
             yield silence

@@ -16,7 +16,7 @@ from fivenines.log_report.counted_log import Statement
 from fivenines.log_report.terms import covered_share
 from fivenines_core.model.contracts import Sla
 from fivenines_core.model.formatting import duration, failed_percent, uptime_percent
-from fivenines_core.model.spans import Span, clip, length
+from fivenines_core.model.spans import Span, clip
 from fivenines_core.wire.traffic import OTHER
 
 WORST_PARTS = 10
@@ -47,8 +47,8 @@ ACCOUNTING = (
         "in the hour before."
     ),
     (
-        "Uptime is 1 − downtime ÷ watched time. Outside a run, five minutes without a request are not watched, since "
-        "a dead server logs nothing."
+        "Uptime is 1 − downtime ÷ watched time. The logs are watched from their first request to their last, except "
+        "for a silence of over a week, which may be missing files."
     ),
     (
         "The objective is missed if the downtime is longer than the whole period allows. Otherwise it is met, "
@@ -58,13 +58,12 @@ ACCOUNTING = (
 
 
 def limits_of_figures(report: Report, watched: Sequence[Span]) -> Iterator[str]:
-    """Yield the ways in which the report may look better than the truth. ``watched`` holds the times with requests."""
-    gaps = [(end, start) for (_, end), (start, _) in pairwise(clip(watched, report.start, report.end))]
-    if gaps:
-        since, until = max(gaps, key=lambda gap: length([gap]))
+    """Yield the ways in which the report may look better than the truth. ``watched`` is the log's watched time."""
+    silences = [(end, start) for (_, end), (start, _) in pairwise(watched)]
+    for since, until in clip(silences, report.start, report.end):
         yield (
-            f"The logs have no request for {duration(length(gaps))}, which counts as neither up nor down, unless it "
-            f"lies in a run of failures. The longest gap is {duration(until - since)}, from {report.span.format_time(since)}."
+            f"The logs have no line for {duration(until - since)} from {report.span.format_time(since)}. That is part "
+            "of a silence of over a week, which counts as neither up nor down. Files may be missing."
         )
     understated = [
         line

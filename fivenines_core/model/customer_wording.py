@@ -8,6 +8,7 @@ from collections import Counter
 from collections.abc import Sequence
 
 from fivenines_core.model.formatting import duration, join_names, local_time
+from fivenines_core.model.gap_wording import time_range
 from fivenines_core.wire.api_customers import CustomerLine, CustomerList, CustomerRow, ReportState
 
 NOTHING = "–"
@@ -109,6 +110,28 @@ def silence(row: CustomerRow) -> str:
     return (
         f"Longest silence: {longest.service} had no requests for {duration(longest.end - longest.start)} from {began}. "
         "The contract counts idle time as up, but a dead server logs nothing either."
+    )
+
+
+def uncounted_run(row: CustomerRow, line: CustomerLine) -> str:
+    """Describe a line's long run of failures that its contract does not count, or return "" if it has none."""
+    run = line.uncounted_run
+    if run is None:
+        return ""
+    failed = "" if run.failed_requests is None else f"; {run.failed_requests:,} failed"
+    return (
+        f"No request of {line.service} succeeded from {time_range((run.start, run.end), row.time_zone or 'UTC')}{failed}. "
+        "The contract counts the idle time between them as up."
+    )
+
+
+def open_run(line: CustomerLine) -> str:
+    """Say that a line's run of failures is still open, or return "" if none matters."""
+    if not line.has_open_run:
+        return ""
+    return (
+        f"The last request of {line.service} in this period failed, and none has succeeded since. If it goes on "
+        "failing, the time in between becomes downtime."
     )
 
 

@@ -84,6 +84,11 @@ class MonitoredService:
     """The addresses of the destinations whose routes name this service: its own, and those of its team."""
 
     @property
+    def has_log_files(self) -> bool:
+        """True if a log is read from files, and not pushed."""
+        return not self.logged_sources.isdisjoint(self.polled_sources)
+
+    @property
     def budget_failures(self) -> float:
         """The error budget: the failed probes that the objective allows in 30 days; 0 if no probes are planned."""
         return (1.0 - self.objective) * self.probes_per_second * BUDGET_SECONDS

@@ -17,6 +17,14 @@ ReportState = Literal["running", "draft", "no_address", "sending", "sent", "refu
 SENDABLE: frozenset[ReportState] = frozenset({"draft", "refused", "changed", "cancelled"})
 
 
+class LongRun(msgspec.Struct, frozen=True):
+    """A time in which none of a line's requests succeeded. ``failed_requests`` is None for a whole service."""
+
+    start: float
+    end: float
+    failed_requests: int | None
+
+
 class CustomerLine(msgspec.Struct, frozen=True, kw_only=True):
     """The figures of one of a customer's services or parts. Those that need data are None without any.
 
@@ -48,6 +56,12 @@ class CustomerLine(msgspec.Struct, frozen=True, kw_only=True):
     """The credit of a contract that pays in days of service. ``credit_percent`` is then None."""
     requests: int | None = None
     """A part's requests in the period."""
+    gaps: tuple[tuple[float, float], ...] = ()
+    """The service's gaps, if they could change the verdict or the credit as downtime. They count as up."""
+    uncounted_run: LongRun | None = None
+    """The longest run of failures, if runs exceed the allowed downtime although a contract by intervals is not missed."""
+    has_open_run: bool = False
+    """True if no request has succeeded since a failure in the period, and more failures could change verdict or credit."""
 
     @property
     def credit(self) -> float | None:
@@ -112,7 +126,7 @@ class CustomerRow(msgspec.Struct, frozen=True, kw_only=True):
     time_zone: str | None = None
     """That of the contract's periods and hours."""
     longest_silence: Silence | None = None
-    """Only under a contract by intervals, and only for the operator."""
+    """Only under a contract by intervals, only for the operator, and only if no line has ``gaps``."""
     withdrawn: tuple[SentVersion, ...] = ()
     """The versions that were cancelled before they reached anybody. They keep their numbers, and are not in ``sent``."""
 

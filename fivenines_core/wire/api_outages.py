@@ -4,6 +4,7 @@ import msgspec
 
 from fivenines_core.wire.api_parts import PartOutage
 from fivenines_core.wire.exclusion import IncidentExclusion
+from fivenines_core.wire.recorded_times import RecordedTime
 
 
 class Outage(PartOutage, frozen=True, kw_only=True):
@@ -19,7 +20,8 @@ class Outages(msgspec.Struct, frozen=True, kw_only=True):
     """The outages of a service or a part from ``since`` to ``until``, newest first.
 
     With ``scattered_seconds`` they add up to ``downtime_seconds``, which is null if that time was not watched.
-    ``exclusions`` are those that were made of these outages, or of their incidents.
+    ``exclusions`` are those that were made of these outages, or of their incidents. ``gaps`` are the silences in which
+    the service usually has requests, and ``recorded`` has what operators have recorded for it or its parts in this time.
     """
 
     service: str
@@ -30,3 +32,5 @@ class Outages(msgspec.Struct, frozen=True, kw_only=True):
     scattered_seconds: float
     outages: list[Outage]
     exclusions: list[IncidentExclusion]
+    gaps: list[tuple[float, float]] = []
+    recorded: list[RecordedTime] = []

@@ -36,7 +36,7 @@ class Part(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class PartOutage(msgspec.Struct, frozen=True, kw_only=True):
-    """An outage as one part had it. ``kind`` is ``outage``, ``blip``, or ``estimated`` if it is mostly an estimate."""
+    """An outage as one part had it. ``kind`` is ``outage``, ``blip``, ``estimated``, or ``recorded`` by an operator."""
 
     kind: str
     began_at: float
@@ -48,6 +48,7 @@ class PartOutage(msgspec.Struct, frozen=True, kw_only=True):
     seen_by: tuple[str, ...] = ()
     estimated_downtime_seconds: float = 0.0
     failed_requests: int = 0
+    public_reason: str = ""
 
 
 class PartWithOutages(Part, frozen=True, kw_only=True):

@@ -263,6 +263,7 @@ class ServiceDetail(Service, frozen=True, kw_only=True):
     ``parts_omitted`` counts those beyond the request's ``limit``. ``blips`` has the newest 20 of the last 30 days.
     ``sources`` is empty for a service without real traffic. ``counted_at`` is as in ``Services``.
     ``budget_spent_seconds`` is the downtime so far after each 24 hours of the last 30 days, or null if they are unwatched.
+    ``gaps`` are the silences of those days in which it usually has requests, if as downtime they would spend its budget.
     """
 
     at: float = 0.0
@@ -278,6 +279,7 @@ class ServiceDetail(Service, frozen=True, kw_only=True):
     blips: list[Blip] = []
     blips_total: int = 0
     budget_spent_seconds: list[float | None] = []
+    gaps: list[tuple[float, float]] = []
 
 
 class Services(msgspec.Struct, frozen=True, kw_only=True):

@@ -15,7 +15,7 @@ from cfa.detectors.traffic.model.report import Samples
 from cfa.uptime.requests.counts import Requests, Slots
 from cfa.uptime.requests.downtime import NO_DOWNTIME, Downtime
 from cfa.uptime.requests.rules import downtime_of
-from cfa.uptime.requests.runs import LASTING_MINUTES, MAX_SILENCE_SECONDS
+from cfa.uptime.requests.runs import LASTING_UNITS, SURROUNDING_SECONDS
 from cfa.uptime.requests.worst import worst_source
 from fivenines_core.model.spans import Span, Stretch, clip, union
 from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of
@@ -24,9 +24,9 @@ from fivenines_core.wire.traffic import TrafficSource
 
 OPEN_INTERVALS = 2
 """Counts may still arrive for so many of the latest intervals. The downtime of earlier ones can only grow, by a run."""
-KEPT_INTERVALS = OPEN_INTERVALS + LASTING_MINUTES
+KEPT_INTERVALS = OPEN_INTERVALS + LASTING_UNITS
 """So many intervals with requests show whether a run of failures is a lasting one."""
-REACH_SECONDS = LASTING_MINUTES * MAX_SILENCE_SECONDS
+REACH_SECONDS = SURROUNDING_SECONDS
 """A new failure changes no downtime that is older than this."""
 
 

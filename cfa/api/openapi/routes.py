@@ -32,6 +32,7 @@ from fivenines_core.wire.incident import IncidentRecord, Severity
 from fivenines_core.wire.notice import Notice
 from fivenines_core.wire.people import LinkedPage, LinkRequest, SignIn, User
 from fivenines_core.wire.ping import PingRequest
+from fivenines_core.wire.recorded_times import RecordBody, RecordedTimes
 
 
 @dataclass(frozen=True)
@@ -171,6 +172,39 @@ ROUTES = (
         IncidentExclusions,
         body=IncidentActionBody,
         access="operator",
+    ),
+    Route("GET /v1/recorded-times", "List the times recorded as downtime or as idle", RecordedTimes, {"service": str}),
+    Route(
+        "POST /v1/recorded-times",
+        "Record a time as downtime or as idle",
+        RecordedTimes,
+        body=RecordBody,
+        access="operator",
+        statuses=(201,),
+        errors=(404,),
+    ),
+    Route(
+        "GET /v1/recorded-times/preview",
+        "Show whose figures recording downtime would change",
+        Preview,
+        {"service": list[str], "start": Time, "end": Time},
+        required="service",
+        errors=(404, 422, 502),
+    ),
+    Route(
+        "DELETE /v1/recorded-times/{id}",
+        "Undo a recorded time",
+        RecordedTimes,
+        {"by": str, "service": list[str]},
+        required="by",
+        access="operator",
+    ),
+    Route(
+        "GET /v1/recorded-times/{id}/preview",
+        "Show whose figures undoing a recorded time would change",
+        Preview,
+        {"service": list[str]},
+        errors=(409, 502),
     ),
     *_collection("/v1/silences", "silence", Mute, MuteBody),
     *_collection("/v1/maintenance", "maintenance window", Mute, MuteBody),

@@ -1,6 +1,6 @@
 """Keep the contracts' figures for status pages up to date (shell).
 
-A period that has been over for a day is computed once a day, and again if an exclusion changes or old counts arrive.
+A period that has been over for a day is computed once a day, and again if an operator corrects it or old counts arrive.
 """
 
 import asyncio
@@ -19,7 +19,7 @@ from cfa.engine.engine import Engine
 from cfa.reports.contracts.periods import ContractPeriod, period_at
 from cfa.reports.generating.customers import CustomerFigures
 from cfa.reports.generating.job_process import ReportFailed, run_in_child
-from cfa.services.live import LOOK_BACK_SECONDS, Exclusions, LiveUptime
+from cfa.services.live import LOOK_BACK_SECONDS, Corrections, LiveUptime
 from cfa.services.published_parts import DAY_SECONDS, IDLE_REFRESH_SECONDS, KEPT_SECONDS
 from cfa.uptime.requests.runs import SURROUNDING_SECONDS
 from cfa.uptime.terms import TermsHistory
@@ -39,7 +39,7 @@ EncodedPeriods = dict[str, dict[int, bytes]]
 
 class _Computed(NamedTuple):
     at: float
-    exclusions: Exclusions
+    corrections: Corrections
     periods: EncodedPeriods
 
 
@@ -55,7 +55,7 @@ class ContractPages:
         self._customers = {customer.name: customer for customer in customers}
         self._pages = {page.customer: page for page in engine.config.status_pages}
         self._computed: _Computed | None = None
-        self._tried_with: Exclusions = ()
+        self._tried_with: Corrections = ()
         self._refresh = BackgroundRefresh()
 
     def by_contract(self, page: StatusPage, summary: Summary) -> Summary:
@@ -87,18 +87,18 @@ class ContractPages:
         await self._refresh.close()
 
     def _start_if_due(self) -> None:
-        exclusions = self._uptime.known_exclusions
-        if exclusions != self._tried_with:
+        corrections = self._uptime.known_corrections
+        if corrections != self._tried_with:
             self._refresh.rest(0.0)
         if self._refresh.is_due and not self._engine.is_replaying:
-            self._tried_with = exclusions
-            self._refresh.start(self._update(exclusions))
+            self._tried_with = corrections
+            self._refresh.start(self._update(corrections))
 
-    async def _update(self, exclusions: Exclusions) -> None:
+    async def _update(self, corrections: Corrections) -> None:
         started_at = time.monotonic()
         now = self._engine.now()
         try:
-            self._computed = await self._compute(now, exclusions)
+            self._computed = await self._compute(now, corrections)
         except ReportFailed as error:
             logger.warning("cannot compute the contracts' figures for status pages: %s", error)
         except Exception:
@@ -107,11 +107,11 @@ class ContractPages:
             self._computed = None
         self._refresh.rest(max(MIN_REST_SECONDS, REST_FACTOR * (time.monotonic() - started_at)))
 
-    async def _compute(self, now: float, exclusions: Exclusions) -> _Computed:
+    async def _compute(self, now: float, corrections: Corrections) -> _Computed:
         since = now - (DAYS + 1) * DAY_SECONDS
         kept: EncodedPeriods = {}
         last = self._computed
-        if last and last.exclusions == exclusions and last.at // DAY_SECONDS == now // DAY_SECONDS:
+        if last and last.corrections == corrections and last.at // DAY_SECONDS == now // DAY_SECONDS:
             settled_until = min(last.at - LOOK_BACK_SECONDS, self._uptime.counts_valid_until(last.at))
             since = max(since, settled_until)
             kept = last.periods
@@ -124,7 +124,7 @@ class ContractPages:
         figures = CustomerFigures(self._engine.config, record, now)
         output = await run_in_child("figures", figures, contracts, program="cfa.customers.contract_pages.job")
         new = msgspec.msgpack.decode(output, type=EncodedPeriods)
-        return _Computed(now, exclusions, {name: kept.get(name, {}) | new.get(name, {}) for name in self._customers})
+        return _Computed(now, corrections, {name: kept.get(name, {}) | new.get(name, {}) for name in self._customers})
 
     def _periods(self, customer: Customer, since: float, now: float) -> Iterator[ContractPeriod]:
         """Yield the periods that touch this time, each with its own terms, for whatever the customer's page shows."""

@@ -8,6 +8,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import asdict, replace
 
 from cfa.contracts.figure import Figure
+from cfa.reports.contracts.doubts import with_doubts
 from cfa.reports.contracts.lines import Lines
 from cfa.reports.contracts.periods import ContractPeriod
 from cfa.reports.figures.named_parts import own_rows, part_title
@@ -65,7 +66,7 @@ def judged_by_contract(
     titles = dict(report.titles)
     for name in names:
         figure = lines.figure(name, contract)
-        line = judge_line(name, figure, contract, lines)
+        line = with_doubts(judge_line(name, figure, contract, lines), figure, contract, lines)
         uptime.append(line)
         downtime += _downtime_rows(line, figure, contract, incidents, lines.book.at)
         exclusions += [replace(row, service=name) for row in figure.exclusions()]

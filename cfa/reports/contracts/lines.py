@@ -1,7 +1,7 @@
 """Give the timeline of any service or part in one period, and its figure under any contract (pure)."""
 
 from collections.abc import Sequence
-from functools import cache
+from functools import cache, partial
 
 from cfa.contracts.counted_time import CountedTime
 from cfa.contracts.figure import Figure, figure_of
@@ -13,9 +13,10 @@ from cfa.uptime.evidence import UptimeEvidence
 from cfa.uptime.ledger.estimate import TRAFFIC_SOURCES
 from cfa.uptime.ledger.part_counts import PartCounts
 from cfa.uptime.part_book import PartBook
+from cfa.uptime.service_gaps import gaps_of
 from cfa.uptime.timeline import Timeline
 from fivenines_core.model.contracts import Counting
-from fivenines_core.model.spans import Span, clip, length, subtract, union
+from fivenines_core.model.spans import Span, clip, intersect, length, subtract, union
 from fivenines_core.model.status_page import is_part
 from fivenines_core.model.subject import owner_of, part_of
 from fivenines_core.wire.traffic import EvidenceSource
@@ -33,6 +34,7 @@ class Lines:
         self._parts = cache(self._part_book)
         self._of_service = cache(self._service_figures)
         self._silence = cache(self._longest_silence)
+        self._gaps = cache(partial(gaps_of, book, period=self._span, zone=period.zone))
 
     def parts(self) -> list[str]:
         """Return the parts that had requests, with names such as ``api/acme``."""
@@ -73,6 +75,11 @@ class Lines:
         sources = self.sources(name, counting)
         return max((count for number, count in by_source.items() if TRAFFIC_SOURCES[number] in sources), default=None)
 
+    def gaps(self, name: str, contract: ContractPeriod) -> list[Span]:
+        """Return the gaps of a line's service, in the time that a contract counts."""
+        sources = tuple(self.sources(name, contract.customer.sla.counting))
+        return intersect(self._gaps(owner_of(name), sources=sources), contract.time.spans)
+
     def longest_silence(self, name: str, contract: ContractPeriod) -> Span | None:
         """Return the longest time that a contract takes to be up, only because the whole service had no requests."""
         counting = contract.customer.sla.counting
@@ -80,12 +87,14 @@ class Lines:
 
     def _longest_silence(self, service: str, counting: Counting, time: CountedTime) -> Span | None:
         sources = self.sources(service, counting)
-        by_source = self.book.shares.services.get(service, {})
-        counted = [counts for number, counts in by_source.items() if TRAFFIC_SOURCES.get(number) in sources]
+        counted = self.book.counts_of_requests(service, sources)
         if not counted:
             return None
         with_requests = union(span for counts in counted for span in counts.watched)
-        silences = subtract(clip(time.spans, time.start, self.book.at), with_requests)
+        evidence = self.book.evidence(service, sources)
+        watched = intersect(time.spans, union([*evidence.watched_time, *evidence.read_time]))
+        silences = subtract(clip(watched, time.start, self.book.at), with_requests)
+        silences = subtract(silences, evidence.recorded_downtime)
         return max(silences, key=lambda span: length([span]), default=None)
 
     def _part_book(self, service: str, sources: tuple[EvidenceSource, ...] | None) -> PartBook:

@@ -26,7 +26,7 @@ def customer_row(contract: ContractPeriod, report: Report, lines: Lines) -> Cust
         lines=tuple(map(_line, report.uptime)),
         to=customer.to,
         time_zone=contract.period.zone,
-        longest_silence=_longest_silence(contract, lines),
+        longest_silence=None if any(line.gaps for line in report.uptime) else _longest_silence(contract, lines),
     )
 
 
@@ -58,6 +58,9 @@ def _line(line: ServiceUptime) -> CustomerLine:
         has_only_failures=line.has_only_failures,
         credit_days=line.credit_days,
         requests=line.requests,
+        gaps=line.gaps,
+        uncounted_run=line.uncounted_run,
+        has_open_run=line.has_open_run,
     )
 
 

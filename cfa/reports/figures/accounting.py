@@ -20,8 +20,9 @@ REQUEST_NOTES = (
     ),
     (
         "If requests fail in five different minutes, at most an hour apart and with no success between them, all the "
-        "time from the first to the last counts. Silences of over a minute in that time are marked as estimated, as "
-        "is downtime for which there are only coarse counts, or only the requests of others."
+        "time from the first to the last counts. So it does if they fail in five different hours, at most a day apart, "
+        "or on five different days (UTC), at most a week apart. Silences of over a minute in that time are marked as "
+        "estimated, as is downtime for which there are only coarse counts, or only the requests of others."
     ),
 )
 DOWNTIME_NOTES = (

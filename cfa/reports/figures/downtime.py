@@ -16,6 +16,7 @@ from cfa.reports.model.incidents import Outage, ReportedIncident
 from cfa.reports.model.report import Downtime, Report, ServiceUptime
 from cfa.uptime.book import UptimeBook
 from cfa.uptime.rows import DowntimeRow
+from cfa.uptime.service_gaps import decisive_gaps
 from cfa.uptime.timeline import ExclusionRow, worst_first
 from fivenines_core.model.contracts import allowed_seconds
 from fivenines_core.model.inventory import BUDGET_SECONDS
@@ -104,6 +105,7 @@ class _Join:
 
     def __init__(self, report: Report, book: UptimeBook) -> None:
         self._book, self._timeline, self._span = book, cache(book.timeline), (report.start, report.end)
+        self._zone = report.time_zone
         self._incidents = {incident.id: incident for incident in report.incidents}
         self._failures: dict[str, list[Outage]] = defaultdict(list)
         for outage in report.outages:
@@ -113,12 +115,14 @@ class _Join:
 
     def uptime(self, service: str, objective: float) -> ServiceUptime:
         timeline = self._timeline(service)
+        figures = timeline.uptime(*self._span, objective)
         return ServiceUptime(
-            **asdict(timeline.uptime(*self._span, objective)),
+            **asdict(figures),
             service=service,
             objective=objective,
             removed=self._is_removed(service),
             planned=tuple(clip(timeline.planned, *self._span)),
+            gaps=tuple(decisive_gaps(self._book, timeline, self._span, self._zone, [figures])),
         )
 
     def exclusions(self, service: str) -> list[ExclusionRow]:

@@ -128,9 +128,13 @@ async def _report_of_services(
         counters = counters and selected.select(counters)
         incidents = incidents and select_incidents(incidents, services)
     aggregator, bins = await _read_period(ledger, period, book, with_latency=bool(terms.slow))
+    known_from = period.start
     if aggregator.rows and not audience.public:
         await _read_earlier_weeks(ledger, bins, book)
         await separate_small_parts(ledger, bins, book.inventory)
+        if bins.has_services:
+            known_from = min(known_from, bins.trends.since)
+    await read_surroundings(book, ledger, period.start, bins.until, known_from=known_from)
     if counters is not None:
         bins.period_totals.add(counters)
     report = assemble_report(terms, aggregator, bins, incidents, book)
@@ -160,7 +164,6 @@ async def _read_period(
             latency = await _read_latency_and_locations(ledger, bins, start, end)
             aggregator.add_latency(latency)
             bins.add(latency)
-    await read_surroundings(book, ledger, period.start, bins.until)
     return aggregator, bins
 
 

@@ -1,7 +1,7 @@
 """Reduce all that a finished period's report is computed from to a *fingerprint* (shell).
 
-While the fingerprint stays the same, so does the report. It leaves out what happened after the period. It also leaves
-out the configuration, because a reload starts a new alarm engine.
+While the fingerprint stays the same, so does the report. It leaves out what happened after the last counts that the
+report needed. It also leaves out the configuration, because a reload starts a new alarm engine.
 """
 
 import hashlib
@@ -15,17 +15,16 @@ from cfa.reports.generating.collectors import fetch_revisions, open_collectors
 from cfa.reports.generating.order import Order
 from cfa.uptime.book import UptimeRecord
 from cfa.uptime.record import RETENTION_SECONDS, FailingTime, RecordedOutage
-from cfa.uptime.requests.runs import MAX_SILENCE_SECONDS, SURROUNDING_SECONDS
+from cfa.uptime.requests.runs import MINUTES, REACH_SECONDS, SURROUNDING_SECONDS
 
-AROUND_SECONDS = SURROUNDING_SECONDS + MAX_SILENCE_SECONDS
-"""A run of failures may cross the edge of a period, so the hours around it matter too."""
+AROUND_SECONDS = SURROUNDING_SECONDS + MINUTES.max_silence_seconds
+"""A run of failures may cross the edge of a period, so the hours around it always matter."""
 
 
-async def fingerprint_of(order: Order, *more_inputs: object) -> bytes | None:
-    """Return the fingerprint of an order and its counts, or None if the report could change unnoticed."""
-    since = order.record.since - AROUND_SECONDS
-    until = order.period.end + AROUND_SECONDS
-    is_expiring = since < order.now - RETENTION_SECONDS
+async def fingerprint_of(order: Order, until: float, *more_inputs: object) -> bytes | None:
+    """Return the fingerprint of an order and its counts ``until`` a time, or None if the report could change unnoticed."""
+    since = order.record.since - REACH_SECONDS
+    is_expiring = order.record.since - AROUND_SECONDS < order.now - RETENTION_SECONDS
     has_open_incident = any(incident.closed_at is None for incident in order.incidents or ())
     if order.now < until or is_expiring or has_open_incident:  # time alone changes these reports
         return None

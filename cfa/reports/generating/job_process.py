@@ -4,9 +4,18 @@ A report takes seconds of CPU and loads large libraries. Inside the alarm engine
 evaluation, and its memory would not be released.
 """
 
+from typing import NamedTuple
+
 from fivenines_core.io.child_process import ChildFailed, kill, run_module
 
 JOB_TIMEOUT_SECONDS = 1800.0
+
+
+class Output(NamedTuple):
+    """A report that was asked for, and the end of the latest counts that were read for it."""
+
+    body: bytes
+    read_until: float
 
 
 class ReportFailed(OSError):

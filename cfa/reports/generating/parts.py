@@ -4,18 +4,19 @@ The rest of the report reads the ledger with the small parts of large services a
 (:mod:`fivenines_core.model.part_detail`).
 """
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from dataclasses import asdict, replace
 
 from cfa.reports.figures.failing_parts import with_failing_parts
 from cfa.reports.figures.summary import ReportBins, TimeBins
-from cfa.reports.model.report import Report, ReportedPart
+from cfa.reports.model.report import Report, ReportedPart, ServiceUptime
 from cfa.services.chunks import chunk_seconds, split
 from cfa.services.ledgers import LedgerSource
 from cfa.services.part_reading import read_part_counts
 from cfa.uptime.book import UptimeBook
 from cfa.uptime.ledger.part_counts import PartCounts
 from cfa.uptime.part_book import PartBook, divided_services, part_uptimes
+from cfa.uptime.service_gaps import decisive_gaps
 from cfa.uptime.timeline import ExclusionRow
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.part_detail import small_parts_of
@@ -47,7 +48,19 @@ async def with_parts(report: Report, book: UptimeBook, ledger: LedgerSource) -> 
     left_out = report.left_out | {"part": without_figures} if without_figures else report.left_out
     exclusions = (*report.exclusions, *_exclusions_of_parts(book, counts, (report.start, report.end)))
     downtime = tuple(with_failing_parts(report.downtime, counts))
-    return replace(report, parts=parts, downtime=downtime, left_out=left_out, exclusions=exclusions)
+    uptime = tuple(_with_gaps_of_parts(line, parts, report, book) for line in report.uptime)
+    return replace(report, uptime=uptime, parts=parts, downtime=downtime, left_out=left_out, exclusions=exclusions)
+
+
+def _with_gaps_of_parts(
+    line: ServiceUptime, parts: Sequence[ReportedPart], report: Report, book: UptimeBook
+) -> ServiceUptime:
+    """Name the gaps that could change a tenant's verdict, even if its service has missed the objective anyway."""
+    own = [part for part in parts if part.service == line.service]
+    if line.gaps or not own:
+        return line
+    gaps = decisive_gaps(book, book.timeline(line.service), (report.start, report.end), report.time_zone, own)
+    return replace(line, gaps=tuple(gaps))
 
 
 def _exclusions_of_parts(book: UptimeBook, counts: PartCounts, period: Span) -> Iterator[ExclusionRow]:

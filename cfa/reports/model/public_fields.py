@@ -26,7 +26,7 @@ _OF_EACH_OUTAGE = (
     "estimated_downtime_seconds",
     "failed_requests",
 )
-DOWNTIME_FIELDS = (*_OF_EACH_OUTAGE, "kind", "is_ongoing", "updates")
+DOWNTIME_FIELDS = (*_OF_EACH_OUTAGE, "kind", "is_ongoing", "updates", "public_reason")
 EXCLUSION_FIELDS = ("service", "began_at", "ended_at", "downtime_seconds", "public_reason")
 PUBLIC_COLUMNS = {"outages": (*_OF_EACH_OUTAGE, "downtime_kind"), "exclusions": EXCLUSION_FIELDS}
 """The fields that have values, for each exported table that also has private ones."""

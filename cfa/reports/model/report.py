@@ -20,7 +20,7 @@ from cfa.uptime.rows import DowntimeRow
 from cfa.uptime.timeline import ExclusionRow, Uptime
 from fivenines_core.model.contracts import Counting, CreditTier
 from fivenines_core.model.status_page import is_part
-from fivenines_core.wire.api_customers import CustomerLine, CustomerRow
+from fivenines_core.wire.api_customers import CustomerLine, CustomerRow, LongRun
 from fivenines_core.wire.traffic import EvidenceSource
 
 View = Literal["sla", "requests", "customer"]
@@ -289,6 +289,11 @@ class ServiceUptime(Uptime):
     """Under a contract, a part's requests in the period. With ``interval: period``, only those of the counted time."""
     uptime_from: tuple[EvidenceSource, ...] = ()
     """Under a contract, the sources that count."""
+    gaps: tuple[tuple[float, float], ...] = ()
+    """The service's gaps, if as downtime they could change this verdict or credit, or that of one of the listed parts."""
+    uncounted_run: LongRun | None = None
+    has_open_run: bool = False
+    """These two are set only under a contract, as in ``CustomerLine``."""
 
     @property
     def credit(self) -> float | None:
@@ -340,7 +345,7 @@ class Downtime(DowntimeRow):
     @property
     def is_recorded(self) -> bool:
         """False if it is mostly an estimate, or has only scattered failures."""
-        return self.kind in ("outage", "blip")
+        return self.kind in ("outage", "blip", "recorded")
 
     def as_outage(self) -> Outage:
         """Return it as a row of the table ``outages``. It has no duration, which would change the incidents' sum."""

@@ -22,6 +22,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from cfa.statistics.counting import good_and_bad
+from cfa.uptime.ledger.activity import Activity
 from cfa.uptime.ledger.count_grid import count_grids, shares_at_quorum
 from cfa.uptime.ledger.interval_shares import NO_FAILURES, START, Failures, are_inside, worst_shares
 from cfa.uptime.ledger.request_rows import Counted, request_rows, successful_intervals
@@ -74,6 +75,7 @@ class SourceCounts:
     places: dict[Place, Requests] = field(default_factory=dict)
     """The failures of single parts and hosts, for the times in which an excuse is limited to some."""
     has_parts: bool = False
+    activity: Activity = field(default_factory=Activity)
 
     @property
     def requests(self) -> Requests:
@@ -98,6 +100,7 @@ class SourceCounts:
         self.chunks += other.chunks
         self.request_chunks += other.request_chunks
         self.has_parts |= other.has_parts
+        self.activity.merge(other.activity)
         for place, requests in other.places.items():
             self.add_place(place, requests)
         for start, end in other.watched:
@@ -106,6 +109,7 @@ class SourceCounts:
     def keep(self, start: float, end: float) -> None:
         """Forget everything outside ``[start, end)``."""
         self.watched = clip(self.watched, start, end)
+        self.activity.forget_before(start)
         self.chunks = [_beginning_in(self.failures, start, end)]
         if self.request_chunks:
             self.request_chunks = [self.requests.between(start, end)]
@@ -186,6 +190,9 @@ class LedgerShares:
         has_data[is_of_checks] &= are_inside(starts, unrecorded)
         for row, first, stop in _runs_of_true(has_data):
             self._add_watched(all_series[row], int(starts[first]), int(starts[stop - 1]) + INTERVAL_SECONDS)
+        for row, series in enumerate(all_series):
+            if series.source in TRAFFIC_SOURCES and has_data[row].any():
+                self._counts(*series).activity.add(starts, good[row] + bad[row])
 
         has_failed = has_data & (bad[:unused_row] > 0)
         for row in np.flatnonzero(is_of_checks & has_failed.any(axis=1)).tolist():

@@ -13,23 +13,23 @@ from typing import NamedTuple
 import numpy as np
 
 from cfa.statistics.counting import good_and_bad
+from cfa.uptime.ledger.edge_walk import Summed
 from cfa.uptime.ledger.estimate import TRAFFIC_SOURCES
+from cfa.uptime.ledger.part_successes import ALWAYS, PartSuccesses
 from cfa.uptime.ledger.request_rows import UNUSED, Counted, request_rows, rows_by_line, successful_intervals
 from cfa.uptime.requests.counts import NO_SLOTS, Requests, Slots, Sums, in_order
 from cfa.uptime.requests.downtime import Array, spans_of
-from cfa.uptime.requests.runs import LASTING_MINUTES, runs_in
+from cfa.uptime.requests.runs import LASTING_UNITS, failed_slots
 from fivenines_core.model.part_detail import small_parts_of
 from fivenines_core.model.renames import Renames
-from fivenines_core.model.spans import Span, clip, insert, intersect, subtract, union
+from fivenines_core.model.spans import Span, clip, subtract
 from fivenines_core.model.subject import part_of, service_of
-from fivenines_core.wire.interval import whole_intervals
 from fivenines_core.wire.service_points import SOURCES
 from fivenines_core.wire.slots import SLOTS_PER_INTERVAL
 from fivenines_core.wire.totals import TotalKey, Totals
 from fivenines_core.wire.traffic import UNSPLIT
 
 _TRAFFIC_SOURCE_OF = {SOURCES[source]: source for source in TRAFFIC_SOURCES}
-_ALWAYS = [(0.0, 2.0**33)]
 _PACKED_SUMS = np.dtype([("starts", "u4"), ("good", "u4"), ("failed", "u4")])
 _PACKED_SLOTS = np.dtype(
     [("starts", "u4"), ("good", "f4", SLOTS_PER_INTERVAL), ("failed", "f4", SLOTS_PER_INTERVAL), ("is_late", "?")]
@@ -64,10 +64,12 @@ class PartCounts:
         self._slots: list[list[bytes]] = []
         """The intervals without slots, and compressed chunks of the others. Arrays would take far more memory."""
         self._slots_without_success = np.zeros(0)
-        self._without_success: dict[int, list[Span]] = defaultdict(list)
-        """The times in which a line is known to have had no success."""
-        self._summed: list[Span] = []
-        """The times whose sums have been added. A line that turns up later had no requests in them."""
+        self.successes = PartSuccesses()
+
+    @property
+    def line_count(self) -> int:
+        """The number of lines so far."""
+        return len(self._failing)
 
     def copy(self) -> "PartCounts":
         """Return a copy, to which further chunks can be added."""
@@ -97,32 +99,53 @@ class PartCounts:
 
     def requests_of(self, service: str, part: str) -> dict[int, Requests]:
         """Return a part's failing intervals, by source."""
-        return {source: self._requests(line) for source, line in self._lines[service].get(part, {}).items()}
+        return {source: self.requests_of_line(line) for source, line in self._lines[service].get(part, {}).items()}
 
     def failing_parts(self, service: str, source: int) -> Iterator[tuple[str, Requests]]:
         """Yield each part that has failures at a source."""
         for part, lines in self._lines[service].items():
             if source in lines and (self._failing[lines[source]] or self._slots[lines[source]]):
-                yield part, self._requests(lines[source])
+                yield part, self.requests_of_line(lines[source])
 
-    def _requests(self, line: int) -> Requests:
+    def requests_of_line(self, line: int) -> Requests:
+        """Return a line's failing intervals."""
         rows = np.frombuffer(self._failing[line], _PACKED_SUMS)
         sums = Sums(*(rows[name].astype(float) for name in Sums._fields))
         slots = NO_SLOTS
         if self._slots[line]:
             rows = np.frombuffer(b"".join(map(zlib.decompress, self._slots[line])), _PACKED_SLOTS)
             slots = in_order([Slots(rows["starts"].astype(float), rows["good"], rows["failed"], rows["is_late"])])
-        return Requests(in_order([sums]), slots, worked=subtract(_ALWAYS, self._without_success.get(line, [])))
+        return Requests(in_order([sums]), slots, worked=self.successes.possible(line))
 
     def first_counted_at(self, service: str, part: str) -> float:
         """Return the time of a part's first counts to within a day, or infinity if it has none."""
         lines = self._lines[service].get(part, {}).values()
         return min((float(self._first_counted_at[line]) for line in lines), default=inf)
 
+    def parts_in_a_silence(self, service: str, period: Span) -> Iterator[str]:
+        """Yield the parts without any request in a period that lies within one of their lasting runs."""
+        may_be_down = set(self.lines_with_many_failures()).intersection(np.flatnonzero(~self._sums.any(axis=0)))
+        for part, lines in self._lines[service].items():
+            if any(clip(self.lasting_runs(line), *period) for line in may_be_down.intersection(lines.values())):
+                yield part
+
+    def lasting_runs(self, line: int) -> list[Span]:
+        """Return a line's lasting runs as they would be without any excuse or unreadable time."""
+        requests = self.requests_of_line(line)
+        return failed_slots(requests.by_slot(requests.detailed_intervals, ALWAYS), requests.worked, ALWAYS).lasting()
+
+    def lines_with_many_failures(self) -> list[int]:
+        """Return the lines that have enough slots without a success for a lasting run."""
+        lines: list[int] = np.flatnonzero(self._slots_without_success >= LASTING_UNITS).tolist()
+        return lines
+
     # --- Adding ---
 
-    def add_sums(self, span: Span, totals: Totals) -> None:
+    def add_sums(self, span: Span, totals: Totals) -> Summed:
         """Add totals that hold all requests of a time in the period, either interval by interval or already summed."""
+        summed = self.by_line(span, totals)
+        self.successes.add_sums(span, summed.good)
+
         lines = self._lines_of(totals)[totals.key]
         totals = totals.take(lines != UNUSED)
         lines = lines[lines != UNUSED]
@@ -132,16 +155,23 @@ class PartCounts:
         for sums, counts in zip(self._sums, rows, strict=True):
             np.add.at(sums, lines, counts)
         np.minimum.at(self._first_counted_at, lines, totals.start)
+        return summed
 
-        insert(self._summed, *span)
-        for line in np.flatnonzero(np.bincount(lines, good, len(self._failing)) == 0).tolist():
-            insert(self._without_success[line], *span)
+    def by_line(self, span: Span, totals: Totals) -> Summed:
+        """Return each line's requests in totals that hold all of a time."""
+        lines = self._lines_of(totals)[totals.key]
+        is_used = lines != UNUSED
+        good, bad = (np.bincount(lines[is_used], each[is_used], self.line_count) for each in good_and_bad(totals))
+        return Summed.of(span, good, bad)
 
-    def add_failing(self, counted: Counted) -> None:
-        """Add counts that hold at least the intervals in which each part has failed."""
+    def add_failing(self, counted: Counted, only: Collection[int] | None = None) -> None:
+        """Add counts that hold at least the intervals in which each part has failed, for all lines or ``only`` some."""
         self._lines_of(counted.totals)
         self._lines_of(counted.slots)
-        rows = request_rows(counted, self._line_of_key, self._line_of_key)
+        line_of = self._line_of_key
+        if only is not None:
+            line_of = {key: line for key, line in line_of.items() if line in only}
+        rows = request_rows(counted, line_of, line_of)
         packed = np.asarray(np.rec.fromarrays(list(rows.sums), _PACKED_SUMS))
         for line, own in rows_by_line(rows.line_of_sums):
             self._failing[line] += packed[own].tobytes()
@@ -153,32 +183,21 @@ class PartCounts:
         np.add.at(self._slots_without_success, rows.line_of_slots, has_only_failures.sum(axis=1))
         np.add.at(self._slots_without_success, rows.line_of_sums[rows.sums.good == 0], SLOTS_PER_INTERVAL)
 
-    # --- What the failing intervals do not show: whether a part was idle or healthy between them ---
-
-    def silences_to_check(self) -> Iterator[tuple[int, list[Span]]]:
-        """Yield lines, each with the intervals in which a success would end what otherwise is a lasting run."""
-        for line in np.flatnonzero(self._slots_without_success >= LASTING_MINUTES).tolist():
-            requests = self._requests(line)
-            slots = requests.by_slot(requests.detailed_intervals, _ALWAYS)
-            known_to_work = spans_of(requests.sums.starts[requests.sums.good > 0])
-            runs = union(whole_intervals(*run) for run in runs_in(slots, known_to_work, _ALWAYS).lasting())
-            yield line, intersect(subtract(runs, spans_of(slots.starts)), requests.worked)
-
-    def add_silences(self, span: Span, totals: Totals, silences: Mapping[int, Sequence[Span]]) -> None:
-        """Note which of the lines' ``silences`` had no success, given all counts of a ``span``."""
+    def add_intervals(self, span: Span, totals: Totals, unknown: Mapping[int, Sequence[Span]]) -> None:
+        """Note which of the lines' ``unknown`` times had no success, given all counts of a ``span``."""
         self._lines_of(totals)
         successes = successful_intervals(totals, self._line_of_key)
-        for line, own in silences.items():
+        for line, own in unknown.items():
             if inside := clip(own, *span):
                 for idle in subtract(inside, spans_of(successes.get(line, np.zeros(0)))):
-                    insert(self._without_success[line], *idle)
+                    self.successes.add_sum(line, idle, has_success=False)
 
     # --- Lines ---
 
     def _lines_of(self, totals: Totals) -> Array:
         """Return the line of each key, and make room for the new ones."""
         self._line_of_key |= {key: self._line_of(key) for key in totals.keys if key not in self._line_of_key}
-        if new_lines := len(self._failing) - self._sums.shape[1]:
+        if new_lines := self.line_count - self._sums.shape[1]:
             self._sums = np.pad(self._sums, ((0, 0), (0, new_lines)))
             self._first_counted_at = np.pad(self._first_counted_at, (0, new_lines), constant_values=inf)
             self._slots_without_success = np.pad(self._slots_without_success, (0, new_lines))
@@ -196,8 +215,8 @@ class PartCounts:
             return UNUSED
         lines = self._lines[service][part]
         if source not in lines:
-            lines[source] = len(self._failing)
+            lines[source] = self.line_count
             self._failing.append(bytearray())
             self._slots.append([])
-            self._without_success[lines[source]] = list(self._summed)
+            self.successes.add_line(lines[source])
         return lines[source]

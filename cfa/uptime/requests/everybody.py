@@ -10,7 +10,7 @@ import numpy as np
 from cfa.uptime.requests.counts import Requests, are_among, divided
 from cfa.uptime.requests.downtime import NO_DOWNTIME, Array, Downtime, overlap_seconds, slot_times, spans_of
 from cfa.uptime.requests.rules import downtime_of, intervals_of
-from cfa.uptime.requests.runs import runs_in
+from cfa.uptime.requests.runs import MINUTES, failed_slots
 from fivenines_core.model.late_counts import GAP_SECONDS
 from fivenines_core.model.spans import Span, union
 from fivenines_core.wire.interval import interval_of
@@ -27,7 +27,8 @@ MIN_LOST_SECONDS = 1.0
 
 def possible_total_outages(of_service: Requests, readable: Sequence[Span]) -> list[Span]:
     """Return the runs of a whole service that have enough failures for a total outage."""
-    runs = runs_in(of_service.by_slot(of_service.detailed_intervals, readable), of_service.worked, readable)
+    slots = of_service.by_slot(of_service.detailed_intervals, readable)
+    runs = failed_slots(slots, of_service.worked, readable).runs(MINUTES)
     return runs.spans(runs.failures >= WITNESSES)
 
 

@@ -10,7 +10,7 @@ import numpy as np
 
 from cfa.uptime.requests.counts import Requests, Slots, are_among, divided, rows_of
 from cfa.uptime.requests.downtime import NO_DOWNTIME, Array, Downtime, overlap_seconds, slot_times
-from cfa.uptime.requests.runs import runs_in
+from cfa.uptime.requests.runs import failed_slots
 from fivenines_core.model.spans import Span, subtract
 from fivenines_core.wire.interval import BAD_MINUTE_PERCENT, INTERVAL_SECONDS, interval_of
 from fivenines_core.wire.slots import SLOT_SECONDS, SLOTS_PER_MINUTE, has_bad_minute
@@ -69,7 +69,7 @@ def _slot_by_slot(
     requests: Requests, intervals: Array, readable: Sequence[Span], counting: Sequence[Span], shared: Shared
 ) -> Downtime:
     slots = requests.by_slot(intervals, readable)
-    runs = runs_in(slots, requests.worked, counting).lasting()
+    runs = failed_slots(slots, requests.worked, counting).lasting()
     if runs:  # their silences may fill intervals that have no requests
         slots = requests.by_slot(np.union1d(intervals, intervals_of(runs)), readable)
     starts = slot_times(slots.starts)

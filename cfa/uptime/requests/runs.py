@@ -1,4 +1,8 @@
-"""Find a subject's *runs*: slots with only failures, with no success between them, and at most an hour apart (pure)."""
+"""Find a subject's *runs*: slots with only failures, with no success between them, and no long silence (pure).
+
+How long a silence may be depends on the *scale*. A host that has failed on five different days was dead between its
+visitors, even if they came days apart. Five failures within a few minutes say nothing about the next day.
+"""
 
 from collections.abc import Sequence
 from typing import NamedTuple
@@ -7,16 +11,34 @@ import numpy as np
 
 from cfa.uptime.requests.counts import Slots
 from cfa.uptime.requests.downtime import Array, overlap_seconds, slot_times
-from fivenines_core.model.spans import Span
-from fivenines_core.wire.interval import INTERVAL_SECONDS
+from fivenines_core.model.spans import Span, clip, subtract, union
+from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of
 from fivenines_core.wire.slots import SLOT_SECONDS, has_bad_minute
 
-MAX_SILENCE_SECONDS = 3_600
+HOUR_SECONDS = 3_600
+DAY_SECONDS = 24 * HOUR_SECONDS
+WEEK_SECONDS = 7 * DAY_SECONDS
+
+
+class Scale(NamedTuple):
+    """The *unit* of the clock (in UTC) in which a run's failures are counted, and the longest silence that it bridges."""
+
+    unit_seconds: int
+    max_silence_seconds: int
+
+
+MINUTES = Scale(60, HOUR_SECONDS)
+HOURS = Scale(HOUR_SECONDS, DAY_SECONDS)
+DAYS = Scale(DAY_SECONDS, WEEK_SECONDS)
+SCALES = (MINUTES, HOURS, DAYS)
+
 LASTING_FAILURES = 5
-LASTING_MINUTES = 5
-"""A run is *lasting* if it has this many failures, in this many different minutes."""
-SURROUNDING_SECONDS = LASTING_MINUTES * MAX_SILENCE_SECONDS
-"""The counts of this time before and after a period show whether a run at its edge is lasting."""
+LASTING_UNITS = 5
+"""A run is *lasting* if it has this many failures, in this many different units of its scale."""
+SURROUNDING_SECONDS = LASTING_UNITS * MINUTES.max_silence_seconds
+"""The counts of this time before and after a period are always read. A success in it ends any run at that edge."""
+REACH_SECONDS = (LASTING_UNITS - 1) * (DAYS.unit_seconds + DAYS.max_silence_seconds)
+"""No count that is further from a period changes its figures. In this time, a run has shown that it is lasting."""
 
 
 class Runs(NamedTuple):
@@ -25,42 +47,82 @@ class Runs(NamedTuple):
     start: Array
     end: Array
     failures: Array
-    minutes: Array
+    units: Array
 
     def spans(self, is_wanted: Array) -> list[Span]:
         """Return the times of some runs, each from its first slot to its last."""
         return list(zip(self.start[is_wanted].tolist(), self.end[is_wanted].tolist(), strict=True))
 
+
+class FailedSlots(NamedTuple):
+    """The slots of which runs are made. Each array has an entry for each slot with failures and no success, in order."""
+
+    start: Array
+    failures: Array
+    is_cut_off: Array
+    """True if a success, or time that does not count, lies between a slot and the one before."""
+
+    def between(self, start: float, end: float) -> "FailedSlots":
+        """Return the slots that begin in a period."""
+        rows = slice(*self.start.searchsorted([start, end]))
+        return FailedSlots(self.start[rows], self.failures[rows], self.is_cut_off[rows])
+
+    def runs(self, scale: Scale) -> Runs:
+        """Return all runs at one scale."""
+        if not self.start.size:
+            return Runs(self.start, self.start, self.start, self.start)
+        is_first = self.is_cut_off | (np.diff(self.start, prepend=-np.inf) > scale.max_silence_seconds)
+        is_last = np.append(is_first[1:], True)
+        is_new_unit = is_first | (np.diff(self.start // scale.unit_seconds, prepend=-np.inf) > 0)
+        run_of_slots = np.cumsum(is_first) - 1
+        return Runs(
+            start=self.start[is_first],
+            end=self.start[is_last] + SLOT_SECONDS,
+            failures=np.bincount(run_of_slots, self.failures).round(),
+            units=np.bincount(run_of_slots, is_new_unit),
+        )
+
     def lasting(self) -> list[Span]:
-        """Return the times of the lasting runs."""
-        return self.spans((self.failures >= LASTING_FAILURES) & (self.minutes >= LASTING_MINUTES))
+        """Return the times that lie in a lasting run, at any scale."""
+        # Scattered errors are far more common than runs, and have successes between them.
+        if np.count_nonzero(~self.is_cut_off) < LASTING_UNITS - 1:
+            return []
+        spans = []
+        for scale in SCALES:
+            runs = self.runs(scale)
+            spans += runs.spans((runs.failures >= LASTING_FAILURES) & (runs.units >= LASTING_UNITS))
+        return union(spans)
 
 
-def runs_in(slots: Slots, worked: Sequence[Span], counting: Sequence[Span]) -> Runs:
-    """Return all runs. ``worked`` has the intervals with a success, and any time that is not ``counting`` ends a run."""
+def failed_slots(slots: Slots, worked: Sequence[Span], counting: Sequence[Span]) -> FailedSlots:
+    """Return the slots of all runs. ``worked`` has the intervals with a success, and only ``counting`` time is bridged."""
     # The ledger need not keep the slots of an interval without a bad minute, so they are never used.
     has_only_failures = (slots.failed > 0) & (slots.good == 0) & has_bad_minute(slots.good, slots.failed)[:, None]
     places = np.flatnonzero(has_only_failures)
     times = slot_times(slots.starts).ravel()[places]
     if not places.size:
-        return Runs(times, times, times, times)
+        return FailedSlots(times, times, np.zeros(0, bool))
 
-    # These arrays have an entry for the gap between each such slot and the next.
+    # These arrays have an entry for the time between each such slot and the next.
     before = times[:-1]
     after = times[1:]
     has_good_slot = np.diff(np.cumsum(slots.good > 0)[places]) > 0
     intervals = times // INTERVAL_SECONDS * INTERVAL_SECONDS
     has_good_interval = overlap_seconds(worked, intervals[:-1] + INTERVAL_SECONDS, intervals[1:]) > 0
     is_interrupted = overlap_seconds(counting, before + SLOT_SECONDS, after) < after - before - SLOT_SECONDS
-    ends_run = has_good_slot | has_good_interval | is_interrupted | (after - before > MAX_SILENCE_SECONDS)
+    is_cut_off = np.append(True, has_good_slot | has_good_interval | is_interrupted)
+    return FailedSlots(times, slots.failed.ravel()[places], is_cut_off)
 
-    is_first = np.append(True, ends_run)
-    is_last = np.append(ends_run, True)
-    is_new_minute = is_first | np.append(True, after // 60 > before // 60)
-    run_of_slots = np.cumsum(is_first) - 1
-    return Runs(
-        start=times[is_first],
-        end=times[is_last] + SLOT_SECONDS,
-        failures=np.bincount(run_of_slots, slots.failed.ravel()[places]).round(),
-        minutes=np.bincount(run_of_slots, is_new_minute),
-    )
+
+def open_run(slots: Slots, worked: Sequence[Span], counting: Sequence[Span], now: float) -> Span | None:
+    """Return the run that one more failure would prolong, from its first slot until ``now``, if there is one."""
+    runs = failed_slots(slots, worked, counting).runs(DAYS)
+    if not runs.start.size:
+        return None
+    last_at = float(runs.end[-1]) - SLOT_SECONDS
+    has_good_slot = slots.good[slot_times(slots.starts) > last_at].any()
+    has_good_interval = clip(worked, interval_of(last_at) + INTERVAL_SECONDS, now)
+    is_interrupted = subtract([(last_at + SLOT_SECONDS, now)], counting)
+    if has_good_slot or has_good_interval or is_interrupted or now - last_at > DAYS.max_silence_seconds:
+        return None
+    return float(runs.start[-1]), now

@@ -85,6 +85,7 @@ async def _changes(records: Records, changed: LedgerExclusion, proposed: Sequenc
         end=changed.end,
         of_incidents=record.excluded,
         of_ledger=proposed,
+        recorded_times=record.recorded_times,
     )
     async with records.open_ledger() as ledger:
         return await changes_by(proposal, config, record, ledger, now)

@@ -6,6 +6,7 @@ from cfa.engine import snapshots
 from cfa.services.reading import read_record
 from cfa.state.database import Commit, EngineDatabase
 from cfa.uptime.record import RETENTION_SECONDS
+from fivenines_core.model.inventory import Inventory
 from fivenines_core.wire.observation import Vantage
 from fivenines_core.wire.series import FeedEntry, ScrapeState, TrafficTimes
 from tests.cfa.detectors.checks.story import down
@@ -87,7 +88,11 @@ def test_times_are_stored_until_they_expire(tmp_path):
     recorder = failing_tenant().evaluator.recorder
     with EngineDatabase(tmp_path / "cfa.sqlite") as database:
         database.apply(Commit(failing_times=recorder.take_unsaved_times()), START)
-        assert read_record(tmp_path / "cfa.sqlite", "local", START, START).failing_times == recorder.failing_times != {}
+        assert (
+            read_record(tmp_path / "cfa.sqlite", "local", Inventory(), START, START).failing_times
+            == recorder.failing_times
+            != {}
+        )
         database.delete_expired(START + RETENTION_SECONDS + 121)
         assert not database.failing_times(START)
 

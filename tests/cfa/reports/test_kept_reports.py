@@ -7,11 +7,13 @@ import time
 from dataclasses import replace
 
 import aiohttp
+import msgspec
 import pytest
 from msgspec import structs
 
 from cfa.reports import routes
-from cfa.reports.generating.fingerprint import fingerprint_of
+from cfa.reports.generating.fingerprint import AROUND_SECONDS, fingerprint_of
+from cfa.reports.generating.job_process import Output
 from cfa.reports.generating.order import Order
 from cfa.reports.model.incidents import ReportedIncident
 from cfa.reports.model.period import Period
@@ -38,6 +40,7 @@ services:
 NOW = time.time()
 DAY = Period.containing(NOW - 3 * 86_400, "day")
 SINCE = DAY.start - 28 * 86_400
+UNTIL = DAY.end + AROUND_SECONDS
 REPORT = f"/v1/report?week={DAY.name}"
 INCIDENT = ReportedIncident.of(outage(DAY.start, 60, 60, "a note", service="shop"))
 
@@ -61,7 +64,7 @@ def numbered(monkeypatch):
     numbers = itertools.count(1)
 
     async def compute(*_):
-        return b"%d" % next(numbers)
+        return msgspec.msgpack.encode(Output(b"%d" % next(numbers), read_until=0))
 
     monkeypatch.setattr(routes, "run_in_child", compute)
 
@@ -145,10 +148,10 @@ def with_events(order, at):
 async def test_the_engines_records_discard_it_unless_they_are_about_later_days(tmp_path):
     async with collector(tmp_path / "ledger") as client:
         order = order_at(shop_config(tmp_path, client), NOW)
-        first = await fingerprint_of(order)
+        first = await fingerprint_of(order, UNTIL)
         assert first is not None
         for later in with_events(order_at(order.config, NOW + 86_400), NOW):
-            assert await fingerprint_of(later) == first
+            assert await fingerprint_of(later, UNTIL) == first
 
         exclusion = IncidentExclusion(incident=INCIDENT.id, service=None, at=NOW, by="ann", reason="a test")
         for changed in (
@@ -157,8 +160,8 @@ async def test_the_engines_records_discard_it_unless_they_are_about_later_days(t
             replace(order, incidents=[replace(INCIDENT, notes=("another note",))]),
             replace(order, record=structs.replace(order.record, excluded=[exclusion])),
         ):
-            assert await fingerprint_of(changed) not in (first, None)
-        assert await fingerprint_of(replace(order, incidents=[replace(INCIDENT, closed_at=None)])) is None
+            assert await fingerprint_of(changed, UNTIL) not in (first, None)
+        assert await fingerprint_of(replace(order, incidents=[replace(INCIDENT, closed_at=None)]), UNTIL) is None
 
 
 @pytest.mark.slow
@@ -167,5 +170,5 @@ async def test_another_ledger_with_the_same_versions_discards_it(tmp_path):
     for name in ("first", "second"):
         write_tenants(tmp_path / name, DAY.start)
         async with collector(tmp_path / name) as client:
-            fingerprints.add(await fingerprint_of(order_at(shop_config(tmp_path, client), NOW)))
+            fingerprints.add(await fingerprint_of(order_at(shop_config(tmp_path, client), NOW), UNTIL))
     assert len(fingerprints) == 2

@@ -174,7 +174,9 @@ def test_the_engines_file_has_ended_and_open_outages(outage, tmp_path):
     with EngineDatabase(path) as database:
         snapshot = Snapshot(1, evaluator.at, evaluator.snapshot(), b"[]")
         database.apply(Commit(snapshot=snapshot, outages=evaluator.recorder.take_unsaved()), evaluator.at)
-    assert figures(outage, record=read_record(path, "local", 0.0, evaluator.at)) == figures(outage)
+    assert figures(outage, record=read_record(path, "local", evaluator.config.inventory, 0.0, evaluator.at)) == figures(
+        outage
+    )
     assert figures(outage).downtime_seconds == 80
 
 

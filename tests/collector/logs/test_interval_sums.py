@@ -63,14 +63,14 @@ def test_strays_stretch_nothing(strays, unnamed):
     sums = sums_of(rows(WEEK) + STRAYS[strays])
     assert sums.begin_with_named_parts(unnamed) == 0
     assert sums.first_at == WEEK[0]
-    assert sums.watched() == [(WEEK[0], WEEK[-1] + 1)]
+    assert sums.with_lines() == [(WEEK[0], WEEK[-1] + 1)]
 
 
 @pytest.mark.parametrize("stray_at", [41, START - 3 * DAY, START + DAY])
 def test_a_stray_with_a_part_does_not_make_the_time_without_parts_count(stray_at):
     sums = sums_of(rows(WEEK[:-1_440], UNNAMED), rows([*WEEK[-1_440:], stray_at]))
     assert sums.begin_with_named_parts(UNNAMED) == 6 * DAY - 17
-    assert sums.watched() == [(START + 6 * DAY, WEEK[-1] + 1)]
+    assert sums.with_lines() == [(START + 6 * DAY, WEEK[-1] + 1)]
 
 
 @pytest.mark.parametrize(

@@ -1,0 +1,83 @@
+"""List outages and preview corrections for the running engine, in a child process and one at a time (shell)."""
+
+import asyncio
+from collections.abc import Callable, Sequence
+
+import msgspec
+
+from cfa.engine.engine import Engine
+from cfa.excluding.preview import Proposal
+from cfa.feeds.port import FeedUnavailable
+from cfa.incidents.actions import ON_RECORDED_TIMES, OperatorAction
+from cfa.incidents.exclusions import after_action
+from cfa.incidents.recorded_times import recorded_after
+from cfa.reports.generating.customers import record_needed_from
+from cfa.reports.generating.job_process import ReportFailed, run_in_child
+from cfa.reports.model.period import Period
+from cfa.services.live import LiveUptime
+from fivenines_core.io.responses import RequestRejected
+from fivenines_core.model.late_counts import MAX_UNREAD_SECONDS
+from fivenines_core.model.outage_id import OutageTime
+from fivenines_core.model.subject import owner_of
+from fivenines_core.wire.api_exclusions import Change
+
+
+class Computer:
+    """Its methods raise :class:`RequestRejected`. ``was_sent`` says whether a customer has the report of a period."""
+
+    def __init__(self, engine: Engine, uptime: LiveUptime, was_sent: Callable[[str, str], bool]) -> None:
+        self._engine = engine
+        self._uptime = uptime
+        self._was_sent = was_sent
+        self._computing = asyncio.Lock()
+
+    async def outages(self, asked: OutageTime) -> bytes:
+        """Return the outages of a time as JSON."""
+        return await self._compute("outages", asked)
+
+    async def changes(self, action: OperatorAction, times: Sequence[OutageTime]) -> tuple[Change, ...]:
+        """Return which figures would change by an action on what has happened in these ``times``."""
+        if not times:
+            return ()
+        try:
+            proposal = await self._proposal(action, times)
+        except FeedUnavailable as error:
+            raise _not_computed(error) from error
+        changes = msgspec.json.decode(await self._compute("preview", proposal), type=list[Change])
+        return tuple(
+            msgspec.structs.replace(each, was_sent=bool(each.customer and self._was_sent(each.customer, each.period)))
+            for each in changes
+        )
+
+    async def _proposal(self, action: OperatorAction, times: Sequence[OutageTime]) -> Proposal:
+        now = self._engine.now()
+        exclusions = await self._uptime.incident_exclusions()
+        recorded = await self._uptime.recorded_times()
+        if action.kind in ON_RECORDED_TIMES:
+            recorded = recorded_after(recorded, action, now)
+        else:
+            exclusions = after_action(exclusions, action, now)
+        # The time is widened, because a late count or a short outage may reach into another period.
+        return Proposal(
+            services=frozenset(owner_of(each.name) for each in times),
+            start=min(each.start for each in times) - MAX_UNREAD_SECONDS,
+            end=max(each.end for each in times) + MAX_UNREAD_SECONDS,
+            of_incidents=exclusions,
+            of_ledger=await self._uptime.ledger_exclusions(),
+            recorded_times=recorded,
+        )
+
+    async def _compute(self, job: str, asked: Proposal | OutageTime) -> bytes:
+        """Run one of :mod:`cfa.excluding.jobs`."""
+        config = self._engine.config
+        first_day = Period.containing(asked.start, "day", config.report_zone)
+        async with self._computing:
+            record = await self._uptime.record(record_needed_from(config, first_day))
+            try:
+                return await run_in_child(job, asked, config, record, self._engine.now(), program="cfa.excluding.jobs")
+            except ReportFailed as error:
+                raise _not_computed(error) from error
+
+
+def _not_computed(error: Exception) -> RequestRejected:
+    return RequestRejected(502, "not_computed", f"the figures cannot be computed: {error}")

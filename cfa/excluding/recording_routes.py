@@ -1,0 +1,137 @@
+"""HTTP endpoints that record a time as downtime or as idle, undo that, and preview either (shell)."""
+
+from collections.abc import Sequence
+from dataclasses import replace
+from math import inf, isfinite
+
+from aiohttp import web
+
+from cfa.api.operators import OperatorApi, parse_body
+from cfa.api.parameters import parse_time
+from cfa.engine.engine import Engine
+from cfa.excluding.computing import Computer
+from cfa.excluding.outages import recorded_for
+from cfa.incidents.actions import OperatorAction
+from cfa.incidents.recorded_times import ACTION_OF_KIND
+from cfa.services.live import LiveUptime
+from cfa.uptime.part_book import divided_services
+from cfa.uptime.record import RETENTION_SECONDS
+from cfa.uptime.requests.runs import DAY_SECONDS
+from fivenines_core.io.responses import RequestRejected, json_response
+from fivenines_core.model.outage_id import OutageTime, outage_id
+from fivenines_core.model.part_name import counted_form
+from fivenines_core.model.status_page import is_part
+from fivenines_core.model.subject import owner_of, part_of
+from fivenines_core.wire.api_exclusions import Preview
+from fivenines_core.wire.recorded_times import RecordBody, RecordedKind, RecordedTime, RecordedTimes
+
+
+class RecordingApi:
+    """Handlers for recorded times."""
+
+    def __init__(self, engine: Engine, uptime: LiveUptime, operators: OperatorApi, computer: Computer) -> None:
+        self._engine = engine
+        self._uptime = uptime
+        self._operators = operators
+        self._computer = computer
+        self._inventory = engine.config.inventory
+
+    async def list_recorded(self, request: web.Request) -> web.Response:
+        """Serve ``GET /v1/recorded-times?service=``."""
+        recorded = await self._in_force()
+        if typed := request.query.get("service"):
+            recorded = recorded_for(OutageTime(self._current(typed), -inf, inf), recorded, self._inventory.renames)
+        return json_response(RecordedTimes(recorded=tuple(recorded)))
+
+    async def record(self, request: web.Request) -> web.Response:
+        """Serve ``POST /v1/recorded-times``. Repeating a request replaces the reasons, and adds no downtime."""
+        body: RecordBody = await parse_body(request, RecordBody)
+        action = self._recording(body.kind, body.services, body.start, body.end)
+        action = replace(action, by=body.by, text=body.reason, public_reason=body.public_reason.strip())
+        await self._operators.submit(action)
+        return json_response(await self._with_id(action.subject), 201)
+
+    async def preview(self, request: web.Request) -> web.Response:
+        """Serve ``GET /v1/recorded-times/preview?service=&start=&end=``."""
+        start = parse_time(request, "start")
+        end = parse_time(request, "end")
+        if start is None or end is None:
+            raise RequestRejected(422, "bad_value", "give the start and the end of the downtime")
+        action = self._recording("downtime", request.query.getall("service", []), start, end)
+        times = [OutageTime(name, start, end) for name in action.services]
+        return json_response(Preview(changes=await self._computer.changes(action, times)))
+
+    async def undo(self, request: web.Request) -> web.Response:
+        """Serve ``DELETE /v1/recorded-times/ID?by=&service=``, for some of its parts or for all."""
+        action, _ = await self._undoing(request)
+        await self._operators.submit(replace(action, by=request.query.get("by", "")))
+        return json_response(await self._with_id(action.subject))
+
+    async def preview_undo(self, request: web.Request) -> web.Response:
+        """Serve ``GET /v1/recorded-times/ID/preview?service=``."""
+        action, undone = await self._undoing(request)
+        times = [OutageTime(each.service, each.start, each.end) for each in undone if each.kind == "downtime"]
+        return json_response(Preview(changes=await self._computer.changes(action, times)))
+
+    def _recording(self, kind: RecordedKind, typed: Sequence[str], start: float, end: float) -> OperatorAction:
+        """Return an action without its author and reasons. Raises :class:`RequestRejected`."""
+        names = tuple(dict.fromkeys(map(self._current, typed)))
+        self._check_names(kind, names)
+        _check_times(start, end, self._engine.now())
+        return OperatorAction(
+            kind=ACTION_OF_KIND[kind], by="", subject=outage_id(owner_of(names[0]), start, end), services=names
+        )
+
+    def _check_names(self, kind: RecordedKind, names: Sequence[str]) -> None:
+        services = set(map(owner_of, names))
+        if len(services) != 1:
+            raise RequestRejected(422, "bad_value", "name one service, or some of its tenants, such as api or api/acme")
+        (service,) = services
+        settings = self._inventory.services.get(service)
+        if settings is None:
+            raise RequestRejected(404, "unknown_service", f"no service is called {service!r}")
+        if not settings.checks and not self._inventory.has_traffic_alert(service):
+            raise RequestRejected(422, "bad_value", f"{service} has no uptime, since it has no checks and no traffic")
+        parts = list(filter(is_part, names))
+        if not parts:
+            return
+        if service in names:
+            raise RequestRejected(422, "bad_value", f"{service} includes {parts[0]}; name only one of them")
+        if kind == "idle":
+            raise RequestRejected(422, "bad_value", f"a gap is a silence of the whole service; name {service} alone")
+        if service not in divided_services(self._inventory) or not all(map(part_of, parts)):
+            raise RequestRejected(404, "unknown_service", f"no service or part is called {parts[0]!r}")
+
+    async def _undoing(self, request: web.Request) -> tuple[OperatorAction, list[RecordedTime]]:
+        """Return an action without its author, and the records that it takes back. Raises :class:`RequestRejected`."""
+        name = request.match_info["id"]
+        recorded = (await self._with_id(name)).recorded
+        if not recorded:
+            raise RequestRejected(404, "not_recorded", f"no time is recorded as {name}; see: fivenines downtime list")
+        names = tuple(map(self._current, request.query.getall("service", [])))
+        recorded_names = [each.service for each in recorded]
+        for each in names:
+            if each not in recorded_names:
+                problem = f"{name} is recorded for {', '.join(recorded_names)}, and not for {each} alone"
+                raise RequestRejected(409, "not_recorded", problem)
+        action = OperatorAction(kind="undo_record", by="", subject=name, services=names)
+        return action, [each for each in recorded if action.names(each.id, each.service)]
+
+    def _current(self, typed: str) -> str:
+        return self._inventory.renames.name(counted_form(typed))
+
+    async def _in_force(self) -> list[RecordedTime]:
+        return sorted(await self._uptime.recorded_times(), key=lambda each: -each.start)
+
+    async def _with_id(self, name: str) -> RecordedTimes:
+        return RecordedTimes(recorded=tuple(each for each in await self._in_force() if each.id == name))
+
+
+def _check_times(start: float, end: float, now: float) -> None:
+    if not (isfinite(start) and isfinite(end) and start < end):
+        raise RequestRejected(422, "bad_value", "the end must be after the start")
+    if end > now:
+        raise RequestRejected(422, "bad_value", "the end lies in the future; record the time once it is over")
+    if start < now - RETENTION_SECONDS:
+        days = RETENTION_SECONDS / DAY_SECONDS
+        raise RequestRejected(422, "bad_value", f"the start is too long ago; figures are kept for {days:.0f} days")

@@ -1,0 +1,43 @@
+"""Find what could make a line's verdict or credit wrong, although its figure follows the contract (pure)."""
+
+from dataclasses import replace
+
+from msgspec import structs
+
+from cfa.contracts.figure import Figure
+from cfa.contracts.own_figure import OwnFigure
+from cfa.reports.contracts.lines import Lines
+from cfa.reports.contracts.periods import ContractPeriod
+from cfa.reports.model.report import ServiceUptime
+from cfa.uptime.service_gaps import could_miss
+from fivenines_core.model.spans import length
+from fivenines_core.model.status_page import is_part
+
+
+def with_doubts(line: ServiceUptime, figure: Figure, contract: ContractPeriod, lines: Lines) -> ServiceUptime:
+    """Return a line with its ``gaps``, and with its open or uncounted run, as far as they matter."""
+    gaps = figure.unexplained(lines.gaps(line.service, contract))
+    if _could_change(line, length(gaps), contract):
+        line = replace(line, gaps=tuple(gaps))
+
+    if isinstance(figure, OwnFigure):
+        now = lines.book.at
+        has_ended = contract.period.end < now
+        return replace(line, has_open_run=has_ended and _could_change(line, figure.open_run_seconds(now), contract))
+
+    if line.uptime_verdict == "missed":
+        return line
+    run = figure.longest_run(line.downtime_allowed_seconds or 0.0)
+    if run and not is_part(line.service):  # the number would tell a customer how busy the others are
+        run = structs.replace(run, failed_requests=None)
+    return replace(line, uncounted_run=run)
+
+
+def _could_change(line: ServiceUptime, more_seconds: float, contract: ContractPeriod) -> bool:
+    """Return whether so much more downtime would change a line's verdict or its credit."""
+    if more_seconds <= 0:
+        return False
+    if could_miss(line, more_seconds):
+        return True
+    more = (line.downtime_seconds or 0.0) + more_seconds
+    return line.credit is not None and contract.customer.sla.credit(more, contract.time.seconds) != line.credit

@@ -1,0 +1,180 @@
+"""Find a service's *gaps*: the silences at whose time it usually has requests (pure).
+
+A dead proxy, a missing file and an idle night all log nothing, and only the usual traffic tells them apart. So a silence
+is compared with the same local time in other weeks, or on other days if there are too few weeks. A gap changes no figure.
+
+Times in the arrays are counted in five-minute intervals from the first, and a silence is a ``first`` and a ``stop``.
+"""
+
+import datetime as dt
+from collections.abc import Collection, Sequence
+from functools import lru_cache
+from typing import NamedTuple
+from zoneinfo import ZoneInfo
+
+import numpy as np
+
+from cfa.uptime.requests.downtime import Array
+from cfa.uptime.requests.runs import DAY_SECONDS, HOUR_SECONDS
+from fivenines_core.model.spans import Span, clip, insert, length
+from fivenines_core.wire.interval import INTERVAL_SECONDS
+
+HOUR = HOUR_SECONDS // INTERVAL_SECONDS
+DAY = 24 * HOUR
+WEEK = 7 * DAY
+STEPS = np.array([-4, -3, -2, -1, 1, 2, 3, 4])
+"""A silence is compared with these weeks, or these days."""
+ENOUGH_WEEKS = 2
+ACTIVE_INTERVALS = 12
+BUSY_REQUESTS = 100
+"""A time *has traffic* if so many of its intervals have requests, or all of them and so many requests together."""
+MOST = 0.75
+"""A silence is unusual if this fraction of the times that it is compared with have traffic."""
+MAX_USUAL_PAUSE = HOUR
+"""An interval is *in use* if it lies between two requests that are at most this far apart."""
+MIN_NIGHT = 3 * HOUR
+"""A gap is cut in two only where the service is usually idle for this long."""
+
+
+class Traffic(NamedTuple):
+    """A service's ``requests`` in each interval from ``start`` on. Where they are not ``known``, they are zero too."""
+
+    start: int
+    requests: Array
+    known: Array
+
+
+def find_gaps(traffic: Traffic, period: Span, zones: Collection[str]) -> list[Span]:
+    """Return the gaps in a period. One that crosses its edge is judged as a whole.
+
+    The service's users may live in any of the time ``zones``. By a wrong one, each change of clocks would give a week of
+    gaps, so the zone that explains the most silence is taken.
+    """
+    firsts, stops = _runs_of(traffic.requests == 0)
+    start, end = ((at - traffic.start) / INTERVAL_SECONDS for at in period)
+    is_inside = (firsts < end) & (stops > start)
+    if not is_inside.any():
+        return []
+    by_zone = [_Clock(traffic, zone).gaps(firsts[is_inside], stops[is_inside]) for zone in sorted(zones)]
+    gaps = min(by_zone, key=length)
+    return clip([(_time_of(traffic, first), _time_of(traffic, stop)) for first, stop in gaps], *period)
+
+
+def _time_of(traffic: Traffic, number: float) -> float:
+    return traffic.start + number * INTERVAL_SECONDS
+
+
+class _Votes(NamedTuple):
+    """For each silence, the number of times that it can be compared with, and how many of them have traffic."""
+
+    compared: Array
+    with_traffic: Array
+
+    @property
+    def agree(self) -> Array:
+        return np.asarray(self.with_traffic >= MOST * self.compared)
+
+
+class _OtherTimes:
+    """The traffic at the same local time in the nearest weeks or days. The arrays are indexed by ``[step, interval]``."""
+
+    def __init__(self, traffic: Traffic, offsets: Array, step: int) -> None:
+        self._distances = step * STEPS[:, None]
+        last = len(offsets) - 1
+        numbers = np.arange(len(offsets)) + self._distances
+        numbers += offsets - offsets[numbers.clip(0, last)]
+        is_known = (numbers >= 0) & (numbers <= last) & traffic.known[numbers.clip(0, last)]
+        numbers = numbers.clip(0, last)
+        self._known = _running_sums(is_known)
+        self._active = _running_sums(traffic.requests[numbers] > 0)
+        self._requests = _running_sums(traffic.requests[numbers])
+        self.compared = is_known.sum(axis=0)
+        self.is_usually_in_use = 2 * (_is_in_use(traffic.requests)[numbers] & is_known).sum(axis=0) >= self.compared
+
+    def votes(self, firsts: Array, stops: Array) -> _Votes:
+        lengths = stops - firsts
+        known, active, requests = (
+            sums[:, stops] - sums[:, firsts] for sums in (self._known, self._active, self._requests)
+        )
+        can_be_compared = (known == lengths) & (np.abs(self._distances) >= lengths)
+        has_traffic = (active >= ACTIVE_INTERVALS) | ((active == lengths) & (requests >= BUSY_REQUESTS))
+        return _Votes(can_be_compared.sum(axis=0), (can_be_compared & has_traffic).sum(axis=0))
+
+
+class _Clock:
+    """A service's usual traffic by the clocks of one time zone."""
+
+    def __init__(self, traffic: Traffic, zone: str) -> None:
+        offsets = _offsets(traffic, zone)
+        self._weeks = _OtherTimes(traffic, offsets, WEEK)
+        self._days = _OtherTimes(traffic, offsets, DAY)
+        has_enough_weeks = self._weeks.compared >= ENOUGH_WEEKS
+        self._is_usually_in_use = np.where(
+            has_enough_weeks, self._weeks.is_usually_in_use, self._days.is_usually_in_use
+        )
+
+    def gaps(self, firsts: Array, stops: Array) -> list[Span]:
+        """Return the gaps in some silences, trimmed to the hours that usually have requests."""
+        is_unusual = self._are_unusual(firsts, stops)
+        # A proxy that dies just before a weekend is silent for a time that, as a whole, hardly ever has traffic.
+        has_idle_hours = stops - firsts > MAX_USUAL_PAUSE
+        gaps: list[Span] = []
+        for number in np.flatnonzero(is_unusual | has_idle_hours).tolist():
+            first, stop = int(firsts[number]), int(stops[number])
+            pieces = self._unusual_pieces(first, stop)
+            # A quiet service may have no usual hours, although it never has a day without requests.
+            gaps += pieces or ([(first, stop)] if is_unusual[number] else [])
+        return gaps
+
+    def _unusual_pieces(self, first: int, stop: int) -> Sequence[Span]:
+        pieces: list[Span] = []
+        for since, until in zip(*_runs_of(self._is_usually_in_use[first:stop]), strict=True):
+            insert(pieces, first + int(since), first + int(until), max_gap=MIN_NIGHT - 1)
+        if not pieces:
+            return []
+        is_unusual = self._are_unusual(*np.array(pieces).T)
+        return [piece for piece, is_kept in zip(pieces, is_unusual, strict=True) if is_kept]
+
+    def _are_unusual(self, firsts: Array, stops: Array) -> Array:
+        weeks = self._weeks.votes(firsts, stops)
+        days = self._days.votes(firsts, stops)
+        # With nothing to compare it with, only a very long silence is remarkable.
+        can_be_judged = (weeks.compared + days.compared > 0) | (stops - firsts > WEEK)
+        return np.asarray(can_be_judged & weeks.agree & (days.agree | (weeks.compared >= ENOUGH_WEEKS)))
+
+
+def _runs_of(flags: Array) -> tuple[Array, Array]:
+    """Return where each run of true values begins, and where it has ended."""
+    changes = np.flatnonzero(np.diff(flags, prepend=False, append=False))
+    return changes[0::2], changes[1::2]
+
+
+def _running_sums(values: Array) -> Array:
+    """Return the sum of each row's values before each column, and after the last."""
+    return np.pad(values.cumsum(axis=1, dtype=np.int32), ((0, 0), (1, 0)))
+
+
+def _is_in_use(requests: Array) -> Array:
+    numbers = np.arange(len(requests))
+    previous = np.maximum.accumulate(np.where(requests > 0, numbers, -np.inf))
+    following = np.minimum.accumulate(np.where(requests > 0, numbers, np.inf)[::-1])[::-1]
+    return np.asarray(following - previous <= MAX_USUAL_PAUSE)
+
+
+def _offsets(traffic: Traffic, zone: str) -> Array:
+    """Return for each interval by how many intervals the local clocks are ahead of UTC."""
+    first_day, first = divmod(traffic.start // INTERVAL_SECONDS, DAY)
+    stop = first + len(traffic.requests)
+    return np.concatenate([_offsets_of_day(first_day + day, zone) for day in range(stop // DAY + 1)])[first:stop]
+
+
+@lru_cache(maxsize=4_096)
+def _offsets_of_day(day: int, zone: str) -> Array:
+    def offset_at(at: int) -> int:
+        offset = dt.datetime.fromtimestamp(at, ZoneInfo(zone)).utcoffset() or dt.timedelta()
+        return offset // dt.timedelta(seconds=INTERVAL_SECONDS)
+
+    starts = range(day * DAY_SECONDS, (day + 1) * DAY_SECONDS, INTERVAL_SECONDS)
+    if offset_at(starts[0]) == offset_at(starts[-1]):
+        return np.full(DAY, offset_at(starts[0]))
+    return np.array([offset_at(at) for at in starts])

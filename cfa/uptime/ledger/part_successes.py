@@ -1,0 +1,105 @@
+"""Keep what is known of when parts had a success, and find where a run of failures depends on more (pure).
+
+The ledger is asked only for the intervals in which a part failed. Those do not show whether it was idle or healthy
+between them. Its sum over a day does, if that is zero. Otherwise the sum says only that a success lies *somewhere* in the
+day, and shorter times are read if that leaves room for a run. A part's counts by one source are a *line*.
+"""
+
+from collections import defaultdict
+from collections.abc import Iterator, Sequence
+from itertools import pairwise
+
+import numpy as np
+
+from cfa.uptime.requests.counts import Requests, Slots
+from cfa.uptime.requests.downtime import Array, overlap_seconds, spans_of
+from cfa.uptime.requests.runs import LASTING_UNITS, FailedSlots, failed_slots, open_run
+from fivenines_core.model.spans import Span, insert, intersect, subtract, union
+from fivenines_core.wire.interval import INTERVAL_SECONDS, whole_intervals
+
+ALWAYS = [(0.0, 2.0**33)]
+
+
+class PartSuccesses:
+    """The knowledge about all lines, which are numbered from 0."""
+
+    def __init__(self) -> None:
+        self._summed: list[Span] = []
+        """The times for which the sums of all lines are known, one by one."""
+        self._all_summed: list[Span] = []
+        self._never: dict[int, list[Span]] = {}
+        """By line, the times in which it had no success."""
+        self._somewhere: dict[int, list[Span]] = defaultdict(list)
+        """By line, times with a success that were read only for some lines."""
+
+    def add_line(self, line: int) -> None:
+        """Begin a line. It had no requests in the times that have been summed, or it would have turned up then."""
+        self._never[line] = list(self._all_summed)
+
+    def add_sums(self, span: Span, good: Array) -> None:
+        """Note every line's number of successes in a time."""
+        self._summed.append(span)
+        insert(self._all_summed, *span)
+        for line in np.flatnonzero(good == 0).tolist():
+            insert(self._never[line], *span)
+
+    def add_sum(self, line: int, span: Span, *, has_success: bool) -> None:
+        """Note whether one line had a success in a time."""
+        if has_success:
+            self._somewhere[line].append(span)
+        else:
+            insert(self._never[line], *span)
+
+    def possible(self, line: int) -> list[Span]:
+        """Return the times in which a line may have had a success."""
+        return subtract(ALWAYS, self._never[line])
+
+    def unknown_in_runs(self, line: int, requests: Requests) -> list[Span]:
+        """Return the intervals that must be read to know whether a line has a lasting run."""
+        slots, worked = _with_known_successes(requests)
+        failed = failed_slots(slots, worked, ALWAYS)
+        if not failed.lasting():
+            return []
+        runs = [run for own in _without_a_whole(self._with_a_success(line), failed) for run in own.lasting()]
+        return _unknown(runs, requests)
+
+    def unknown_in_open_run(self, line: int, requests: Requests, now: float) -> list[Span]:
+        """Return the intervals that must be read to know whether a line's last failures are still an open run."""
+        run = open_run(*_with_known_successes(requests), ALWAYS, now)
+        if run is None:
+            return []
+        latest_success_from = max((start for start, _ in self._with_a_success(line)), default=0.0)
+        failed_at = requests.intervals[requests.intervals >= max(run[0] - INTERVAL_SECONDS, latest_success_from)]
+        return _unknown([(float(failed_at[0]), now)], requests) if failed_at.size else []
+
+    def _with_a_success(self, line: int) -> list[Span]:
+        """Return the shortest times that are known to have a success somewhere, in order."""
+        starts, ends = np.array(self._summed, float).reshape(-1, 2).T
+        has_success = overlap_seconds(self._never[line], starts, ends) < ends - starts
+        known = [*zip(starts[has_success].tolist(), ends[has_success].tolist(), strict=True), *self._somewhere[line]]
+        shortest: list[Span] = []
+        for start, end in sorted(known, key=lambda span: (span[1], -span[0])):
+            if not shortest or start > shortest[-1][0]:  # otherwise it contains the one before
+                shortest.append((start, end))
+        return shortest
+
+
+def _with_known_successes(requests: Requests) -> tuple[Slots, list[Span]]:
+    """Return the slots, and those of the failing intervals without slots that have a success."""
+    slots = requests.by_slot(requests.detailed_intervals, ALWAYS)
+    return slots, spans_of(requests.sums.starts[requests.sums.good > 0])
+
+
+def _without_a_whole(with_success: Sequence[Span], failed: FailedSlots) -> Iterator[FailedSlots]:
+    """Yield the slots that can form a run. It may reach from one time with a success into the next, but no further."""
+    ((earliest, latest),) = ALWAYS
+    for (start, _), (_, end) in pairwise([(earliest, earliest), *with_success, (latest, latest)]):
+        own = failed.between(start, end)
+        if len(own.start) >= LASTING_UNITS:
+            yield own
+
+
+def _unknown(times: Sequence[Span], requests: Requests) -> list[Span]:
+    """Return those intervals of some times that have no failure, and may have a success."""
+    intervals = union(whole_intervals(*span) for span in times)
+    return intersect(subtract(intervals, spans_of(requests.intervals)), requests.worked)

@@ -1,0 +1,43 @@
+"""The times that an operator has recorded as downtime or as idle, and the requests that do so (pure)."""
+
+from typing import Literal
+
+import msgspec
+
+RecordedKind = Literal["downtime", "idle"]
+"""``downtime`` counts like an outage of the checks. ``idle`` changes no figure, and only says that a time is no gap."""
+
+
+class RecordedTime(msgspec.Struct, frozen=True, kw_only=True):
+    """A time that was recorded ``at`` for one service or part. Those that were recorded together share their ``id``.
+
+    Customers see the times and the ``public_reason`` of downtime, and never ``by`` or ``reason``.
+    """
+
+    id: str
+    kind: RecordedKind
+    service: str
+    start: float
+    end: float
+    at: float
+    by: str
+    reason: str
+    public_reason: str = ""
+
+
+class RecordBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
+    """The request to record a time. ``services`` has one service, or for downtime some of its parts."""
+
+    by: str
+    reason: str
+    services: tuple[str, ...]
+    start: float
+    end: float
+    kind: RecordedKind = "downtime"
+    public_reason: str = ""
+
+
+class RecordedTimes(msgspec.Struct, frozen=True, kw_only=True):
+    """Recorded times that are in force, the latest first."""
+
+    recorded: tuple[RecordedTime, ...]
