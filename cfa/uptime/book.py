@@ -10,7 +10,7 @@ An *excuse* is planned work or an exclusion, during which downtime does not coun
 requests were read afterwards from a log or Prometheus.
 """
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Hashable, Iterable, Sequence
 from dataclasses import replace
 from functools import cached_property
 from math import ceil, inf
@@ -111,6 +111,7 @@ class UptimeBook:
         self.has_ledger = shares is not None
         """False if the caller has yet to read the ledger."""
         self._kept = {} if kept is None else kept
+        self._times: dict[Hashable, RequestTimes] = {}
         self.exclusions = list(exclusions)
         self.excuses = excused_times(record.windows, self.exclusions, inventory.renames, at)
         self.excuses += [excused_incident(each, inventory.renames) for each in record.excluded]
@@ -280,6 +281,13 @@ class UptimeBook:
         return [counts for number, counts in counted.items() if TRAFFIC_SOURCES.get(number) in sources]
 
     def _traffic_times(self, service: str, sources: Sequence[EvidenceSource]) -> RequestTimes:
+        # A quiet log has thousands of silences, and every view of its service asks for them.
+        key = (service, frozenset(sources) - {"checks"}, self.shares, self.shares.revision)
+        if key not in self._times:
+            self._times[key] = self._find_traffic_times(service, sources)
+        return self._times[key]
+
+    def _find_traffic_times(self, service: str, sources: Sequence[EvidenceSource]) -> RequestTimes:
         names = self.inventory.renames.all_names(service)
         with_counts = union(span for counts in self.counts_of_requests(service, sources) for span in counts.watched)
         times = traffic_times(self.record.watched, names, with_counts)

@@ -30,8 +30,9 @@ BUSY_REQUESTS = 100
 """A time *has traffic* if so many of its intervals have requests, or all of them and so many requests together."""
 MOST = 0.75
 """A silence is unusual if this fraction of the times that it is compared with have traffic."""
-MAX_USUAL_PAUSE = HOUR
-"""An interval is *in use* if it lies between two requests that are at most this far apart."""
+SHORT_PAUSE = HOUR
+MEAN_PAUSES = 4
+"""An interval is *in use* if it lies in a short pause between requests, or in one of at most so many times the mean."""
 MIN_NIGHT = 3 * HOUR
 """A gap is cut in two only where the service is usually idle for this long."""
 
@@ -117,7 +118,7 @@ class _Clock:
         """Return the gaps in some silences, trimmed to the hours that usually have requests."""
         is_unusual = self._are_unusual(firsts, stops)
         # A proxy that dies just before a weekend is silent for a time that, as a whole, hardly ever has traffic.
-        has_idle_hours = stops - firsts > MAX_USUAL_PAUSE
+        has_idle_hours = stops - firsts > SHORT_PAUSE
         gaps: list[Span] = []
         for number in np.flatnonzero(is_unusual | has_idle_hours).tolist():
             first, stop = int(firsts[number]), int(stops[number])
@@ -158,7 +159,8 @@ def _is_in_use(requests: Array) -> Array:
     numbers = np.arange(len(requests))
     previous = np.maximum.accumulate(np.where(requests > 0, numbers, -np.inf))
     following = np.minimum.accumulate(np.where(requests > 0, numbers, np.inf)[::-1])[::-1]
-    return np.asarray(following - previous <= MAX_USUAL_PAUSE)
+    mean_pause = len(requests) / max(1, np.count_nonzero(requests))
+    return np.asarray(following - previous <= max(SHORT_PAUSE, MEAN_PAUSES * mean_pause))
 
 
 def _offsets(traffic: Traffic, zone: str) -> Array:

@@ -48,8 +48,12 @@ def union(spans: Iterable[Span]) -> list[Span]:
     """Join spans that may overlap, and come in any order."""
     joined: list[Span] = []
     for start, end in sorted(spans):
-        if start < end:
-            insert(joined, start, end)
+        if start >= end:
+            continue
+        if not joined or start > joined[-1][1]:
+            joined.append((start, end))
+        elif end > joined[-1][1]:
+            joined[-1] = (joined[-1][0], end)
     return joined
 
 

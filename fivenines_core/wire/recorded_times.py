@@ -4,6 +4,8 @@ from typing import Literal
 
 import msgspec
 
+from fivenines_core.wire.marks import ServiceName, Timestamp
+
 RecordedKind = Literal["downtime", "idle"]
 """``downtime`` counts like an outage of the checks. ``idle`` changes no figure, and only says that a time is no gap."""
 
@@ -16,10 +18,10 @@ class RecordedTime(msgspec.Struct, frozen=True, kw_only=True):
 
     id: str
     kind: RecordedKind
-    service: str
-    start: float
-    end: float
-    at: float
+    service: ServiceName
+    start: Timestamp
+    end: Timestamp
+    at: Timestamp
     by: str
     reason: str
     public_reason: str = ""

@@ -1,10 +1,11 @@
-"""The same lines cost the same downtime, however they come in. The ledger and the evaluator are real, and time is virtual."""
+"""The same lines give the same downtime and watched time, however they come in. The ledger and the evaluator are real, and time is virtual."""
 
 import contextlib
 import json
 import random
 import shutil
 from datetime import UTC
+from math import inf
 
 import msgspec
 import pytest
@@ -36,11 +37,15 @@ PAUSES = {"busy": 2, "steady": 9, "calm": 30, "quiet": 70, "rare": 200, "idle": 
 CONFIG = parse(
     json.dumps({"time_zone": "UTC", "services": {"shop": {"counters": {"log": "pushed", "part": "host"}}}}), ""
 )
+FOLLOWED = parse(json.dumps({"services": {"shop": {"counters": {"log": "/var/log/access.log", "part": "host"}}}}), "")
 SEAL_SECONDS = CONFIG.collector.seal_after_seconds
 
 
 class Story:
     """An hour with background errors, two dead tenants, a burst and a total outage."""
+
+    end = END
+    batch_seconds = 80
 
     def __init__(self, seed):
         self.dice = dice = random.Random(seed)
@@ -57,16 +62,42 @@ class Story:
         start = self.dice.randrange(BEGIN + 300, END - 300 - seconds)
         return range(start, start + seconds)
 
-    def text(self, since=BEGIN, until=END):
+    def text(self, since=BEGIN, until=inf):
         """Return the lines of a time."""
         return "".join(line for at, line in self._lines if since <= at < until)
 
     def batches(self, since=BEGIN):
         """Yield the lines in batches of any size, each with the time of its end."""
-        while since < END:
-            until = min(END, since + self.dice.randint(1, 80))
+        while since < self.end:
+            until = min(self.end, since + self.dice.randint(1, self.batch_seconds))
             yield self.text(since, until), until
             since = until
+
+    @property
+    def now(self):
+        """The time at which everything is sealed."""
+        return self.end + NOW - END
+
+
+class QuietStory(Story):
+    """Weeks with few requests, outages of days, nine days with only a scanner's lines, and eight without any."""
+
+    end = BEGIN + 30 * 86_400
+    batch_seconds = 86_400
+
+    def __init__(self, seed):
+        self.dice = random.Random(seed)
+        scanned = range(BEGIN + 4 * 86_400, BEGIN + 13 * 86_400)
+        missing = range(self.end - 10 * 86_400 + self.dice.randrange(300), self.end - 2 * 86_400)
+        self._lines = [(at, lines("elm", at, status=404)) for at in scanned[::200_000]]
+        self._lines += [(at, lines("elm", at)) for at in (BEGIN + 7, self.end - 9)]
+        for tenant, pause in {"elm": 9_000, "fir": 20_000, "oak": 60_000}.items():
+            start = scanned.stop + self.dice.randrange(86_400)
+            dead = range(start, start + 7 * pause)
+            for at in self.dice.choices(range(BEGIN + 7, self.end - 9), k=(self.end - BEGIN) // pause):
+                if at not in scanned and at not in missing:
+                    self._lines.append((at, lines(tenant, at, status=503 if at in dead else 200)))
+        self._lines.sort()
 
 
 class Collector:
@@ -103,12 +134,12 @@ class Collector:
                 piece, ScrapeSubmission(zone="", traffic_times=times), at=now, after_seconds=SEAL_SECONDS
             )
 
-    def finish(self):
+    def finish(self, now):
         """Seal everything, and return a reader."""
-        state = ScrapeState(target="shop/log", zone="", role="server", up=True, at=NOW, is_log=True)
-        self._ledger.apply([ScrapeSubmission(zone="", targets=(state,))], at=NOW)
+        state = ScrapeState(target="shop/log", zone="", role="server", up=True, at=now, is_log=True)
+        self._ledger.apply([ScrapeSubmission(zone="", targets=(state,))], at=now)
         self._ledger.commit_pending()
-        self._ledger.seal(at=NOW, after_seconds=SEAL_SECONDS, reopened=True, limit=100)
+        self._ledger.seal(at=now, after_seconds=SEAL_SECONDS, reopened=True, limit=1_000)
         self._ledger.close()
         return LedgerReader(self._folder)
 
@@ -128,13 +159,13 @@ def followed(story, folder, since=BEGIN):
             collector.read_past(log, since, now)
             is_past_owed = False
     if is_past_owed:
-        collector.read_past(log, since, NOW)
+        collector.read_past(log, since, story.now)
     log.stop()
     return [collector]
 
 
 def as_the_past(story, folder):
-    return followed(story, folder, since=END)
+    return followed(story, folder, since=story.end)
 
 
 def followed_from_near_the_outage(story, folder):
@@ -165,11 +196,11 @@ def downtimes(report):
     return {"shop": service.downtime_seconds} | {part.part: part.downtime_seconds for part in report.parts}
 
 
-async def report_of(collectors, evaluator=None, *, excludes_incidents=False):
+async def report_of(collectors, evaluator=None, *, excludes_incidents=False, period=DAY, now=NOW):
     """Give the collectors' feeds to an evaluator, and compute the report."""
     evaluator = evaluator or Evaluator(CONFIG.cfa)
     with contextlib.ExitStack() as stack:
-        readers = [stack.enter_context(contextlib.closing(each.finish())) for each in collectors]
+        readers = [stack.enter_context(contextlib.closing(each.finish(now))) for each in collectors]
         bodies = [body for reader in readers for body in (await reader.feed.read(0, 10_000))[1]]
         entries = [msgspec.json.decode(body, type=FeedEntry) for body in bodies]
         for entry in sorted(entries, key=lambda entry: entry.received_at):
@@ -181,11 +212,11 @@ async def report_of(collectors, evaluator=None, *, excludes_incidents=False):
                 IncidentExclusion(incident=each, service=None, at=NOW, by="ada", reason="") for each in incidents
             ]
             record = msgspec.structs.replace(record, excluded=excluded)
-        order = Order(CONFIG.cfa, CONFIG.cfa.default_report, DAY, NOW, record=record)
+        order = Order(CONFIG.cfa, CONFIG.cfa.default_report, period, now, record=record)
         return await order.compute(CombinedLedgers(readers))
 
 
-async def from_the_log_alone(story, folder):
+async def report_of_the_log(story, folder, period):
     path = folder / "shuffled.log"
     shuffled = story.text().splitlines(keepends=True)
     story.dice.shuffle(shuffled)
@@ -193,8 +224,12 @@ async def from_the_log_alone(story, folder):
     settings = {"time_zone": "UTC", "services": {"shop": {"clients": {"log": "pushed", "part": "host"}}}}
     config = parse(json.dumps(settings), "")
     reading = LogReading(config.collector.logs[0], UTC, find_files([str(path)]))
-    reading.read(NOW, lambda _: None)
-    expected = downtimes(await build_report(config.cfa, reading.judge.parts, reading.sums, DAY, NOW))
+    reading.read(story.now, lambda _: None)
+    return await build_report(config.cfa, reading.judge.parts, reading.sums, period, story.now)
+
+
+async def from_the_log_alone(story, folder):
+    expected = downtimes(await report_of_the_log(story, folder, DAY))
     assert min(expected.values()) >= len(story.outage) - 30, "a total outage counts for everybody"
     return expected
 
@@ -208,6 +243,22 @@ def story(request):
 async def test_every_way_in_gives_the_figures_of_a_report_from_the_log(story, way, tmp_path):
     expected = await from_the_log_alone(story, tmp_path)
     assert downtimes(await report_of(way(story, tmp_path))) == pytest.approx(expected, abs=0.002)
+
+
+@pytest.mark.parametrize("way", [followed, as_the_past])
+@pytest.mark.parametrize("seed", range(2))
+async def test_quiet_weeks_give_the_same_downtime_and_watched_time_on_every_way(seed, way, tmp_path):
+    def figures(report):
+        lines = {"shop": report.uptime[0]} | {part.part: part for part in report.parts}
+        return {name: (round(line.downtime_seconds), line.watched_seconds) for name, line in lines.items()}
+
+    story = QuietStory(seed)
+    period = Period.covering(BEGIN, story.end - 86_400, "UTC")
+    expected = figures(await report_of_the_log(story, tmp_path, period))
+    assert max(downtime for downtime, _ in expected.values()) > 43_200
+    assert 20 * 86_400 < expected["shop"][1] < 22 * 86_400, "only the days without any line are not watched"
+    report = await report_of(way(story, tmp_path), Evaluator(FOLLOWED.cfa), period=period, now=story.now)
+    assert figures(report) == expected
 
 
 async def test_two_collectors_agree_with_one_within_a_tenth(story, tmp_path):

@@ -38,6 +38,7 @@ from tests.ports import free_port
 
 DAY = 86_400
 LONGEST_TEST_SECONDS = 600
+RECORDED_SECONDS = 5_100
 TENANTS = ("acme", "birch", "cedar", "dune", "zebra")
 SLAS = {
     "standard": {"target": "99.9 %", "credits": {"99.9 %": "10 %", "99 %": "25 %"}},
@@ -194,6 +195,12 @@ class ClosedMonth:
         """Exclude an incident. The author and the reason are markers that no customer may see."""
         body = {"by": "marker-person", "reason": "marker-reason", "public_reason": public_reason, "services": services}
         return await self.call("POST", f"/v1/incidents/{fault.id}/exclude", body)
+
+    async def record_downtime(self, *services: str) -> Any:
+        """Record ``RECORDED_SECONDS`` of last month as downtime."""
+        start = self.month.start + 20 * DAY
+        body = {"by": "marker-person", "reason": "marker-reason", "services": services}
+        return await self.call("POST", "/v1/recorded-times", body | {"start": start, "end": start + RECORDED_SECONDS})
 
     async def include(self, fault: Fault, *services: str) -> Any:
         """Undo an exclusion."""

@@ -1,4 +1,4 @@
-"""Page names and sent reports outlast a restore, a failover and a kill."""
+"""Page names, corrections and sent reports outlast a restore, a failover and a kill."""
 
 import asyncio
 import contextlib
@@ -15,7 +15,7 @@ import pytest
 from cfa import process as engine
 from collector.ledger.ledger import Ledger
 from tests.cfa.api.people.company import TOKENS
-from tests.cfa.customers.closed_month import closed_month
+from tests.cfa.customers.closed_month import RECORDED_SECONDS, closed_month
 from tests.cfa.mail_server import Mailbox
 from tests.cfa.reports.components import started
 from tests.cfa.shell_world import eventually
@@ -42,6 +42,7 @@ def is_all_mailed(data_dir):
 
 async def exclude_and_send(site):
     await site.exclude(site.shared, "api/acme")
+    await site.record_downtime("api/cedar")
     await site.send("acme")
     await eventually(lambda: is_all_mailed(site.config.cfa.data_dir), PATIENCE_SECONDS)
 
@@ -50,7 +51,9 @@ async def rows_and_report(site):
     path = f"/v1/customers/report?customer=acme&period={site.month.name}&format=html&version=1"
     report = await site.engine("GET", path)
     assert report.status == 200, report.text
-    return await site.rows(), report.text
+    rows = await site.rows()
+    assert rows["cedar"]["lines"][0]["downtime_seconds"] > RECORDED_SECONDS
+    return rows, report.text
 
 
 async def test_a_restore_brings_back_pages_exclusions_and_sent_reports(tmp_path):
@@ -93,6 +96,23 @@ async def test_the_standby_takes_over_with_the_same_pages_and_sent_reports(tmp_p
             await eventually(is_active, PATIENCE_SECONDS)
             assert await rows_and_report(site) == before
         assert len(site.mails_to("it@acme.example")) == 1
+
+
+async def test_recorded_downtime_outlasts_a_kill_right_after_the_response(tmp_path):
+    async with closed_month(tmp_path) as site:
+        await site.stop()
+        await site.start_collector()
+        command = [sys.executable, "-m", "tests.promises.shifted_cli", "cfa", "run", "--config", str(site.config_file)]
+        with running(command, tmp_path / "log", PROMISED_TIME=str(site.now())) as pid:
+
+            async def has_recorded():
+                with contextlib.suppress(aiohttp.ClientError, AssertionError):  # it is still starting
+                    return await site.record_downtime("api/cedar")
+
+            await eventually(has_recorded, PATIENCE_SECONDS)
+            os.kill(pid, signal.SIGKILL)
+        await site.restart()
+        assert (await site.rows())["cedar"]["lines"][0]["downtime_seconds"] > RECORDED_SECONDS
 
 
 class KillingMailbox(Mailbox):

@@ -8,11 +8,11 @@ from tests.cfa.customers.office import office_in
 
 
 async def send_and_upgrade(office, seconds_after: float) -> None:
-    """Send a report with a minute of downtime as 0.4.0 did, and start with rules that give another figure."""
+    """Send a report with a minute of downtime as 0.5.0 did, and start with rules that give another figure."""
     office.set_downtime(60)
     await office.send()
     await office.deliver()
-    await office.sent.update(replace(office.sent.latest("acme", "2026-12"), baseline=None))
+    await office.sent.update(replace(office.sent.latest("acme", "2026-12"), rules=0))
     office.set_downtime(seconds_after)
     await office.start()
     await office.closing.set_baselines()

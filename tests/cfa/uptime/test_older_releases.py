@@ -59,6 +59,8 @@ def test_the_failures_that_an_open_outage_had_yet_to_record_continue_it() -> Non
     after = Requests.of_samples(np.array([160.0]), np.array([200.0]), good=np.array([0.0]), failed=np.array([400.0]))
     readable = [(0.0, 200.0)]
 
-    converted = RecordedTraffic([outage], read_back=[]).of_service(Requests(before, after.slots, readable), readable)
+    converted = RecordedTraffic([outage], read_back=[], counted_from=0).of_service(
+        Requests(before, after.slots, readable), readable
+    )
     downtime = downtime_of(converted, readable)
     assert (downtime.spans(), downtime.total_seconds) == ([(100, 200)], pytest.approx(100))

@@ -36,7 +36,9 @@ def listed(timeline):
         pytest.param(DEAD[:4], 40, id="only four failures"),
         pytest.param(DEAD[:8] + good("elm", [4_000]), 80, id="a success between"),
         pytest.param(failed("elm", range(0, 5 * HOUR, HOUR)), 4 * HOUR + 10, id="an hour apart"),
-        pytest.param(failed("elm", range(0, 5 * HOUR, HOUR + 10)), 50, id="over an hour apart"),
+        pytest.param(failed("elm", [0, 600, 1_200, 1_800, 1_810 + HOUR]), 50, id="over an hour apart"),
+        pytest.param(failed("elm", range(0, 9 * HOUR, 2 * HOUR)), 8 * HOUR + 10, id="in five different hours"),
+        pytest.param(failed("elm", [0, 600, *range(2 * HOUR, 7 * HOUR, 2 * HOUR)]), 50, id="in only four hours"),
     ],
 )
 async def test_a_tenant_and_a_service_follow_the_same_rules(lines, seconds):
@@ -68,7 +70,9 @@ async def test_a_silent_log_ends_no_run_but_unreadable_time_does():
 
 @pytest.mark.parametrize(("successes", "verdict"), [([], "missed"), ([DAY - 1], "met")])
 async def test_a_subject_that_never_worked_has_missed(successes, verdict):
-    for timeline in (await timelines(failed("elm", range(0, DAY, 5 * HOUR)) + good("elm", successes))).values():
+    for timeline in (
+        await timelines(failed("elm", [0, 600, 5 * HOUR, 10 * HOUR, 15 * HOUR]) + good("elm", successes))
+    ).values():
         figures = timeline.uptime(*ALL_DAY[0], 0.99)
         assert (figures.uptime_verdict, figures.has_only_failures, figures.failed_requests) == (
             verdict,

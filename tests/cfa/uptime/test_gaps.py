@@ -1,0 +1,98 @@
+"""A silence is a gap where the same local time usually has requests, and is named where it could change a verdict."""
+
+import datetime as dt
+import random
+from zoneinfo import ZoneInfo
+
+import pytest
+
+from cfa.uptime.excuses import Excuse
+from cfa.uptime.service_gaps import decisive_gaps, gaps_of
+from tests.cfa.uptime.quiet_weeks import DAY, HOUR, QuietLog, recorded
+
+BERLIN = "Europe/Berlin"
+
+
+def local(day, hour=0, minute=0):
+    """Return a time in October 2026, whose clocks go back on Sunday the 25th."""
+    return int((dt.datetime(2026, 10, 1, hour, minute, tzinfo=ZoneInfo(BERLIN)) + dt.timedelta(day - 1)).timestamp())
+
+
+OCTOBER = (local(1), local(32))
+DEAD = (local(27, 10, 15), local(27, 11, 40))
+
+
+def office_log(*dead, days=range(1, 34), pause=100):
+    """Return a log with requests on weekdays from 08:00 to 18:00."""
+    weekdays = [day for day in days if day % 7 not in (3, 4)]
+    times = [at for day in weekdays for at in range(local(day, 8), local(day, 18), pause)]
+    return QuietLog([(at, "elm", True) for at in times if not any(start <= at < end for start, end in dead)])
+
+
+async def gaps_in(log, period=OCTOBER, zone=BERLIN, **record):
+    return gaps_of((await log.lines(*period, **record)).book, "api", period, zone)
+
+
+async def test_nights_weekends_and_a_change_of_clocks_are_no_gaps():
+    assert await gaps_in(office_log(DEAD)) == [DEAD]
+
+
+async def test_a_week_has_the_gaps_that_its_month_has():
+    log = office_log(DEAD)
+    assert await gaps_in(log, (local(26), local(33))) == [DEAD]
+    assert await gaps_in(log, (local(19), local(26))) == []
+
+
+async def test_a_job_that_runs_by_utc_has_no_gaps_after_the_clocks_change():
+    times = [at for at in range(local(1), local(34), 100) if 8 * HOUR <= at % DAY < 12 * HOUR]
+    assert await gaps_in(QuietLog([(at, "elm", True) for at in times])) == []
+
+
+async def test_a_gap_is_trimmed_to_the_hours_that_usually_have_requests():
+    over_weekend = (local(16, 16), local(19, 10))
+    assert await gaps_in(office_log(over_weekend)) == [(local(16, 16), local(16, 18)), (local(19, 8), local(19, 10))]
+
+
+@pytest.mark.parametrize(("pause", "is_gap"), [(10, True), (100, False)])
+async def test_the_last_half_hour_of_a_day_is_a_gap_only_if_it_is_usually_busy(pause, is_gap):
+    dead = (local(14, 17, 30), local(14, 18))
+    assert await gaps_in(office_log(dead, days=range(1, 23), pause=pause)) == [dead] * is_gap
+
+
+async def test_a_short_log_is_compared_with_its_other_days():
+    dead = (local(7, 10), local(7, 12))
+    assert await gaps_in(office_log(dead, days=range(5, 10))) == [dead]
+
+
+async def test_the_second_weekend_of_a_log_shows_that_the_first_was_no_gap():
+    assert await gaps_in(office_log(days=range(5, 21))) == []
+
+
+@pytest.mark.parametrize("seed", range(3))
+async def test_random_visitors_leave_no_gap_but_a_dead_day_does(seed):
+    times = random.Random(seed).choices(range(*OCTOBER), k=31 * 30)
+    assert await gaps_in(QuietLog([(at, "elm", True) for at in times])) == []
+    gaps = await gaps_in(QuietLog([(at, "elm", True) for at in times if not local(14) <= at < local(15)]))
+    assert sum(end - start for start, end in gaps) > 0.9 * DAY
+    assert local(13, 18) < gaps[0][0] < gaps[-1][1] < local(15, 6)
+
+
+@pytest.mark.parametrize(
+    ("record", "expected"),
+    [
+        pytest.param({}, [DEAD], id="unexplained"),
+        pytest.param({"recorded_times": [recorded("api", DEAD[0] + 20, DEAD[1] - 20)]}, [], id="recorded"),
+        pytest.param({"recorded_times": [recorded("api/elm", *DEAD)]}, [DEAD], id="recorded for one tenant"),
+        pytest.param({"recorded_times": [recorded("api", local(27), local(28), "idle")]}, [], id="idle"),
+        pytest.param({"windows": [Excuse(DEAD[0], DEAD[0] + 600, {})]}, [(DEAD[0] + 600, DEAD[1])], id="some work"),
+        pytest.param({"windows": [Excuse(DEAD[0], DEAD[0] + HOUR, {})]}, [], id="the rest is within the budget"),
+    ],
+)
+async def test_only_what_is_unexplained_and_could_miss_the_objective_is_named(record, expected):
+    lines = await office_log(DEAD).lines(*OCTOBER, **record)
+    timeline = lines.timeline("api")
+    assert decisive_gaps(lines.book, timeline, OCTOBER, BERLIN, [timeline.uptime(*OCTOBER, 0.999)]) == expected
+
+
+async def test_a_gap_changes_no_figure():
+    assert await office_log(DEAD).downtime(*OCTOBER) == {"api": 0, "api/elm": 0}
