@@ -159,7 +159,7 @@ def _is_in_use(requests: Array) -> Array:
     numbers = np.arange(len(requests))
     previous = np.maximum.accumulate(np.where(requests > 0, numbers, -np.inf))
     following = np.minimum.accumulate(np.where(requests > 0, numbers, np.inf)[::-1])[::-1]
-    mean_pause = len(requests) / max(1, np.count_nonzero(requests))
+    mean_pause = len(requests) / max(1, int(np.count_nonzero(requests)))
     return np.asarray(following - previous <= max(SHORT_PAUSE, MEAN_PAUSES * mean_pause))
 
 
