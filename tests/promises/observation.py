@@ -13,7 +13,7 @@ from prometheus_client.parser import text_string_to_metric_families
 from collector.bulk.sender import CounterSender
 from collector.observation import OperationClass, Vantage
 from collector.series import Series
-from tests.promises.contracts_stack import WEEK
+from tests.promises.contracts_stack import WEEK, WEEK_END, WEEK_START
 from tests.promises.outage_stack import ping
 from tests.promises.services_stack import BACKUP, ServicesStack
 from tests.promises.store_stack import SERVERS, StoreStack
@@ -384,6 +384,32 @@ async def observe_contracts(stack: ServicesStack, observations: Observations, id
         observations.sample("contracts command fields", CONTRACTS_COMMANDS, command_fields),
         observations.sample("contracts metrics", servers, lambda server: _metrics(stack, server)),
         observations.sample("contracts metric labels", servers, lambda server: _metric_labels(stack, server)),
+    )
+
+
+MINUTES_REQUESTS = (
+    *(f"cfa GET {path}" for path in (
+        f"/v1/customers?period={WEEK}", f"/v1/customers/report?customer=acme&period={WEEK}&format=json",
+        f"/v1/outages?service=api/birch&period={WEEK}", "/v1/outages/{excluded}", "/v1/incidents/{excluded}/exclusions",
+        "/v1/incidents/{open}", "/v1/services/api", "/v1/history?service=api&source=servers&range=1h",
+    )),
+    f"collector GET /v1/revision?start={WEEK_START}&end={WEEK_END}",
+    *(f"collector GET /v1/totals?kind={kind}&start={WEEK_START}&end={WEEK_END}" for kind in ("slots", "hosts")),
+)  # fmt: skip
+MINUTES_COMMANDS = (f"incidents outages --service api/birch --month {WEEK}", "incidents show {excluded}")
+
+
+async def observe_minutes(stack: ServicesStack, observations: Observations, ids: dict[str, str]) -> None:
+    """Observe what only the folder `minutes` has: slots, a contract's own terms, outages without an incident and leads."""
+
+    async def command_fields(command: str) -> set[str]:
+        return set(field_paths(await stack.run(command.format(**ids))))
+
+    await asyncio.gather(
+        observations.sample(
+            "minutes response fields", MINUTES_REQUESTS, lambda source: _response_fields(stack, source, **ids)
+        ),
+        observations.sample("minutes command fields", MINUTES_COMMANDS, command_fields),
     )
 
 

@@ -16,6 +16,7 @@ DOWNTIME = {
     "85ce5e7f-teams": {"billing": 93, "blog": 9, "books": 22, "forum": 0, "music": 0, "shop": 62, "wiki": 42},
     "86820ba9-tenants": {"api": 14.5, "files": 23.4, "search": 0.04},
     "2a55aea3-contracts": {"api": 512.5, "files": 0},
+    "a50135cf-minutes": {"api": 539.4, "portal": 1350},
 }
 """Each service's seconds of downtime until the release stopped."""
 MOVED = {

@@ -22,6 +22,13 @@ RECORDS: dict[str, dict[str, Any]] = {
 BORROWED_FOLDERS = {
     "86820ba9": {"services": "85ce5e7f", "outage": "85ce5e7f", "teams": "85ce5e7f"},
     "2a55aea3": {"services": "85ce5e7f", "outage": "85ce5e7f", "teams": "85ce5e7f", "tenants": "86820ba9"},
+    "a50135cf": {
+        "services": "85ce5e7f",
+        "outage": "85ce5e7f",
+        "teams": "85ce5e7f",
+        "tenants": "86820ba9",
+        "contracts": "2a55aea3",
+    },
 }
 """Releases whose interface was observed on earlier releases' folders, with the release that wrote each kind of folder.
 

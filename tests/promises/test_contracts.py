@@ -14,7 +14,7 @@ from tests.promises.contracts_stack import FAILING, WEEK, read_contracts_facts, 
 from tests.promises.fixtures.make_contracts_state import post
 from tests.promises.messages import Message, about_pages, action_of, incident_of
 from tests.promises.observation import Observations, observe_contracts
-from tests.promises.support import RECORDS, incident_fields, only_recorded_fields, poll
+from tests.promises.support import incident_fields, only_recorded_fields, poll, record_for_folders_of
 
 pytestmark = pytest.mark.slow
 
@@ -47,7 +47,7 @@ class Upgrade:
 
 async def run_upgrade(folder: Path) -> Upgrade:
     """Open the folder while the failure continues. Then end it, and act on the sent reports."""
-    record = RECORDS[RELEASE]
+    record = record_for_folders_of(RELEASE)
     observations = Observations([record])
     async with reopen_contracts(folder, RELEASE) as (stack, before):
         upgrade = Upgrade(before)
