@@ -23,9 +23,27 @@ pytestmark = pytest.mark.slow
 RELEASE = "a50135cf"
 SETTLE_SECONDS = 60.0
 """An alarm engine that took the failure for a new one would have paged by then."""
-MOVED: dict[str, dict[str, tuple[Any, Any]]] = {}
+MOVED: dict[str, dict[str, tuple[Any, Any]]] = {
+    # Its run of failures now bridges the two nights, and the log's idle time is watched.
+    "portal/elm": {
+        "downtime_seconds": (104_430, 207_610),
+        "estimated_downtime_seconds": (99_180, 202_260),
+        "time_left_seconds": (-103_825.2, -207_005.2),
+        "watched_seconds": (123_001, 575_995),
+        "uptime": (1 - 104_430 / 123_001, 1 - 207_610 / 575_995),
+        "credit_is_minimum": (True, False),
+    },
+    # The log's idle time is watched.
+    "portal/fir": {
+        "watched_seconds": (44_701, 575_995),
+        "uptime_verdict": ("not_enough_watched", "met"),
+        "credit_is_minimum": (True, False),
+    },
+}
 """The figures of a customer's line for the finished week that differ, as they were sent and as they are now."""
-MOVED_OUTAGES: dict[str, list[tuple[str, float]]] = {}
+MOVED_OUTAGES: dict[str, list[tuple[str, float]]] = {
+    f"portal/{tenant}": [(f"o-20261222-080000-207610s-portal:{tenant}", 207_610)] for tenant in ("elm", "gum")
+}
 """The id and downtime of each of the week's outages, for a service or a tenant whose list is no longer the release's."""
 
 
