@@ -18,6 +18,7 @@ from dashboards.console.engine_client import (
     Unavailable,
 )
 from dashboards.console.mute_form import MuteForm, to_request_body
+from dashboards.console.recording import RecordForm
 from dashboards.console.rendering import segment
 from dashboards.console.visitors import Visitors
 from fivenines_core.io.responses import RequestRejected, json_body
@@ -38,7 +39,7 @@ class OperatorRemark(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     update: int | msgspec.UnsetType = msgspec.UNSET
 
 
-Body = TypeVar("Body", OperatorRemark, MuteForm, ExcludeBody, SendBody)
+Body = TypeVar("Body", OperatorRemark, MuteForm, ExcludeBody, RecordForm, SendBody)
 
 
 class ActionRoutes:
@@ -54,6 +55,8 @@ class ActionRoutes:
             "/api/incidents/{id:[^/]+}/{action:acknowledge|note|resolve|publish|retract|include}", self._on_incident
         )
         router.add_post("/api/incidents/{id:[^/]+}/exclude", self._exclude)
+        router.add_post("/api/recorded-times", self._record)
+        router.add_post("/api/recorded-times/{id:[^/]+}/undo", self._undo_record)
         router.add_post("/api/customers/{action:send|cancel}", self._on_reports)
         router.add_post("/api/{kind:silences|maintenance}", self._create_mute)
         router.add_post("/api/notices", self._post_notice)
@@ -73,6 +76,20 @@ class ActionRoutes:
         token, body = await self._read(request, ExcludeBody)
         path = f"/v1/incidents/{segment(request.match_info['id'])}/exclude"
         return await self._forward("POST", path, msgspec.to_builtins(body), token)
+
+    async def _record(self, request: web.Request) -> web.Response:
+        token, form = await self._read(request, RecordForm)
+        try:
+            body = form.to_request_body()
+        except ValueError as error:
+            raise RequestRejected(422, "bad_value", str(error)) from error
+        return await self._forward("POST", "/v1/recorded-times", msgspec.to_builtins(body), token)
+
+    async def _undo_record(self, request: web.Request) -> web.Response:
+        token, remark = await self._read(request, OperatorRemark)
+        query = urlencode({"by": remark.by, "service": remark.services or []}, doseq=True)
+        path = f"/v1/recorded-times/{segment(request.match_info['id'])}?{query}"
+        return await self._forward("DELETE", path, None, token)
 
     async def _on_reports(self, request: web.Request) -> web.Response:
         token, body = await self._read(request, SendBody)

@@ -20,6 +20,8 @@ class Row(NamedTuple):
     excuse: str
     is_counted: bool
     downtime_seconds: float
+    recorded: str | None = None
+    """What the customer reads about downtime that an operator has recorded."""
 
     @property
     def end(self) -> int:
@@ -39,6 +41,7 @@ class ProofColumns(msgspec.Struct, frozen=True):
     excuse: list[str]
     is_counted: list[bool]
     downtime_seconds: list[float]
+    recorded: list[str] = []
 
     def rows(self) -> list[Row]:
         """Return the rows in order of time."""
@@ -69,10 +72,10 @@ def _continues(previous: Row, row: Row) -> bool:
     return previous.end == row.start and _kind(previous) == _kind(row)
 
 
-def _kind(row: Row) -> tuple[bool, str, bool, bool]:
+def _kind(row: Row) -> tuple[bool, str, str | None, bool, bool]:
     # A busy customer has a failed request in every interval. Their outages must not vanish in one long series.
     is_outage = 100 * row.downtime_seconds >= BAD_MINUTE_PERCENT * row.seconds
-    return row.is_counted, row.excuse, row.downtime_seconds > 0, is_outage
+    return row.is_counted, row.excuse, row.recorded, row.downtime_seconds > 0, is_outage
 
 
 def _joined(rows: Sequence[Row]) -> Row:

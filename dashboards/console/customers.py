@@ -5,11 +5,14 @@ from collections.abc import Sequence
 from datetime import date, datetime, timedelta
 from zoneinfo import ZoneInfo
 
-from dashboards.console import wording
+from dashboards.console import gaps, wording
 from fivenines_core.model import customer_wording
 from fivenines_core.wire.api_customers import SENDABLE, CustomerLine, CustomerRow, ReportState
+from fivenines_core.wire.api_exclusions import Change
 
 MONTHS_OFFERED = 13
+NAMED_RUNS_MAX = 3
+NAMED_CUSTOMERS_MAX = 5
 MONTH = re.compile(r"[1-9][0-9]{3}-(0[1-9]|1[0-2])")
 STATE_MOODS: dict[ReportState, str] = {
     "running": "unknown",
@@ -93,7 +96,34 @@ def sending_counts(rows: Sequence[CustomerRow]) -> list[str]:
     return [total, *details, *silence_lines(going)]
 
 
+def sending_warnings(rows: Sequence[CustomerRow], zone: str) -> list[str]:
+    """Return the sentences on what these reports count as up, although it may have been down."""
+    runs = [text for row in rows for text in run_sentences(row, row.lines)]
+    if unnamed := runs[NAMED_RUNS_MAX:]:
+        runs = [*runs[:NAMED_RUNS_MAX], f"The list has {wording.plural(len(unnamed), 'more such warning')}."]
+    return [*gaps.sentences(rows, zone), *runs]
+
+
+def run_sentences(row: CustomerRow, lines: Sequence[CustomerLine]) -> list[str]:
+    """Describe the runs of failures in some of a customer's lines that are uncounted or still open."""
+    texts = []
+    for line in lines:
+        texts += [customer_wording.uncounted_run(row, line), customer_wording.open_run(line)]
+    return [text for text in texts if text]
+
+
 def silence_lines(rows: Sequence[CustomerRow]) -> list[str]:
     """Return a line on the longest silence of all these rows, if any has one."""
     by_seconds = {row.longest_silence.end - row.longest_silence.start: row for row in rows if row.longest_silence}
     return [customer_wording.silence(by_seconds[max(by_seconds)])] if by_seconds else []
+
+
+def credit_changes(changes: Sequence[Change]) -> str:
+    """Say whose credit changes in a preview, whose table may be long."""
+    titles = {each.customer: each.customer_title or each.service for each in changes if not each.has_same_credit}
+    names = list(titles.values())
+    if not names:
+        return "No customer’s credit changes."
+    if unnamed := names[NAMED_CUSTOMERS_MAX:]:
+        names = [*names[:NAMED_CUSTOMERS_MAX], wording.plural(len(unnamed), "other")]
+    return f"The credit changes for {wording.listing(names)}".removesuffix(".") + "."

@@ -10,9 +10,9 @@ from dashboards.console.engine_client import AlarmEngineClient, NotFound
 from dashboards.console.excluding import line_choices
 from dashboards.console.pages import offset_param, text_param, times_param
 from dashboards.console.rendering import Renderer, View
+from fivenines_core.model.spans import clip
 from fivenines_core.wire.api_customers import CustomerLine, CustomerList, CustomerRow
 from fivenines_core.wire.api_outages import Outages
-from fivenines_core.wire.exclusion import IncidentExclusion
 
 PAGE_SIZE = 60
 
@@ -33,10 +33,12 @@ class DowntimePage:
         listed = await self._engine.read_computed(f"/v1/customers?{query}", CustomerList)
         customer, line = _find_line(listed, request.query.get("customer", ""), request.query.get("service", ""))
         times = times_param(request)
-        report, exclusions = await asyncio.gather(
-            self._report(customer.name, listed.period),
-            self._exclusions(line.service, times or {"since": customer.start, "until": customer.end}),
+        shown = times or {"since": customer.start, "until": customer.end}
+        report, found = await asyncio.gather(
+            self._report(customer.name, listed.period), self._outages(line.service, shown)
         )
+        # A contract by intervals may have a gap in a time that fivenines' own figure counts as downtime.
+        gap_times = [*clip(line.gaps, shown["since"], shown["until"]), *(found.gaps if found else ())]
 
         proof = next((each for each in report.proof if each.service == line.service), None)
         rows = proof.rows() if proof else []
@@ -55,7 +57,9 @@ class DowntimePage:
             "has_proof": proof is not None,
             "times": times,
             "rows": rows,
-            "exclusions": exclusions,
+            "exclusions": found.exclusions if found else [],
+            "recorded": found.recorded if found else [],
+            "gap_times": gap_times,
             "options": line_choices(line.service),
             "offset": offset_param(request),
             "size": PAGE_SIZE,
@@ -66,13 +70,12 @@ class DowntimePage:
         query = urlencode({"customer": customer, "period": period, "format": "json"})
         return await self._engine.read_computed(f"/v1/customers/report?{query}", ReportProof)
 
-    async def _exclusions(self, name: str, times: dict[str, int]) -> list[IncidentExclusion]:
-        """Return the exclusions with their ids and internal reasons, which a customer's report lacks."""
+    async def _outages(self, name: str, times: dict[str, int]) -> Outages | None:
+        """Return the gaps, and the exclusions and records with their ids and internal reasons, which a report lacks."""
         try:
-            found = await self._engine.read_computed(f"/v1/outages?{urlencode({'service': name, **times})}", Outages)
+            return await self._engine.read_computed(f"/v1/outages?{urlencode({'service': name, **times})}", Outages)
         except NotFound:  # the service has left the configuration
-            return []
-        return found.exclusions
+            return None
 
 
 def _find_line(listed: CustomerList, name: str, service: str) -> tuple[CustomerRow, CustomerLine]:

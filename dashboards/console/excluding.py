@@ -1,9 +1,10 @@
-"""List those for whom an incident or an outage can be excluded (pure)."""
+"""List those for whom an incident or an outage can be excluded, or downtime recorded (pure)."""
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 
 from dashboards.console.incident_traffic import worst_parts
 from fivenines_core.model.status_page import is_part
+from fivenines_core.model.subject import owner_of
 from fivenines_core.wire.api_incidents import Incident
 from fivenines_core.wire.api_outages import Outages
 from fivenines_core.wire.api_status_pages import Addressee
@@ -35,3 +36,10 @@ def outage_choices(found: Outages) -> dict[str, str]:
 def line_choices(name: str) -> dict[str, str]:
     """Return the same for the service or part of a customer's contract."""
     return {name: "" if is_part(name) else FOR_EVERYBODY}
+
+
+def recording_choices(name: str, published: Iterable[str]) -> dict[str, str]:
+    """Return the same for recording: the whole service, the part whose page this is, and the customers' parts."""
+    service = owner_of(name)
+    parts = sorted(each for each in published if owner_of(each) == service)
+    return dict.fromkeys([service, name, *parts], "") | {service: FOR_EVERYBODY}

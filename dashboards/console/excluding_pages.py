@@ -1,21 +1,23 @@
-"""The pages of outages, and the parts of the dialogs that exclude an outage or an incident (shell)."""
+"""The pages of outages, and the parts of the dialogs that exclude downtime or record it (shell)."""
 
 from urllib.parse import urlencode
 
 from aiohttp import web
 
+from dashboards.console import wording
 from dashboards.console.engine_client import COMPUTING_TIMEOUT_SECONDS, LONG_TIMEOUT_SECONDS, AlarmEngineClient, decode
-from dashboards.console.excluding import exclusion_choices, outage_choices
+from dashboards.console.excluding import exclusion_choices, outage_choices, recording_choices
 from dashboards.console.pages import PAGE_SIZE, offset_param
+from dashboards.console.recording import parse_times
 from dashboards.console.rendering import Renderer, View, segment
 from fivenines_core.wire.api_exclusions import Preview
 from fivenines_core.wire.api_incidents import Incident
 from fivenines_core.wire.api_outages import Outages
-from fivenines_core.wire.api_status_pages import UpdatePreview
+from fivenines_core.wire.api_status_pages import PageList, UpdatePreview
 
 
 class ExcludingPages:
-    """The pages of outages, and the fragments that ``excluding.js`` loads. They change nothing."""
+    """The pages of outages, and the fragments that ``excluding.js`` and ``recording.js`` load. They change nothing."""
 
     def __init__(self, engine: AlarmEngineClient, renderer: Renderer) -> None:
         self._engine = engine
@@ -26,7 +28,10 @@ class ExcludingPages:
         router.add_get("/outages", self._renderer.handler(self._outages))
         router.add_get("/outages/{id:[^/]+}", self._renderer.handler(self._outages))
         router.add_get("/excluding/{id:[^/]+}/choices", self._renderer.handler(self._choices))
-        router.add_get("/excluding/{id:[^/]+}/preview", self._renderer.handler(self._preview))
+        router.add_get("/excluding/{id:[^/]+}/preview", self._renderer.handler(self._exclusion_preview))
+        router.add_get("/recording/choices", self._renderer.handler(self._recording_choices))
+        router.add_get("/recording/preview", self._renderer.handler(self._recording_preview))
+        router.add_get("/recording/{id:[^/]+}/preview", self._renderer.handler(self._undo_preview))
 
     async def _outages(self, request: web.Request) -> View:
         outage = request.match_info.get("id")
@@ -45,12 +50,34 @@ class ExcludingPages:
         addressees = (await self._engine.read(path, UpdatePreview, LONG_TIMEOUT_SECONDS)).choices
         return View("exclusion_choices.html", {"options": exclusion_choices(incident, addressees)})
 
-    async def _preview(self, request: web.Request) -> View:
+    async def _exclusion_preview(self, request: web.Request) -> View:
         query = urlencode(list(request.query.items()))
         path = f"/v1/incidents/{segment(request.match_info['id'])}/exclusions/preview?{query}"
+        return await self._preview(path, action="include" if request.query.get("undo") == "true" else "exclude")
+
+    async def _recording_choices(self, request: web.Request) -> View:
+        name = request.query.get("service", "")
+        pages = (await self._engine.read("/v1/status-pages", PageList, LONG_TIMEOUT_SECONDS)).pages
+        options = recording_choices(name, {each for page in pages for each in page.services})
+        return View("recording_choices.html", {"options": options, "chosen": name})
+
+    async def _recording_preview(self, request: web.Request) -> View:
+        zone = request.query.get("time_zone") or "UTC"
+        try:
+            start, end = parse_times(request.query.get("start", ""), request.query.get("end", ""), zone)
+            recorded_time = f"{wording.exact_span(start, end, zone)} ({wording.duration(end - start)})"
+        except (ValueError, OverflowError) as error:
+            return View("preview.html", {"problem": str(error)})
+        query = urlencode({"service": request.query.getall("service", []), "start": start, "end": end}, doseq=True)
+        return await self._preview(f"/v1/recorded-times/preview?{query}", action="record", recorded_time=recorded_time)
+
+    async def _undo_preview(self, request: web.Request) -> View:
+        query = urlencode(list(request.query.items()))
+        path = f"/v1/recorded-times/{segment(request.match_info['id'])}/preview?{query}"
+        return await self._preview(path, action="undo_record")
+
+    async def _preview(self, path: str, **values: str) -> View:
         response = await self._engine.get(path, COMPUTING_TIMEOUT_SECONDS)
         if response.status != 200:
-            return View("exclusion_preview.html", {"problem": response.failure_reason()})
-        preview = decode(response, Preview, path)
-        is_undo = request.query.get("undo") == "true"
-        return View("exclusion_preview.html", {"problem": None, "preview": preview, "is_undo": is_undo})
+            return View("preview.html", {"problem": response.failure_reason()})
+        return View("preview.html", {"problem": None, "preview": decode(response, Preview, path), **values})

@@ -1,10 +1,11 @@
 """Convert the console's form for a silence or maintenance window into a request for the alarm engine (pure)."""
 
 from datetime import datetime
-from zoneinfo import ZoneInfo, ZoneInfoNotFoundError
+from zoneinfo import ZoneInfo
 
 import msgspec
 
+from dashboards.console.local_times import is_skipped, parse_zone
 from fivenines_core.io.quantities import parse_duration
 
 
@@ -26,10 +27,7 @@ class MuteForm(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 def to_request_body(form: MuteForm) -> dict[str, object]:
     """Return the request body for the alarm engine. Raise ``ValueError`` with a hint if a field is invalid."""
     name = form.time_zone.strip()
-    try:
-        zone = ZoneInfo(name or "UTC")
-    except (ZoneInfoNotFoundError, ValueError, OSError) as error:
-        raise ValueError(f"'{name}' is not a time zone; write it like Europe/Berlin") from error
+    zone = parse_zone(name)
     body = {"by": form.by, "scope": form.scope, "for_seconds": parse_duration(form.duration), "comment": form.text}
     optional = {
         "starts_at": form.starts and _parse_local_time(form.starts, zone),
@@ -46,7 +44,7 @@ def _parse_local_time(text: str, zone: ZoneInfo) -> float:
     """Parse a local time into epoch seconds. If a clock change repeats the time, use its first occurrence."""
     try:
         local = datetime.strptime(text, "%Y-%m-%dT%H:%M").replace(tzinfo=zone)
-        exists = datetime.fromtimestamp(local.timestamp(), zone).time() == local.time()
+        exists = not is_skipped(local)
     except (ValueError, OverflowError) as error:
         raise ValueError(f"'{text}' is not a time; write it like 2027-01-31T22:00") from error
     if not exists:

@@ -64,6 +64,8 @@ def cause(outage: PartOutage) -> str:
     """Return ``5 % of requests failed for 1 h (servers and clients)``."""
     if outage.kind == "estimated":
         return outage.summary or "estimated from failed probes"
+    if outage.kind == "recorded":  # no source saw it, and its summary says who recorded it and why
+        return outage.summary
     text = outage.summary or outage.kind
     if "checks" not in outage.seen_by:
         text += f" for {duration(outage.ended_at - outage.began_at)}"

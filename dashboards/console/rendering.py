@@ -26,6 +26,7 @@ from dashboards.console import (
     ages,
     budget_graph,
     customers,
+    gaps,
     graphs,
     incident,
     jobs,
@@ -41,9 +42,11 @@ from dashboards.console import (
 )
 from dashboards.console.engine_client import AlarmEngineClient, NotFound, Standby, Unavailable
 from dashboards.console.extension import Extension
+from dashboards.console.local_times import field_text
+from dashboards.console.recording import recorded_together
 from fivenines_core.io.process_metrics import VERSION
 from fivenines_core.io.responses import accepts_gzip
-from fivenines_core.model import customer_wording, uptime_wording
+from fivenines_core.model import customer_wording, gap_wording, uptime_wording
 from fivenines_core.model.formatting import sample_note
 from fivenines_core.model.outage_id import outage_id, parse_outage_id
 from fivenines_core.wire.api_services import Services
@@ -119,6 +122,8 @@ class Renderer:
             "outage_id": outage_id,
             "parse_outage_id": parse_outage_id,
         }
+        templates.globals |= {"gaps": gaps, "gap_words": gap_wording}
+        templates.globals |= {"field_text": field_text, "recorded_together": recorded_together}
         templates.globals |= {"config": self._config, "version": VERSION, "panel": ""}
         templates.filters["segment"] = segment
         return templates

@@ -139,8 +139,14 @@ def minutes(start: float, end: float, zone: str) -> str:
 
 
 def span(start: float, end: float, zone: str) -> str:
-    """Format a time to the second, as ``23 Nov 2026, 09:00:01 to 09:20:30 CET``."""
-    return f"{date(start, zone)}, {clock(start, zone)} to {moment(end, zone, start)}"
+    """Format a time to the second, as ``23 Nov 2026, 09:00:01 to 09:20:30 CET``. Each end has its zone if they differ."""
+    first = clock(start, zone) if zone_name(start, zone) == zone_name(end, zone) else moment(start, zone)
+    return f"{date(start, zone)}, {first} to {moment(end, zone, start)}"
+
+
+def exact_span(start: float, end: float, zone: str) -> str:
+    """Format a time that an operator has typed, with its seconds only if it has any."""
+    return span(start, end, zone) if start % 60 or end % 60 else minutes(start, end, zone)
 
 
 def day(at: float, zone: str = "UTC") -> str:

@@ -112,7 +112,11 @@ async def note_resolve_and_find_it(page: Page) -> None:
 
 async def plan_maintenance(page: Page) -> None:
     await page.goto("/maintenance?service=shop")
-    await page.get_by_label("Start").fill(time.strftime("%Y-%m-%dT22:00", time.gmtime(time.time() + 2 * 86_400)))
+    await (
+        page.locator("#plan")
+        .get_by_label("Start")
+        .fill(time.strftime("%Y-%m-%dT22:00", time.gmtime(time.time() + 2 * 86_400)))
+    )
     await page.get_by_label("Repeat").select_option("weekly")
     await press(page, "Add window")
     windows = page.locator("#maintenance")

@@ -4,6 +4,7 @@ import itertools
 import re
 from unittest.mock import AsyncMock
 
+import msgspec
 import pytest
 
 from tests.cfa.api.people.company import TOKENS, authorization, company_in, cookie, secret_of
@@ -18,6 +19,7 @@ readers    GET       /reports/this-week /reports/last-week /services/{name}/part
 readers    GET       /api/status /api/incidents /api/pages /api/session /metrics /static/{name} /token
 readers    GET       /publishing /publishing/addressees /publishing/update /publishing/notice /publishing/maintenance
 readers    GET       /publishing/parts /excluding/{id}/choices /excluding/{id}/preview
+readers    GET       /recording/choices /recording/preview /recording/{id}/preview
 readers    GET       /customers /customers/report /customers/export /customers/downtime /outages /outages/{id}
 holder     GET,POST  /ack/{link}
 invited    GET,POST  /signin/{link}
@@ -25,6 +27,7 @@ job        GET,POST  /ping/{path}
 operators  POST      /api/incidents/{id}/acknowledge /api/incidents/{id}/note /api/incidents/{id}/publish
 operators  POST      /api/incidents/{id}/retract /api/incidents/{id}/resolve
 operators  POST      /api/incidents/{id}/exclude /api/incidents/{id}/include /api/customers/send /api/customers/cancel
+operators  POST      /api/recorded-times /api/recorded-times/{id}/undo
 operators  POST      /api/silences /api/maintenance /api/notices
 operators  POST      /api/silences/{id}/end /api/maintenance/{id}/end /api/notices/{id}/end
 """
@@ -49,6 +52,7 @@ readers    GET       /v1/services/{name}/part /v1/services/{name}/parts
 readers    GET       /v1/status-pages /v1/status-pages/for-update /v1/status-pages/for-notice
 readers    GET       /v1/status-pages/for-maintenance
 readers    GET       /v1/incidents/{id}/exclusions /v1/incidents/{id}/exclusions/preview /v1/outages /v1/outages/{id}
+readers    GET       /v1/recorded-times /v1/recorded-times/preview /v1/recorded-times/{id}/preview
 readers    GET       /v1/customers /v1/customers/report /v1/customers/export
 programs   POST      /v1/subscriptions/request /v1/subscriptions/confirm /v1/subscriptions/cancel
 signed-in  GET       /v1/session
@@ -59,8 +63,8 @@ peer       GET       /v1/changes
 operators  POST      /v1/incidents/{id}/acknowledge /v1/incidents/{id}/note /v1/incidents/{id}/publish
 operators  POST      /v1/incidents/{id}/retract /v1/incidents/{id}/resolve
 operators  POST      /v1/incidents/{id}/exclude /v1/incidents/{id}/include /v1/customers/send /v1/customers/cancel
-operators  POST      /v1/silences /v1/maintenance /v1/notices /v1/fire-drills
-operators  DELETE    /v1/silences/{id} /v1/maintenance/{id} /v1/notices/{id}
+operators  POST      /v1/silences /v1/maintenance /v1/notices /v1/fire-drills /v1/recorded-times
+operators  DELETE    /v1/silences/{id} /v1/maintenance/{id} /v1/notices/{id} /v1/recorded-times/{id}
 token      GET,POST  /v1/users
 token      DELETE    /v1/users/{name}
 token      GET       /v1/subscribers
@@ -74,6 +78,7 @@ peer       GET       /v1/changes
 VISITORS = ("nobody", "removed", "holder", "invited", "job", "peer", "viewer", "operator", "token")
 """``holder`` has an acknowledgement link, ``invited`` a sign-in link, and ``job``, ``peer`` and ``token`` a token."""
 SIGNED_IN = {"viewer", "operator", "token"}
+A_DAY = {"start": "2026-01-01", "end": "2026-01-02", "time_zone": "UTC"}
 CONSOLES = {"open": {}, "private": {"private": True}, "published": {"private": True, "public_services": ["db"]}}
 
 
@@ -124,6 +129,7 @@ def body_of(path, name, secret):
         "/v1/ping": {"token": secret, "ping": {"kind": "success"}},
         "/v1/fire-drills": {"by": name},
         "/api/incidents/{id}/exclude": {"by": name, "reason": "Their own fault"},
+        "/api/recorded-times": {"by": name, "kind": "idle", "services": ["db"], "reason": "Holiday"} | A_DAY,
         "/api/customers/send": {"by": name, "period": "2026-01"},
         "/api/customers/cancel": {"by": name, "period": "2026-01"},
     }.get(path, {"by": name, "text": "Hello"})
@@ -152,8 +158,9 @@ async def gets_through(company, server, row, name, secret):
 )
 async def test_who_may_use_each_route(tmp_path, monkeypatch, server, console):
     monkeypatch.setattr("cfa.api.people.routes.MAX_FAILURES_PER_MINUTE", 100)
-    monkeypatch.setattr("cfa.reports.routes.run_in_child", AsyncMock(return_value=b""))  # a second for each visitor
-    monkeypatch.setattr("cfa.excluding.routes.run_in_child", AsyncMock(return_value=b"[]"))
+    empty_report = msgspec.msgpack.encode((b"", 0.0))  # a real one would take a second for each visitor
+    monkeypatch.setattr("cfa.reports.routes.run_in_child", AsyncMock(return_value=empty_report))
+    monkeypatch.setattr("cfa.excluding.computing.run_in_child", AsyncMock(return_value=b"[]"))
     rows = rows_of({"console": CONSOLE, "engine": ENGINE, "standby": STANDBY}[server])
     async with company_in(tmp_path, **CONSOLES[console]) as company:
         secrets = await secrets_of(company)

@@ -146,7 +146,7 @@ async def test_an_outage_in_a_logs_past_is_opened_excluded_and_counted_again(tmp
         await press(page, "Exclude…")
         await expect(page.locator("main")).to_contain_text("360")
         await expect(page.get_by_label("api/acme")).to_be_checked()
-        await page.get_by_label("Reason, which").fill("Their firewall")
+        await page.locator("#exclude").get_by_label("Reason, which").fill("Their firewall")
         await press(page, "Preview")
         await expect(page.locator("#confirm-exclusion")).to_contain_text("Acme Inc.")
         await expect(page.locator("#confirm-exclusion")).not_to_contain_text("birch")

@@ -3,7 +3,7 @@
 import pytest
 
 from dashboards.console.contract_rows import Row, series_of
-from dashboards.console.wording import minutes
+from dashboards.console.wording import minutes, span
 from tests.dashboards import sample_traffic
 from tests.dashboards.console.page_support import missing, pages
 from tests.dashboards.sample_customers import DOWNTIME_PAGE, START, customer_list, report
@@ -27,6 +27,7 @@ def test_a_series_ends_at_a_gap_at_an_excuse_and_at_scattered_failures():
 def test_times_are_clear_across_midnight_and_a_change_of_clocks():
     change = START + 24 * 86_400 + 3_600
     assert minutes(change - 600, change + 600, "Europe/Berlin") == "Sun 25 Oct, 02:50 CEST to 02:10 CET"
+    assert span(change - 600, change + 600, "Europe/Berlin") == "25 Oct 2026, 02:50:00 CEST to 02:10:00 CET"
     assert minutes(START - 60, START + 60, "UTC") == "Wed 30 Sep, 23:59 to Thu 1 Oct, 00:01 UTC"
 
 

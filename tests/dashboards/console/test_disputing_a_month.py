@@ -61,8 +61,8 @@ async def find_the_minutes(page):
 
 
 async def exclude(page, *expected):
-    await page.get_by_label("Reason, which").fill("Agreed by phone")
-    await page.get_by_label("Public reason").fill("Your <load> test")
+    await page.locator("#exclude").get_by_label("Reason, which").fill("Agreed by phone")
+    await page.locator("#exclude").get_by_label("Public reason").fill("Your <load> test")
     await press(page, "Preview")
     for text in expected:
         await expect(page.locator("#confirm-exclusion")).to_contain_text(text)

@@ -1,0 +1,65 @@
+"""List gaps, the silences at whose time a service usually has requests, as the console's pages show them (pure)."""
+
+from collections.abc import Iterable, Sequence
+from typing import NamedTuple
+
+from dashboards.console.wording import plural
+from fivenines_core.model.gap_wording import no_requests
+from fivenines_core.model.spans import Span, clip, union
+from fivenines_core.model.subject import owner_of
+from fivenines_core.wire.api_customers import CustomerRow
+
+
+class Gap(NamedTuple):
+    """A gap of a service. In the customers' list, ``customers`` counts those whose verdict or credit it could change."""
+
+    service: str
+    start: float
+    end: float
+    customers: int | None = None
+
+    @property
+    def seconds(self) -> float:
+        """Its length."""
+        return self.end - self.start
+
+
+def of_subject(name: str, spans: Iterable[Span]) -> list[Gap]:
+    """Return the gaps that concern a service or one of its parts."""
+    return [Gap(owner_of(name), start, end) for start, end in union(spans)]
+
+
+def of_customers(rows: Sequence[CustomerRow]) -> list[Gap]:
+    """Return each gap once. Customers may have different pieces of it, because their hours and outages differ."""
+    gaps = []
+    for service, by_customer in _by_service(rows).items():
+        for start, end in _joined(by_customer):
+            concerned = sum(bool(clip(own, start, end)) for own in by_customer)
+            gaps.append(Gap(service, start, end, concerned))
+    return gaps
+
+
+def sentences(rows: Sequence[CustomerRow], zone: str) -> list[str]:
+    """Describe the gaps of each service to an operator who is about to send these customers' reports."""
+    texts = []
+    for service, by_customer in _by_service(rows).items():
+        whose = f" of {plural(len(by_customer), 'customer')}" if len(rows) > 1 else ""
+        texts.append(
+            f"{no_requests(service, _joined(by_customer), zone)} "
+            f"That time counts as up. As downtime, it could change the verdict or credit{whose}."
+        )
+    return texts
+
+
+def _by_service(rows: Iterable[CustomerRow]) -> dict[str, list[list[Span]]]:
+    """Return for each service the gaps of each customer who has any."""
+    found: dict[str, list[list[Span]]] = {}
+    for row in rows:
+        for service in sorted({owner_of(line.service) for line in row.lines if line.gaps}):
+            own = union(gap for line in row.lines if owner_of(line.service) == service for gap in line.gaps)
+            found.setdefault(service, []).append(own)
+    return found
+
+
+def _joined(by_customer: Iterable[list[Span]]) -> list[Span]:
+    return union(gap for own in by_customer for gap in own)
