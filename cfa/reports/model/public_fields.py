@@ -28,6 +28,8 @@ _OF_EACH_OUTAGE = (
 )
 DOWNTIME_FIELDS = (*_OF_EACH_OUTAGE, "kind", "is_ongoing", "updates", "public_reason")
 EXCLUSION_FIELDS = ("service", "began_at", "ended_at", "downtime_seconds", "public_reason")
+PRIVATE_UPTIME_FIELDS = ("uncounted_run", "has_open_run")
+"""They tell the operator to review a statement. The list of customers is made from them, so they stay in memory."""
 PUBLIC_COLUMNS = {"outages": (*_OF_EACH_OUTAGE, "downtime_kind"), "exclusions": EXCLUSION_FIELDS}
 """The fields that have values, for each exported table that also has private ones."""
 
@@ -51,6 +53,7 @@ def to_document(report: Report) -> dict[str, Any]:
     document: dict[str, Any] = msgspec.to_builtins(report)
     if not report.public:
         return document
+    document["uptime"] = [_without(PRIVATE_UPTIME_FIELDS, line) for line in document["uptime"]]
     document["downtime"] = [_only(DOWNTIME_FIELDS, row) for row in document["downtime"]]
     document["exclusions"] = [_only(EXCLUSION_FIELDS, row) for row in document["exclusions"]]
     return _only(REPORT_FIELDS, document)
@@ -65,3 +68,7 @@ def from_document(document: dict[str, Any]) -> Report:
 
 def _only(names: Collection[str], values: dict[str, Any]) -> dict[str, Any]:
     return {name: value for name, value in values.items() if name in names}
+
+
+def _without(names: Collection[str], values: dict[str, Any]) -> dict[str, Any]:
+    return {name: value for name, value in values.items() if name not in names}
