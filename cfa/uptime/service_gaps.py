@@ -79,6 +79,11 @@ def decisive_gaps(book: UptimeBook, timeline: Timeline, period: Span, zone: str,
     return gaps if gaps and any(could_miss(line, length(gaps)) for line in lines) else []
 
 
+def unwatched_seconds(timeline: Timeline, gaps: Sequence[Span]) -> float:
+    """Return the time in some gaps that counts as neither up nor down."""
+    return length(subtract(gaps, timeline.watched))
+
+
 def _without(gaps: Sequence[Span], explained: Iterable[Span]) -> list[Span]:
     """Gaps are whole intervals. Otherwise an outage that is known to the second would leave slivers of one."""
     return subtract(gaps, union(whole_intervals(start, end) for start, end in explained if start < end))

@@ -18,7 +18,8 @@ def with_doubts(line: ServiceUptime, figure: Figure, contract: ContractPeriod, l
     """Return a line with its ``gaps``, and with its open or uncounted run, as far as they matter."""
     gaps = figure.unexplained(lines.gaps(line.service, contract))
     if _could_change(line, length(gaps), contract):
-        line = replace(line, gaps=tuple(gaps))
+        watched_seconds = sum(figure.uptime(*gap, line.objective).watched_seconds for gap in gaps)
+        line = replace(line, gaps=tuple(gaps), unwatched_gap_seconds=length(gaps) - watched_seconds)
 
     if isinstance(figure, OwnFigure):
         now = lines.book.at

@@ -16,7 +16,7 @@ from cfa.reports.model.incidents import Outage, ReportedIncident
 from cfa.reports.model.report import Downtime, Report, ServiceUptime
 from cfa.uptime.book import UptimeBook
 from cfa.uptime.rows import DowntimeRow
-from cfa.uptime.service_gaps import decisive_gaps
+from cfa.uptime.service_gaps import decisive_gaps, unwatched_seconds
 from cfa.uptime.timeline import ExclusionRow, worst_first
 from fivenines_core.model.contracts import allowed_seconds
 from fivenines_core.model.inventory import BUDGET_SECONDS
@@ -116,13 +116,15 @@ class _Join:
     def uptime(self, service: str, objective: float) -> ServiceUptime:
         timeline = self._timeline(service)
         figures = timeline.uptime(*self._span, objective)
+        gaps = decisive_gaps(self._book, timeline, self._span, self._zone, [figures])
         return ServiceUptime(
             **asdict(figures),
             service=service,
             objective=objective,
             removed=self._is_removed(service),
             planned=tuple(clip(timeline.planned, *self._span)),
-            gaps=tuple(decisive_gaps(self._book, timeline, self._span, self._zone, [figures])),
+            gaps=tuple(gaps),
+            unwatched_gap_seconds=unwatched_seconds(timeline, gaps),
         )
 
     def exclusions(self, service: str) -> list[ExclusionRow]:

@@ -17,7 +17,7 @@ from cfa.uptime.book import UptimeBook
 from cfa.uptime.ledger.part_counts import PartCounts
 from cfa.uptime.part_book import PartBook
 from cfa.uptime.rows import DowntimeRow
-from cfa.uptime.service_gaps import decisive_gaps
+from cfa.uptime.service_gaps import decisive_gaps, unwatched_seconds
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.spans import clip
 from fivenines_core.model.subject import owner_of, part_of
@@ -38,6 +38,7 @@ def add_named_parts(
         timeline = parts.timeline(part_of(name))
         objective = book.inventory.services[owner_of(name)].objective
         figures = timeline.uptime(*span, objective)
+        gaps = decisive_gaps(book, timeline, span, report.time_zone, [figures])
         lines.append(
             ServiceUptime(
                 **asdict(figures),
@@ -45,7 +46,8 @@ def add_named_parts(
                 objective=objective,
                 planned=tuple(clip(timeline.planned, *span)),
                 has_requests=parts.has_requests(part_of(name)),
-                gaps=tuple(decisive_gaps(book, timeline, span, report.time_zone, [figures])),
+                gaps=tuple(gaps),
+                unwatched_gap_seconds=unwatched_seconds(timeline, gaps),
             )
         )
         rows += own_rows(name, timeline.rows(*span), by_id)

@@ -16,7 +16,7 @@ from cfa.services.part_reading import read_part_counts
 from cfa.uptime.book import UptimeBook
 from cfa.uptime.ledger.part_counts import PartCounts
 from cfa.uptime.part_book import PartBook, divided_services, part_uptimes
-from cfa.uptime.service_gaps import decisive_gaps
+from cfa.uptime.service_gaps import decisive_gaps, unwatched_seconds
 from cfa.uptime.timeline import ExclusionRow
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.part_detail import small_parts_of
@@ -59,8 +59,9 @@ def _with_gaps_of_parts(
     own = [part for part in parts if part.service == line.service]
     if line.gaps or not own:
         return line
-    gaps = decisive_gaps(book, book.timeline(line.service), (report.start, report.end), report.time_zone, own)
-    return replace(line, gaps=tuple(gaps))
+    timeline = book.timeline(line.service)
+    gaps = decisive_gaps(book, timeline, (report.start, report.end), report.time_zone, own)
+    return replace(line, gaps=tuple(gaps), unwatched_gap_seconds=unwatched_seconds(timeline, gaps))
 
 
 def _exclusions_of_parts(book: UptimeBook, counts: PartCounts, period: Span) -> Iterator[ExclusionRow]:

@@ -291,6 +291,8 @@ class ServiceUptime(Uptime):
     """Under a contract, the sources that count."""
     gaps: tuple[tuple[float, float], ...] = ()
     """The service's gaps, if as downtime they could change this verdict or credit, or that of one of the listed parts."""
+    unwatched_gap_seconds: float = 0.0
+    """The time in those gaps that was not watched, as in a pushed log or in a silence of over a week."""
     uncounted_run: LongRun | None = None
     has_open_run: bool = False
     """These two are set only under a contract, as in ``CustomerLine``."""
