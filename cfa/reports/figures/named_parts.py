@@ -31,7 +31,7 @@ def add_named_parts(
     books = {service: PartBook(book, counts, service, span) for service in counts.services}
     by_id = {incident.id: incident for incident in incidents}
     lines = list(report.uptime)
-    rows = list(report.downtime)
+    rows = [row for row in report.downtime if row.service not in report.named_parts]
     exclusions = [row for row in report.exclusions if row.service not in report.named_parts]
     for name in report.named_parts:
         parts = books[owner_of(name)]

@@ -8,8 +8,9 @@ from collections.abc import Iterator, Sequence
 from dataclasses import asdict, replace
 
 from cfa.reports.figures.failing_parts import with_failing_parts
+from cfa.reports.figures.named_parts import own_rows
 from cfa.reports.figures.summary import ReportBins, TimeBins
-from cfa.reports.model.report import Report, ReportedPart, ServiceUptime
+from cfa.reports.model.report import Downtime, Report, ReportedPart, ServiceUptime
 from cfa.services.chunks import chunk_seconds, split
 from cfa.services.ledgers import LedgerSource
 from cfa.services.part_reading import read_part_counts
@@ -20,7 +21,8 @@ from cfa.uptime.service_gaps import decisive_gaps, unwatched_seconds
 from cfa.uptime.timeline import ExclusionRow
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.part_detail import small_parts_of
-from fivenines_core.model.spans import Span
+from fivenines_core.model.spans import Span, clip, union
+from fivenines_core.model.status_page import is_part
 from fivenines_core.model.subject import owner_of, part_of
 
 
@@ -47,7 +49,8 @@ async def with_parts(report: Report, book: UptimeBook, ledger: LedgerSource) -> 
     without_figures = len(with_totals - {figure.scope for figure in report.figures})
     left_out = report.left_out | {"part": without_figures} if without_figures else report.left_out
     exclusions = (*report.exclusions, *_exclusions_of_parts(book, counts, (report.start, report.end)))
-    downtime = tuple(with_failing_parts(report.downtime, counts))
+    recorded = _recorded_for_parts(book, counts, (report.start, report.end))
+    downtime = (*with_failing_parts(report.downtime, counts), *recorded)
     uptime = tuple(_with_gaps_of_parts(line, parts, report, book) for line in report.uptime)
     return replace(report, uptime=uptime, parts=parts, downtime=downtime, left_out=left_out, exclusions=exclusions)
 
@@ -62,6 +65,20 @@ def _with_gaps_of_parts(
     timeline = book.timeline(line.service)
     gaps = decisive_gaps(book, timeline, (report.start, report.end), report.time_zone, own)
     return replace(line, gaps=tuple(gaps), unwatched_gap_seconds=unwatched_seconds(timeline, gaps))
+
+
+def _recorded_for_parts(book: UptimeBook, counts: PartCounts, period: Span) -> Iterator[Downtime]:
+    """Yield the downtime that was recorded for single parts, which is in no row of their service."""
+    recorded = (each for each in book.record.recorded_times if clip([(each.start, each.end)], *period))
+    names = sorted({book.inventory.renames.name(each.service) for each in recorded if is_part(each.service)})
+    services = set(map(owner_of, names)).intersection(counts.services)
+    books = {service: PartBook(book, counts, service, period) for service in services}
+    for name in names:
+        if parts := books.get(owner_of(name)):
+            own_times = union((each.start, each.end) for each in book.recorded_times(name, "downtime"))
+            rows = parts.timeline(part_of(name)).outage_rows(*period)
+            own = [row for row in rows if row.kind == "recorded" and clip(own_times, row.began_at, row.ended_at)]
+            yield from own_rows(name, own, incidents={})
 
 
 def _exclusions_of_parts(book: UptimeBook, counts: PartCounts, period: Span) -> Iterator[ExclusionRow]:

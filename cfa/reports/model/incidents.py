@@ -53,6 +53,7 @@ class Outage:
     * ``downtime_seconds``, ``planned_downtime_seconds``: its part of a report's figures, if the service has an uptime.
     * ``title``: set if it is one of the service's several faults in the episode. Each then has its own cost.
     * ``downtime_kind``: set only in the rows that a report adds for downtime outside any incident's outage.
+    * ``summary``, ``public_reason``: those of such a row. Of recorded downtime, the first says who recorded it and why.
     """
 
     incident: str
@@ -77,6 +78,8 @@ class Outage:
     downtime_kind: str | None = None
     cost: Cost | None = None
     title: str = ""
+    summary: str = ""
+    public_reason: str = ""
 
     @property
     def has_uptime(self) -> bool:

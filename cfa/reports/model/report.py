@@ -366,6 +366,8 @@ class Downtime(DowntimeRow):
             estimated_downtime_seconds=self.estimated_downtime_seconds,
             failed_requests=self.failed_requests,
             downtime_kind=self.kind,
+            summary=self.summary,
+            public_reason=self.public_reason,
         )
 
 
@@ -399,7 +401,8 @@ class Report:
     * ``titles``: the title of each service that has one.
     * ``jobs``: the schedule of each service that has a heartbeat; None in a public report.
     * ``trends``: the weeks up to the end of the period; None if the report came from an older alarm engine.
-    * ``uptime``, ``downtime``: the services' figures, worst first, and the rows that add up to them.
+    * ``uptime``, ``downtime``: the services' figures, worst first, and the rows that add up to them. The operator's
+      report also has the rows of the downtime that was recorded for single parts.
     * ``public``: it is for customers, and holds only what :mod:`cfa.reports.model.public_fields` names.
     * ``names_from_data``: names such as tenants, under which clients have sent counts. They are not shown as services.
     * ``sources``: the uptime by checks, servers and clients, for the services with real traffic.
