@@ -45,6 +45,8 @@ def gaps_of(
 
     requests = np.max([counts.activity.between(start, end) for counts in counted], axis=0)
     is_known = are_inside(np.arange(start, end, INTERVAL_SECONDS), union(whole_intervals(*span) for span in known))
+    # The silence since the latest request may be an outage that still lasts, and must not make an earlier one seem usual.
+    is_known[np.flatnonzero(requests).max(initial=-1) + 1 :] = False
     gaps = find_gaps(Traffic(start, requests, is_known), period, {zone, book.inventory.time_zone, "UTC"})
     idle = ((each.start, each.end) for each in book.recorded_times(service, "idle"))
     return _without(gaps, idle)

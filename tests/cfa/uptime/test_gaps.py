@@ -37,6 +37,13 @@ async def test_nights_weekends_and_a_change_of_clocks_are_no_gaps():
     assert await gaps_in(office_log(DEAD)) == [DEAD]
 
 
+async def test_a_silence_that_still_lasts_hides_no_earlier_gap():
+    log = office_log(DEAD, days=range(26, 31))
+    log.now = local(38)
+    log.record.watched.logged_until = log.record.watched.followed_until = {"api": local(36, 12)}
+    assert await gaps_in(log, period=(local(26), local(31))) == [DEAD]
+
+
 async def test_a_week_has_the_gaps_that_its_month_has():
     log = office_log(DEAD)
     assert await gaps_in(log, (local(26), local(33))) == [DEAD]
