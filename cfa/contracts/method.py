@@ -8,21 +8,32 @@ from fivenines_core.model.formatting import join_names
 from fivenines_core.wire.traffic import EvidenceSource
 
 BY_CHECKS = "Downtime is the time in which the checks failed. A partial outage counts with the share that failed."
+RECORDED = (
+    "Recorded downtime is an outage that the operator has entered by hand. It counts as a time in which everything "
+    "failed, regardless of what was measured."
+)
 _NOUNS: dict[Interval | None, str] = {"1m": "minute", "5m": "five-minute interval", "1h": "hour", "period": "period"}
 
 
-def interval_rule(counting: Counting, sources: Collection[EvidenceSource]) -> Iterator[str]:
-    """Yield the sentences for a contract with an ``interval``."""
+def interval_rule(
+    counting: Counting, sources: Collection[EvidenceSource], *, has_recorded: bool = False
+) -> Iterator[str]:
+    """Yield the sentences for a contract with an ``interval``. They mention recorded downtime only if it has some."""
     noun = _NOUNS[counting.interval]
     counts_requests = any(source != "checks" for source in sources)
     if counts_requests:
-        yield _rule_for_requests(counting, noun, counts_checks="checks" in sources)
+        yield _rule_for_requests(counting, noun, counts_checks="checks" in sources, has_recorded=has_recorded)
     else:
         yield _rule_for_checks(counting, noun)
     if counts_requests and "checks" in sources:
         yield (
             f"An outage that hits everybody, such as one that the checks find, counts with the share of the {noun} that "
             "it covers, however few requests there were. The higher of the two shares applies."
+        )
+    if counts_requests and has_recorded:
+        yield (
+            f"Recorded downtime counts with the share of the {noun} that it covers, if that is higher than the share "
+            "of failed requests."
         )
     if counting.down_at and counting.min_outage_seconds:
         yield (
@@ -33,7 +44,7 @@ def interval_rule(counting: Counting, sources: Collection[EvidenceSource]) -> It
     yield "Uptime is 1 − downtime ÷ the whole time that counts."
 
 
-def _rule_for_requests(counting: Counting, noun: str, *, counts_checks: bool) -> str:
+def _rule_for_requests(counting: Counting, noun: str, *, counts_checks: bool, has_recorded: bool) -> str:
     too_few = f"with fewer than {counting.min_requests:,} requests" if counting.min_requests > 1 else "without requests"
     if counting.interval == "period":
         rule = "Downtime is the counted time that has passed, multiplied by the share of its requests that failed."
@@ -41,7 +52,12 @@ def _rule_for_requests(counting: Counting, noun: str, *, counts_checks: bool) ->
         rule = f"Any {noun} on the clock is down if {_threshold(counting)} of its requests failed, and is otherwise up."
     else:
         rule = f"Each {noun} on the clock counts as downtime with the share of its requests that failed."
-    exception = ", unless an outage hits everybody" if counts_checks else ""
+    exceptions = []
+    if counts_checks:
+        exceptions.append("an outage hits everybody")
+    if has_recorded:
+        exceptions.append("it has recorded downtime")
+    exception = f", unless {' or '.join(exceptions)}" if exceptions else ""
     return f"{rule} Any {noun} {too_few} is up{exception}."
 
 

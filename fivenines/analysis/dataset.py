@@ -93,7 +93,7 @@ class Dataset:
     def downtime(
         self, period: str | None = None, *, start: Time | None = None, end: Time | None = None
     ) -> pd.DataFrame:
-        """Return a row for each outage and blip. A service's rows add up to its downtime in :meth:`uptime`."""
+        """Return a row for each outage, blip and recorded downtime. They add up to the downtime in :meth:`uptime`."""
         span = self._exact_span(period, start, end)
         return downtime_frame(_run(self._read_book(*span)), *span, self.time_zone)
 

@@ -11,7 +11,7 @@ from cfa.reports.model.report import Report
 from cfa.uptime.book import UptimeBook
 from cfa.uptime.part_book import PartUptime
 from fivenines.analysis.frames import PERIOD_FORMATS, typed_frame
-from fivenines_core.model.spans import Span
+from fivenines_core.model.spans import Span, length
 from fivenines_core.wire.api_customers import CustomerRow
 
 UPTIME_COLUMNS = {
@@ -52,6 +52,7 @@ DOWNTIME_COLUMNS = {
     "excluded_downtime_seconds": "float64",
     "estimated_downtime_seconds": "float64",
     "failed_requests": "int64",
+    "public_reason": "string",
 }
 CONTRACT_COLUMNS = {
     "title": "string",
@@ -95,6 +96,7 @@ PROOF_COLUMNS = {
     "excuse": "string",
     "is_counted": "bool",
     "downtime_seconds": "float64",
+    "recorded": "string",
 }
 
 
@@ -142,9 +144,12 @@ def customer_frame(customers: list[CustomerRow], zone: str) -> pd.DataFrame:
         silent_seconds = silence.end - silence.start if silence else None
         for line in customer.lines:
             figures = [getattr(line, name) for name in LINE_COLUMNS]
-            rows.append([customer.name, *contract, *figures, customer.time_zone, silent_seconds])
+            run = line.uncounted_run
+            doubts = [length(line.gaps), run.end - run.start if run else None, line.has_open_run]
+            rows.append([customer.name, *contract, *figures, customer.time_zone, silent_seconds, *doubts])
     columns = {"customer": "string"} | CONTRACT_COLUMNS | LINE_COLUMNS
     columns |= {"time_zone": "string", "longest_silence_seconds": "float64"}
+    columns |= {"gap_seconds": "float64", "uncounted_run_seconds": "float64", "has_open_run": "bool"}
     return typed_frame(rows, columns, zone)
 
 

@@ -19,10 +19,9 @@ REQUEST_NOTES = (
         "no other slot of the five minutes has a failure, and otherwise at most a minute, within the five minutes."
     ),
     (
-        "If requests fail in five different minutes, at most an hour apart and with no success between them, all the "
-        "time from the first to the last counts. So it does if they fail in five different hours, at most a day apart, "
-        "or on five different days (UTC), at most a week apart. Silences of over a minute in that time are marked as "
-        "estimated, as is downtime for which there are only coarse counts, or only the requests of others."
+        "Failures with no success between them count from the first to the last if they lie in five different minutes at "
+        "most an hour apart, five hours at most a day apart, or five days (UTC) at most a week apart. Their silences of "
+        "over a minute are marked as estimated, as is downtime known only from coarse counts or the requests of others."
     ),
 )
 DOWNTIME_NOTES = (
@@ -37,7 +36,9 @@ DOWNTIME_NOTES = (
 ONLY_FAILURES_NOTE = "Five or more failed requests without any success in the whole period are always a miss."
 UPTIME_NOTES = (
     "Uptime is 1 − downtime ÷ watched time. Time that was not watched is neither up nor down.",
+    "A log file is watched even while it has no requests, except in a silence of over a week.",
     *DOWNTIME_NOTES,
+    "Downtime that an operator has recorded counts like an outage of the checks, and is watched time.",
     (
         "A service missed its objective if it was down for longer than the whole period allows. Otherwise it met it, "
         "provided that at least 90 % of the period was watched."

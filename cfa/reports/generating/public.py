@@ -44,8 +44,12 @@ def _method(report: Report) -> Iterator[str]:
     counting = report.contract.counting if report.contract else Counting()
     if report.contract:
         yield from report.contract.failure_rules
+    has_recorded = _has_recorded_downtime(report)
+    if has_recorded:
+        yield method.RECORDED
     if counting.interval:
-        yield from method.interval_rule(counting, {source for line in report.uptime for source in line.uptime_from})
+        sources = {source for line in report.uptime for source in line.uptime_from}
+        yield from method.interval_rule(counting, sources, has_recorded=has_recorded)
     else:
         yield from _own_rule(counting)
     first_day = report.span.local(report.start).date()
@@ -59,6 +63,11 @@ def _method(report: Report) -> Iterator[str]:
     )
     if not counting.interval and counting.uptime_from != ("checks",):
         yield ONLY_FAILURES_NOTE
+
+
+def _has_recorded_downtime(report: Report) -> bool:
+    # Under a contract by intervals, a record may be part of an incident's row. Then only the proof names it.
+    return any(row.kind == "recorded" for row in report.downtime) or any(proof.recorded for proof in report.proof)
 
 
 def _own_rule(counting: Counting) -> Iterator[str]:

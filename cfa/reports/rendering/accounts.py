@@ -10,7 +10,8 @@ from cfa.reports.model.incidents import Outage, ReportedIncident
 from cfa.reports.model.report import Downtime, Report, ServiceUptime
 from cfa.reports.model.sources import SourceHistory
 from cfa.reports.rendering import wording
-from cfa.reports.rendering.part_lines import parts_line, parts_of_outage
+from cfa.reports.rendering.gaps import doubt_about
+from cfa.reports.rendering.part_lines import parts_line, some_parts
 from fivenines_core.model import uptime_wording
 from fivenines_core.model.formatting import join_names
 from fivenines_core.model.plain_text import one_line, shorten
@@ -52,6 +53,11 @@ class Account:
     sources: Sequence[SourceHistory]
     by_part: str = ""
     """The line on its tenants or routes, if it has any."""
+
+    @property
+    def doubt(self) -> str:
+        """The words on the gaps that could change its verdict, if it has any."""
+        return doubt_about([self.line], self.line.gaps)
 
     @property
     def by_source(self) -> str:
@@ -134,6 +140,11 @@ def is_scattered(row: Downtime) -> bool:
     return row.kind == "counted" and not row.incident and not row.updates
 
 
+def public_notes(row: Downtime) -> tuple[str, ...]:
+    """Return what operators have written about a row for customers."""
+    return (row.public_reason,) if row.public_reason else row.updates
+
+
 def whole_seconds(pieces: Sequence[float], total: int) -> list[int]:
     """Round the pieces so that they add up to ``total``: those with the largest fractions are rounded up."""
     whole = [floor(piece) for piece in pieces]
@@ -144,11 +155,11 @@ def whole_seconds(pieces: Sequence[float], total: int) -> list[int]:
 
 def _row(row: Downtime, seconds: int, report: Report, incidents: Mapping[str, ReportedIncident]) -> Row:
     cause = row.summary or _WITHOUT_RECORD.get(row.kind, "outage")
-    if row.caused_by:
+    if row.caused_by and row.kind != "recorded":  # the operator has given the cause
         cause = f"{join_names(map(report.title_of, row.caused_by))} {'were' if row.caused_by[1:] else 'was'} down"
     hit = ""
     if row.parts:
-        hit = f"; it {'hit' if row.incident else 'mainly hit'} {parts_of_outage(row, report)}"
+        hit = f"; it {'hit' if row.incident else 'mainly hit'} {some_parts(row.service, row.parts, report)}"
     remarks = uptime_wording.basis(row.failed_requests, row.estimated_downtime_seconds, row.downtime_seconds)
     if any(source != "checks" for source in row.seen_by):
         remarks.append(f"seen by {join_names(row.seen_by)}")
@@ -163,4 +174,4 @@ def _row(row: Downtime, seconds: int, report: Report, incidents: Mapping[str, Re
     # Half of a name would be of no use, so the names stay whole and the details give way.
     brief_why = why if len(why) <= MAX_CHARS else f"{shorten(cause, MAX_CHARS)}{hit}{ongoing}"
     incident = incidents.get(row.incident or "")
-    return Row(row.began_at, seconds, why, brief_why, (incident.own_notes if incident else ()) or row.updates)
+    return Row(row.began_at, seconds, why, brief_why, (incident.own_notes if incident else ()) or public_notes(row))

@@ -172,6 +172,8 @@ TABLES = {
             "estimated_downtime_seconds",
             "failed_requests",
             "title",
+            "summary",
+            "public_reason",
         ),
     ),
     "weeks": ExportedTable(
@@ -232,6 +234,8 @@ TABLES = {
             "credit_days",
             "requests",
             "uptime_from",
+            "gaps_utc",
+            "unwatched_gap_seconds",
         ),
     ),
     "runs": ExportedTable(
@@ -300,6 +304,7 @@ TABLES = {
             "excuse",
             "is_counted",
             "downtime_seconds",
+            "recorded",
         ),
     ),
     "notes": ExportedTable(attribute="note_rows", row_type=NoteRow, columns=("note",)),

@@ -24,6 +24,7 @@ from cfa.reports.model.report import (
 )
 from cfa.reports.rendering import trend_wording, wording
 from cfa.reports.rendering.accounts import Account
+from cfa.reports.rendering.gaps import gaps_outcome
 from cfa.reports.rendering.heartbeats import jobs_outcome
 from cfa.reports.rendering.tenants import tenants_outcome
 from fivenines_core.model.formatting import join_names
@@ -226,7 +227,7 @@ def _credits_outcome(report: Report) -> str:
 
 def verdicts(report: Report) -> str:
     """Count who met their objective. Jobs are mentioned only if there is nothing else."""
-    phrases = [_services_outcome(report), _credits_outcome(report)]
+    phrases = [_services_outcome(report), _credits_outcome(report), gaps_outcome(report)]
     if idle := [report.title_of(line.service) for line in report.uptime if line.has_requests is False]:
         phrases.append(f"no requests to {join_names(idle)} were counted")
     if tables := ranked_totals(report, "table"):

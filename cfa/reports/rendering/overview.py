@@ -7,6 +7,7 @@ from typing import NamedTuple
 from cfa.reports.model.report import Report
 from cfa.reports.rendering import layout, wording
 from cfa.reports.rendering.accounts import Account
+from cfa.reports.rendering.gaps import gap_lines
 from cfa.reports.rendering.heartbeats import job_lines
 from cfa.reports.rendering.part_lines import missed_parts_lines, named_parts_lines
 
@@ -49,6 +50,7 @@ def build_overview(report: Report, accounts: Sequence[Account]) -> Overview:
         ("Also missed", _some(map(_mention, missed[MAX_EXPLAINED:]))),
         ("Met", _some((one.title for one in current if one.line.uptime_verdict == "met"), MAX_NAMES)),
         *_unjudged(current, report),
+        *gap_lines(report),
         ("Objective", _objectives(current) if report.named_parts else ""),
         *named_parts_lines(report),
         *_caveats(report),

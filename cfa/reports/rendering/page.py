@@ -14,13 +14,14 @@ from cfa.reports.figures.strip import SHADES, merge_runs, shade, strip, strip_ti
 from cfa.reports.model.report import Report
 from cfa.reports.rendering import layout, route_wording, trend_wording, wording
 from cfa.reports.rendering.accounts import MAX_CHARS, build_accounts
+from cfa.reports.rendering.gaps import gap_lines
 from cfa.reports.rendering.heartbeats import job_lines
 from cfa.reports.rendering.listings import build_listings
 from cfa.reports.rendering.overview import build_overview
 from cfa.reports.rendering.public_document import build_document
 from cfa.reports.rendering.public_page import public_html, public_text
 from cfa.reports.rendering.source_chart import STROKES, source_chart
-from cfa.reports.rendering.tenants import tenant_rows, tenants_outcome
+from cfa.reports.rendering.tenants import recorded_lines, tenant_rows, tenants_outcome
 from cfa.reports.rendering.trend_charts import hours_chart, weeks_chart
 from fivenines_core.model.formatting import WHAT_IT_SEES, sample_note
 from fivenines_core.model.plain_text import one_line, shorten
@@ -184,7 +185,12 @@ def _render_tenants(report: Report, most: int) -> str:
     # The tiers are worded as in each tenant's own statement.
     statement = build_document(replace(report, uptime=report.uptime[:1]), most)
     return template.render(
-        report=report, most=most, outcome=tenants_outcome(report), rows=tenant_rows(report, most), tiers=statement.tiers
+        report=report,
+        most=most,
+        outcome=tenants_outcome(report),
+        remarks=[*gap_lines(report), *recorded_lines(report)],
+        rows=tenant_rows(report, most),
+        tiers=statement.tiers,
     )
 
 

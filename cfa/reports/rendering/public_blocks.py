@@ -5,6 +5,7 @@ from typing import Literal, NamedTuple
 
 from cfa.reports.model.report import Report, ServiceUptime, TotalLine
 from cfa.reports.rendering import wording
+from cfa.reports.rendering.gaps import gap_note
 from cfa.reports.rendering.part_lines import basis_of_part
 from cfa.reports.rendering.public_durations import Durations
 from cfa.reports.rendering.public_events import Event, counted_events, uncounted_events
@@ -29,6 +30,7 @@ class Block(NamedTuple):
     """All that the report says about one service.
 
     ``counted`` lists the outages that make up its downtime, and ``uncounted`` its exclusions and planned work.
+    ``gaps`` describes the silences that could change its verdict or credit.
     """
 
     title: str
@@ -38,13 +40,14 @@ class Block(NamedTuple):
     notes: Sequence[str]
     counted: Sequence[Event] = ()
     uncounted: Sequence[Event] = ()
+    gaps: str = ""
 
 
 def uptime_block(report: Report, line: ServiceUptime, durations: Durations, most: int) -> Block:
     """Return the block of a service that is judged by its downtime. Lists are cut short after ``most`` events."""
     tone = _TONES.get(line.uptime_verdict, "open")
     verdict = _verdict(report, tone)
-    if wording.rests_on_checks_alone(line) and tone != "open":
+    if wording.rests_on_checks_alone(line, report) and tone != "open":
         verdict += " by checks alone"
     return Block(
         title=report.title_of(line.service),
@@ -54,6 +57,7 @@ def uptime_block(report: Report, line: ServiceUptime, durations: Durations, most
         notes=list(_notes(report, line, durations)),
         counted=counted_events(report, line, durations, most),
         uncounted=uncounted_events(report, line, durations, most),
+        gaps=gap_note(line, report),
     )
 
 
@@ -103,7 +107,9 @@ def _notes(report: Report, line: ServiceUptime, durations: Durations) -> Iterato
     if line.uptime_from == ("checks",):
         yield "Only the checks of the service are considered."
     elif line.has_requests is not None:
-        yield basis_of_part(line)
+        yield basis_of_part(line, report)
+    if wording.has_recorded_downtime(line, report):
+        yield "Recorded downtime counts too."
     if line.uptime is None or line.downtime_seconds is None:
         yield "The service was not watched in this period."
         return

@@ -7,7 +7,7 @@ from cfa.contracts.interval_figure import MAX_OUTAGES
 from cfa.reports.model.period import Period
 from cfa.reports.model.report import Downtime, Report, ServiceUptime
 from cfa.reports.rendering import wording
-from cfa.reports.rendering.accounts import is_partial, is_scattered
+from cfa.reports.rendering.accounts import is_partial, is_scattered, public_notes
 from cfa.reports.rendering.public_durations import Durations
 from fivenines_core.model import uptime_wording
 from fivenines_core.model.contracts import Counting
@@ -55,12 +55,14 @@ def _name_of_the_rest(report: Report, outage_count: int) -> str:
 
 def _outage(row: Downtime, report: Report) -> Event:
     what = "Partial outage" if is_partial(row) else "Outage"
-    if not row.is_recorded:
+    if row.kind == "recorded":
+        what = "Recorded downtime"
+    elif not row.is_recorded:
         what = "Outage (estimated)" if row.kind == "estimated" else "Failed requests"
     when = _times(row.began_at, row.ended_at, report.span)
     if row.is_ongoing:
         when += ", and not over then"
-    return Event(what, when, duration="", notes=row.updates, basis=_basis([row]))
+    return Event(what, when, duration="", notes=public_notes(row), basis=_basis([row]))
 
 
 def _basis(rows: Sequence[Downtime]) -> str:

@@ -119,7 +119,7 @@ def _csv_values(column: SheetColumn) -> list[Any]:
     if column.kind is dt.datetime:
         return [_to_iso(value) for value in column.values]
     # A leading apostrophe keeps a spreadsheet from interpreting text. The exempt columns hold only our own dates.
-    if column.kind is str and column.name not in ("day", "period", "episodes", "episodes_utc"):
+    if column.kind is str and column.name not in ("day", "period", "episodes", "episodes_utc", "gaps_utc"):
         return [f"'{value}" if value and NOT_TEXT.match(value) else value for value in column.values]
     return column.values
 

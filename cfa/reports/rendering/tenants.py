@@ -1,12 +1,17 @@
 """Word the figures of tenants under a contract, alike for the terminal and the page of a log's report (pure)."""
 
 from collections import Counter
+from collections.abc import Iterator
 from typing import NamedTuple
 
 from cfa.reports.model.report import Report, ServiceUptime
 from cfa.reports.rendering import wording
+from cfa.reports.rendering.gaps import gaps_outcome
 from cfa.reports.rendering.public_durations import Durations
 from fivenines_core.model.customer_wording import NOTHING
+from fivenines_core.model.formatting import join_names
+from fivenines_core.model.gap_wording import MAX_NAMED, time_range
+from fivenines_core.model.spans import clip, union
 from fivenines_core.model.subject import part_of
 from fivenines_core.wire.traffic import OTHER
 
@@ -52,7 +57,24 @@ def tenants_outcome(report: Report) -> str:
     outcome = f"Target {wording.percent(report.objective)}, which allows {allowed}: {', '.join(counts)}"
     if owed := sum(bool(line.credit) for line in lines):
         outcome += f"; {wording.counted(owed, 'credit')} due"
+    if gaps := gaps_outcome(report):
+        outcome += f"; {gaps}"
     return outcome
+
+
+def recorded_lines(report: Report) -> Iterator[tuple[str, str]]:
+    """Yield a labelled line on the recorded downtime, if there is any. It has each time once, and not for each tenant."""
+    rows = [row for row in report.downtime if row.kind == "recorded"]
+    times = union((row.began_at, row.ended_at) for row in rows)
+    named = []
+    for time in times[:MAX_NAMED]:
+        hit = {row.service for row in rows if clip([time], row.began_at, row.ended_at)}
+        whose = "" if len(hit) == len(report.uptime) else f" (for {len(hit):,} of {len(report.uptime):,})"
+        named.append(f"{time_range(time, report.time_zone)}{whose}")
+    if more := times[MAX_NAMED:]:
+        named.append(f"{len(more):,} more")
+    if named:
+        yield "Recorded downtime", f"{join_names(named)}."
 
 
 def _verdict(line: ServiceUptime, report: Report) -> str:

@@ -116,7 +116,7 @@ def uptime_verdict(line: ServiceUptime, report: Report) -> str:
     if line.uptime_verdict == "not_enough_watched":
         return why_no_verdict(line, report)
     verdict = f"{line.uptime_verdict} {percent(line.objective)}"
-    return f"{verdict} by checks alone" if rests_on_checks_alone(line) else verdict
+    return f"{verdict} by checks alone" if rests_on_checks_alone(line, report) else verdict
 
 
 def counts_checks(line: ServiceUptime) -> bool:
@@ -124,9 +124,14 @@ def counts_checks(line: ServiceUptime) -> bool:
     return not line.uptime_from or "checks" in line.uptime_from
 
 
-def rests_on_checks_alone(line: ServiceUptime) -> bool:
+def has_recorded_downtime(line: ServiceUptime, report: Report) -> bool:
+    """Return whether an operator has recorded any of a line's downtime."""
+    return any(row.kind == "recorded" and row.service == line.service for row in report.downtime)
+
+
+def rests_on_checks_alone(line: ServiceUptime, report: Report) -> bool:
     """Return whether a tenant or a route has the figures of its service's checks, because it had no requests."""
-    return line.has_requests is False and counts_checks(line)
+    return line.has_requests is False and counts_checks(line) and not has_recorded_downtime(line, report)
 
 
 def _watched(line: Uptime) -> str:

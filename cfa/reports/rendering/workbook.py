@@ -51,6 +51,8 @@ def workbook_bytes(report: Report) -> bytes:
             summary.heading(block.title)
             summary.entries(line_entries(number, line, sheets, contract))
             summary.paragraph(_as_reported(block))
+            if block.gaps:
+                summary.paragraph(block.gaps)
             _write_table(book, block.title, sheets.rows)
             if sheets.slots:
                 _write_table(book, block.title, sheets.slots)

@@ -16,7 +16,7 @@ from cfa.contracts.intervals import Counts, Grid
 from cfa.contracts.proof import Proof
 from cfa.reports.model.period import Period
 from cfa.reports.rendering.workbook_cells import SECONDS, Column, Entry, Formula, Table, calculated, local_times
-from cfa.reports.rendering.workbook_sources import Sources
+from cfa.reports.rendering.workbook_sources import Sources, cause_of_rows
 from cfa.uptime.requests.downtime import Array
 from fivenines_core.model.contracts import Counting
 
@@ -75,6 +75,8 @@ def _table(name: str, proof: Proof, period: Period, rule: _Rule) -> Table:
     columns["counts"] = Column("In the time that counts (1 = yes)", list(map(int, proof.is_counted)))
     columns["cost"] = calculated("Downtime (s)", "{counts}*" + rule.cost, proof.downtime_seconds, SECONDS)
     columns["excuse"] = Column("Excuse", proof.excuse, width=36)
+    if proof.recorded:
+        columns["recorded"] = Column("Recorded by the operator", proof.recorded, width=48)
     return Table(name, rule.explanation, columns)
 
 
@@ -88,7 +90,7 @@ def _by_interval(proof: Proof, counting: Counting) -> _Rule:
     grid = Grid(np.array(proof.start), np.add(proof.start, proof.seconds))
     failed = np.array(proof.checks_seconds)
     share = "{checks}/{length}"
-    explanation = "Each row is an interval with a failure."
+    explanation = f"Each row is an interval with {cause_of_rows(proof)}."
     if proof.requests:
         counts = Counts(np.array([count or 0 for count in proof.requests]), _unexcused(proof))
         failed = np.maximum(failed, failed_seconds(grid, counts, counting))
@@ -141,9 +143,10 @@ def _by_period(number: int, proof: Proof, of_requests: Sequence[float]) -> _Rule
         "checks": _failed_time(proof),
         "by_requests": calculated("By requests (s)", seconds, of_requests, SECONDS),
     }
+    outages = "the outages that hit everybody" + (" and the recorded downtime" if proof.recorded else "")
     explanation = (
-        "Each row is five minutes with a failure. Every failed request without an excuse costs the same share of the "
-        "period. If the outages that hit everybody add up to more in the whole period, they count instead."
+        f"Each row is five minutes with {cause_of_rows(proof)}. Every failed request without an excuse costs the same "
+        f"share of the period. If {outages} add up to more in the whole period, they count instead."
     )
     return _Rule(columns, f"IF(By_requests_{number}>For_everybody_{number},{{by_requests}},{{checks}})", explanation)
 
@@ -163,12 +166,16 @@ def _period_totals(number: int, proof: Proof, of_requests: Sequence[float], rows
         Entry("Requests in the time that counts", f"Requests_{number}", proof.period_requests or 0, "#,##0"),
         Entry("Time that they stand for (s)", f"Elapsed_{number}", proof.elapsed_seconds or 0.0, SECONDS),
         Entry("Down by requests (s)", f"By_requests_{number}", total("by_requests", of_requests), SECONDS),
-        Entry("Down for everybody (s)", f"For_everybody_{number}", total("checks", proof.checks_seconds), SECONDS),
+        Entry(_for_everybody(proof), f"For_everybody_{number}", total("checks", proof.checks_seconds), SECONDS),
     ]
 
 
 def _failed_time(proof: Proof) -> Column:
-    return Column("Down for everybody (s)" if proof.requests else "Failed time (s)", proof.checks_seconds, SECONDS)
+    return Column(_for_everybody(proof) if proof.requests else "Failed time (s)", proof.checks_seconds, SECONDS)
+
+
+def _for_everybody(proof: Proof) -> str:
+    return "Down for everybody, or recorded (s)" if proof.recorded else "Down for everybody (s)"
 
 
 def _unexcused(proof: Proof) -> Array:

@@ -43,7 +43,8 @@ class Sources:
     def columns(self) -> dict[str, Column]:
         """Return a column of seconds for each source."""
         proof = self._proof
-        columns = {"checks": Column("Checks (s)", proof.checks_seconds, SECONDS)}
+        heading = "Checks, or recorded (s)" if proof.recorded else "Checks (s)"
+        columns = {"checks": Column(heading, proof.checks_seconds, SECONDS)}
         for source, seconds in (("servers", proof.servers_seconds), ("clients", proof.clients_seconds)):
             if seconds:
                 cells = [_explained(stated, self._formulas(source, row)) for row, stated in enumerate(seconds)]
@@ -52,7 +53,8 @@ class Sources:
 
     def explanation(self) -> str:
         """Return the text above the columns."""
-        text = "Each row is five minutes with a failure, and costs the unexcused seconds of its worst source."
+        cause = cause_of_rows(self._proof)
+        text = f"Each row is five minutes with {cause}, and costs the unexcused seconds of its worst source."
         if self._proof.requests:
             text += " The requests are those of the worst source that counts any."
         if self.slots:
@@ -66,6 +68,11 @@ class Sources:
             unexcused = proof.failed_requests[row] - proof.excused_requests[row]
             seconds = unexcused / max(proof.requests[row] or 0, MIN_REQUESTS) * proof.seconds[row]
             yield Formula(f"({{failed}}-{{excused}})/MAX({{requests}},{MIN_REQUESTS})*{{length}}", seconds)
+
+
+def cause_of_rows(proof: Proof) -> str:
+    """Return what each row of a proof has."""
+    return "a failure or with recorded downtime" if proof.recorded else "a failure"
 
 
 def _explained(stated: float, formulas: Iterable[Formula]) -> Cell:

@@ -3,9 +3,18 @@
 from dataclasses import fields
 from pathlib import Path
 
-from cfa.reports.rendering.columns import TABLES
+from cfa.reports.rendering.columns import TABLES, UTC_SUFFIX
 
-ONLY_IN_JSON = {"outages", "planned", "own_notes", "published", "cost", "earlier_titles"}
+ONLY_IN_JSON = {
+    "outages",
+    "planned",
+    "own_notes",
+    "published",
+    "cost",
+    "earlier_titles",
+    "uncounted_run",
+    "has_open_run",
+}
 
 
 def test_released_columns_keep_their_positions():
@@ -17,4 +26,5 @@ def test_released_columns_keep_their_positions():
 
 def test_every_field_of_a_row_has_a_column():
     for table in TABLES.values():
-        assert {field.name for field in fields(table.row_type)} - ONLY_IN_JSON <= set(table.columns)
+        exported = {column.removesuffix(UTC_SUFFIX) for column in table.columns}
+        assert {field.name for field in fields(table.row_type)} - ONLY_IN_JSON <= exported

@@ -26,6 +26,7 @@ from tests.cfa.reports.report_files import text_of
 from tests.cfa.reports.sample_tenants import DAY, MONTH
 from tests.cfa.sample_company import Ledger
 from tests.cfa.sample_requests import reading
+from tests.cfa.uptime import quiet_weeks
 
 CONTRACT = """
 supplier: {name: Northwind Cloud}
@@ -60,7 +61,9 @@ async def report_of(
     now = MONTH.end + 3600
     spans = [(MONTH.start + unwatched_days * DAY, now)]
     watched = WatchedTime(spans, {"api": spans, "shop": spans}, {"api": spans})
-    record = UptimeRecord(watched=watched, **recorded).with_outages(outages)
+    # The sample has requests on only a few days, and the others would be gaps.
+    idle = [quiet_weeks.recorded("api", MONTH.start, MONTH.end, "idle")]
+    record = UptimeRecord(watched=watched, recorded_times=idle, **recorded).with_outages(outages)
     incidents = [sample.SHARED, sample.OF_CHECKS]
     return await compute_report(config, MONTH, Ledger(rows, readings), incidents, now, record=record, audience=audience)
 

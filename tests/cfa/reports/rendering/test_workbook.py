@@ -5,6 +5,7 @@ import random
 from dataclasses import replace
 
 import pytest
+from msgspec import structs
 
 from cfa.reports.generating.files import write_report
 from cfa.reports.rendering.workbook import workbook_bytes
@@ -25,6 +26,7 @@ from tests.cfa.reports.sample_contracts import (
 )
 from tests.cfa.reports.spreadsheets import cells_of, recalculated, with_number
 from tests.cfa.uptime.logged import DAY, WATCHED, failed, ledger_of, steady
+from tests.cfa.uptime.quiet_weeks import recorded
 from tests.cfa.uptime.uptime_support import START, outage
 
 OWN = Counting()
@@ -116,6 +118,34 @@ async def test_libreoffice_arrives_at_the_reports_figures_and_at_every_stored_va
         assert figures_in(sheets) == pytest.approx(figures_of(reports[name]), abs=1e-9), name
         for sheet, stored in cells_of(books[name]).items():
             assert sheets[sheet] == pytest.approx(stored, abs=1e-6), (name, sheet)
+
+
+@pytest.mark.slow
+@pytest.mark.peer("libreoffice")
+async def test_recorded_downtime_is_labelled_and_libreoffice_arrives_at_its_figures(tmp_path):
+    # The first overlaps failed requests, and the second lies in idle time. Neither begins on a minute.
+    times = [
+        structs.replace(recorded("shop", START + 630, START + 1_230), public_reason="=1+1"),
+        recorded("shop/acme", START + 5 * HOUR + 30, START + 6 * HOUR + 30),
+    ]
+    by_requests = replace(BY_MINUTES, uptime_from=("servers", "clients"))
+    cases = {
+        "own": (OWN, "Checks, or recorded (s)", 600 + HOUR),
+        "minutes": (by_requests, "Down for everybody, or recorded (s)", 660 + HOUR + 60),
+        "share": (Counting(interval="5m"), "Down for everybody, or recorded (s)", 600 + HOUR),
+        "period": (BY_PERIOD, "Down for everybody, or recorded (s)", 600 + HOUR),
+    }
+    options = {"names": ("shop/acme", "shop"), "recorded_times": times}
+    reports = {name: await report_under(sla(case[0]), down_in((600, 660)), **options) for name, case in cases.items()}
+    books = {name: workbook_bytes(report) for name, report in reports.items()}
+    for name, sheets in recalculated(books, tmp_path).items():
+        _, heading, seconds = cases[name]
+        assert reports[name].uptime[0].downtime_seconds == seconds, name
+        assert figures_in(sheets) == pytest.approx(figures_of(reports[name]), abs=1e-9), name
+        for sheet, stored in cells_of(books[name]).items():
+            assert sheets[sheet] == pytest.approx(stored, abs=1e-6), (name, sheet)
+        _, of_acme, *_ = sheets.values()
+        assert {heading, "Recorded downtime: =1+1", "Recorded downtime"} <= set(of_acme.values()), name
 
 
 @pytest.mark.slow

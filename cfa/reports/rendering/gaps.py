@@ -1,0 +1,100 @@
+"""Word the gaps of a report's lines, and what they could change (pure).
+
+A *gap* is a silence at whose time a service usually has requests. A line has only those that matter to it.
+"""
+
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Sequence
+
+from cfa.reports.model.report import Report, ServiceUptime
+from cfa.reports.rendering import wording
+from cfa.uptime.service_gaps import could_miss
+from cfa.uptime.timeline import Uptime
+from fivenines_core.model.gap_wording import no_requests
+from fivenines_core.model.part_wording import common_label, plural_label
+from fivenines_core.model.spans import Span, length, union
+from fivenines_core.model.status_page import is_part
+from fivenines_core.model.subject import owner_of
+
+MAX_SERVICES = 3
+
+
+def gaps_in_brief(gaps: Sequence[Span]) -> str:
+    """Return ``a gap of 1 h 25 min`` or ``3 gaps of 4 h in all``."""
+    total = wording.duration(length(gaps))
+    return f"a gap of {total}" if len(gaps) == 1 else f"{len(gaps):,} gaps of {total} in all"
+
+
+def doubt_about(verdicts: Sequence[Uptime], gaps: Sequence[Span]) -> str:
+    """Return the words to put after some verdicts, or "" if the gaps could change none of them."""
+    if not gaps or not any(could_miss(each, length(gaps)) for each in verdicts):
+        return ""
+    if any(each.uptime_verdict == "missed" for each in verdicts):  # no gap can undo a miss
+        return f"{gaps_in_brief(gaps)} could make more of them miss"
+    return f"{gaps_in_brief(gaps)} could change that"
+
+
+def gaps_outcome(report: Report) -> str:
+    """Return the clause on gaps for a headline or a subject, or "" if the report has none."""
+    lines = [line for line in report.uptime if line.gaps]
+    if not lines:
+        return ""
+    return f"{gaps_in_brief(_gaps_of(lines))} without requests could change {_at_stake(lines, report)}"
+
+
+def gap_lines(report: Report) -> Iterator[tuple[str, str]]:
+    """Yield the operator's labelled lines on gaps. The parts of a service share its gaps, and so share a line."""
+    by_service = defaultdict(list)
+    for line in report.uptime:
+        if line.gaps:
+            by_service[owner_of(line.service)].append(line)
+    services = list(by_service)
+    for service in services[:MAX_SERVICES]:
+        lines = by_service[service]
+        subject = "The service as a whole" if report.judges_tenants else report.title_of(service)
+        label = "Gap" if len(_gaps_of(lines)) == 1 else "Gaps"
+        advice = f"If it was an outage, record it as downtime, which could change {_at_stake(lines, report)}."
+        yield label, f"{_described(subject, lines, report)} {advice}"
+    if more := services[MAX_SERVICES:]:
+        yield "Other services with gaps", f"{len(more):,}"
+
+
+def gap_note(line: ServiceUptime, report: Report) -> str:
+    """Return what a customer reads of a line's gaps, or "" if it has none."""
+    if not line.gaps:
+        return ""
+    subject = "The service as a whole" if is_part(line.service) else "The service"
+    return f"{_described(subject, [line], report)} As downtime, it could change {_at_stake([line], report)}."
+
+
+def _gaps_of(lines: Iterable[ServiceUptime]) -> list[Span]:
+    return union(gap for line in lines for gap in line.gaps)
+
+
+def _described(subject: str, lines: Sequence[ServiceUptime], report: Report) -> str:
+    silence = no_requests(subject, _gaps_of(lines), report.time_zone)
+    return f"{silence} {_how_counted(lines, report)}"
+
+
+def _how_counted(lines: Sequence[ServiceUptime], report: Report) -> str:
+    unwatched_seconds = round(max(line.unwatched_gap_seconds for line in lines))
+    # A contract by intervals takes even unwatched time to be up, if it has a figure at all.
+    is_by_intervals = report.contract is not None and report.contract.counting.interval is not None
+    if not unwatched_seconds or (is_by_intervals and any(line.uptime is not None for line in lines)):
+        return "That time counts as up."
+    if unwatched_seconds >= round(length(_gaps_of(lines))):
+        return "That time was not watched, and counts as neither up nor down."
+    unwatched = wording.duration(unwatched_seconds)
+    return f"That time counts as up, except for {unwatched} that was not watched and counts as neither up nor down."
+
+
+def _at_stake(lines: Sequence[ServiceUptime], report: Report) -> str:
+    """Name what the gaps of some lines could change. A line that has missed already may still have a credit or parts."""
+    is_only_line = len(report.uptime) == 1
+    if any(could_miss(line, length(line.gaps)) for line in lines):
+        return "the verdict" if is_only_line else "a verdict"
+    if report.contract:
+        return "the credit" if is_only_line else "a credit"
+    services = {line.service for line in lines}
+    label = common_label(part.label for part in report.parts if part.service in services)
+    return f"the verdicts of {plural_label(label)}"
