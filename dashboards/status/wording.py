@@ -11,7 +11,17 @@ from msgspec import UNSET
 
 from fivenines_core.model import uptime_wording
 from fivenines_core.model.formatting import duration, join_names, local_time, uptime_percent
-from fivenines_core.wire.public_status import Day, Exclusion, Incident, Maintenance, Notice, Outage, Service, Summary
+from fivenines_core.wire.public_status import (
+    Day,
+    Exclusion,
+    Incident,
+    Maintenance,
+    Notice,
+    Outage,
+    RecordedDowntime,
+    Service,
+    Summary,
+)
 
 STATES: Mapping[str, str] = {
     "operational": "Operational",
@@ -158,7 +168,9 @@ def downtime_text(service: Service) -> str:
 
 def day_text(day: Day, service: Service) -> str:
     """Describe one day's bar."""
-    if day.uptime == 0 and service.period is UNSET:  # by a contract, a day can be down although most requests worked
+    # By a contract, a day can be down although most requests worked. A recorded one may have had no requests at all.
+    has_only_failures = day.uptime == 0 and service.period is UNSET and not _is_recorded(day, service)
+    if has_only_failures:
         figure = f", {uptime_wording.all_failed()}, {_downtime(day.downtime_seconds)}"
     elif service.has_uptime:
         figure = (
@@ -167,6 +179,11 @@ def day_text(day: Day, service: Service) -> str:
     else:
         figure = "" if day.availability is None else f", {uptime_percent(day.availability)}"
     return f"{short_date(day.date)}: {STATES[day.state]}{figure}"
+
+
+def _is_recorded(day: Day, service: Service) -> bool:
+    """Return whether recorded downtime touches a day. Dates in UTC will do, since it matters only for a whole day."""
+    return any(each.started_at.date() <= day.date <= each.ended_at.date() for each in service.recorded_downtime)
 
 
 def days_text(days: Sequence[Day]) -> str:
@@ -255,6 +272,11 @@ class Wording:
     def exclusion_line(self, exclusion: Exclusion) -> str:
         """Return an exclusion's downtime and times."""
         return f"Excluded: {_length(exclusion.downtime_seconds)}, {self.span(exclusion.started_at, exclusion.ended_at)}"
+
+    def recorded_line(self, recorded: RecordedDowntime) -> str:
+        """Return the length and the times of some recorded downtime."""
+        times = self.span(recorded.started_at, recorded.ended_at)
+        return f"Recorded downtime: {_length(recorded.downtime_seconds)}, {times}"
 
     def notice_title(self, notice: Notice) -> str:
         """Return a notice's title."""

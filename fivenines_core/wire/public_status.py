@@ -38,6 +38,15 @@ class Exclusion(msgspec.Struct, frozen=True, kw_only=True):
     public_reason: str
 
 
+class RecordedDowntime(msgspec.Struct, frozen=True, kw_only=True):
+    """Downtime that an operator has added to a service's figures. ``public_reason`` may be empty."""
+
+    started_at: datetime
+    ended_at: datetime
+    downtime_seconds: float
+    public_reason: str
+
+
 class ContractDays(msgspec.Struct, frozen=True):
     """One period of a contract. It may end in the future."""
 
@@ -50,7 +59,7 @@ class Service(msgspec.Struct, frozen=True, kw_only=True):
 
     ``availability`` is the share of probes or requests that succeeded; people see it only without ``has_uptime``.
     The downtime leaves out ``planned_downtime_seconds`` for maintenance, and ``excluded_downtime_seconds`` for the
-    ``exclusions``. ``has_notice`` is true while a notice names it.
+    ``exclusions``. ``recorded_downtime`` is that of all its ``days``. ``has_notice`` is true while a notice names it.
     ``limited_to`` is set while it is degraded because only some of its tenants or routes fail.
     ``period`` is present only if the figures follow a contract's own definition, and they then cover that period.
     """
@@ -70,6 +79,7 @@ class Service(msgspec.Struct, frozen=True, kw_only=True):
     planned_downtime_seconds: float = 0.0
     excluded_downtime_seconds: float = 0.0
     exclusions: tuple[Exclusion, ...] = ()
+    recorded_downtime: tuple[RecordedDowntime, ...] = ()
     availability: float | None = None
     meets_objective: bool | None = None
     watched_since: date | None = None

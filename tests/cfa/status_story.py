@@ -16,7 +16,9 @@ from cfa.services.reading import read_shares
 from cfa.uptime.book import UptimeBook
 from cfa.uptime.excuses import excluded_windows
 from cfa.uptime.part_book import divided_services
+from fivenines_core.model.outage_id import outage_id
 from fivenines_core.model.status_page import main_page
+from fivenines_core.model.subject import owner_of
 from fivenines_core.wire.interval import whole_intervals
 from tests.cfa.detectors.checks.story import Story
 from tests.cfa.detectors.traffic.story import TrafficStory
@@ -59,6 +61,13 @@ class StatusStory(Story):
         self.act("mute", name, mute)
         return name
 
+    def record(self, name, first_second, seconds, public_reason="Our proxy was down"):
+        """Record downtime for a service or part, and return its id."""
+        start = START + first_second
+        record_id = outage_id(owner_of(name), start, start + seconds)
+        self.act("record_downtime", record_id, services=(name,), text="marker-reason", public_reason=public_reason)
+        return record_id
+
     def summary(self, *names):
         """Return the summary with these services published, or all."""
         return page_content(main_page(names), self.situation(), self.counts).summary
@@ -74,7 +83,8 @@ class StatusStory(Story):
         """Return the engine's record, with the ledger's counts if there are any."""
         at = max(self.evaluator.at, START + self.second)
         windows = excluded_windows(self.log.windows(0.0, at), self.config.cfa.region)
-        record = replace(self.evaluator.uptime_record(0.0, windows), excluded=self.log.exclusions)
+        record = self.evaluator.uptime_record(0.0, windows)
+        record = replace(record, excluded=self.log.exclusions, recorded_times=self.log.recorded_times)
         return UptimeBook(self.config.cfa.inventory, record, at, shares=self.shares)
 
     def outages(self, *names):

@@ -9,6 +9,7 @@ from zoneinfo import ZoneInfo
 
 from cfa.api.public.impact import Impact, failed_times, was_down
 from cfa.statistics.objective import availability
+from cfa.uptime.rows import DowntimeRow
 from cfa.uptime.timeline import Timeline, Uptime
 from fivenines_core.model.spans import Span, subtract, union
 from fivenines_core.wire.public_status import Day, State
@@ -89,6 +90,7 @@ def service_days(
         # An outage in a log's past had no incident, but was no less of a disruption.
         rows = timeline.outage_rows(calendar.midnights[0], calendar.midnights[-1])
         down = [row for row in rows if not row.incident and was_down(row, DISRUPTION_SECONDS)]
+        down += recorded_rows(rows)
         disrupted |= calendar.touched_by(subtract(failed_times(down, timeline), union(maintenance)))
     maintained, operational = calendar.touched_by(maintenance), calendar.touched_by(healthy)
 
@@ -113,6 +115,11 @@ def service_days(
         state = state_of(index, figures.uptime if timeline else ratio, of_everybody.planned_downtime_seconds)
         days.append(Day(calendar.dates[index], state, ratio, figures.uptime, figures.downtime_seconds))
     return tuple(days)
+
+
+def recorded_rows(rows: Iterable[DowntimeRow]) -> list[DowntimeRow]:
+    """Return the rows of recorded downtime that counts. An operator has called it an outage, however short it is."""
+    return [row for row in rows if row.kind == "recorded" and row.downtime_seconds]
 
 
 def is_bad_day(

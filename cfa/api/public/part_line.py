@@ -23,6 +23,7 @@ from cfa.api.public.impact import (
     planned_spans,
     was_down,
 )
+from cfa.api.public.recorded_downtime import recorded_on
 from cfa.api.public.service_line import PUBLIC_STATES, Line, first_day_if_recent
 from cfa.api.public.situation import Situation
 from cfa.api.public.windows import PageWindows
@@ -76,7 +77,8 @@ class PartLineBuilder:
         impacts = self._impacts()
         # Without the ledger's counts, the figures would lack its failed requests.
         has_counts = situation.part_counts is not None and situation.part_counts.includes(self._name)
-        timeline = self._timeline if has_counts and self._has_requests else None
+        has_figures = self._has_requests or bool(self._timeline.evidence.recorded_downtime)
+        timeline = self._timeline if has_counts and has_figures else None
         end = ceil(situation.at)
         figures = timeline.uptime(end - BUDGET_SECONDS, end, objective) if timeline else Uptime()
         maintained = self._windows.maintained_times(self._name)
@@ -95,6 +97,7 @@ class PartLineBuilder:
             planned_downtime_seconds=figures.planned_downtime_seconds,
             excluded_downtime_seconds=figures.excluded_downtime_seconds,
             exclusions=exclusion_entries(timeline, situation.at) if timeline else (),
+            recorded_downtime=recorded_on(situation.calendar, timeline) if timeline else (),
             watched_since=first_day_if_recent(days, [day for day in days if day.uptime is not None]),
             days=days,
         )

@@ -14,6 +14,7 @@ from zoneinfo import ZoneInfo
 from cfa.api.public.days import CountsByDay, service_days
 from cfa.api.public.exclusions import exclusion_entries
 from cfa.api.public.impact import Impact, impact_of
+from cfa.api.public.recorded_downtime import recorded_on
 from cfa.api.public.situation import Situation
 from cfa.api.public.windows import PageWindows
 from cfa.config.policy import BLIND_SECONDS
@@ -104,6 +105,7 @@ def service_line(
         planned_downtime_seconds=excused.planned_downtime_seconds,
         excluded_downtime_seconds=excused.excluded_downtime_seconds,
         exclusions=exclusion_entries(of_everybody, situation.at) if excused.excluded_downtime_seconds else (),
+        recorded_downtime=recorded_on(situation.calendar, of_everybody) if row.has_uptime else (),
         availability=row.availability,
         meets_objective=None if row.availability is None else row.availability >= objective,
         watched_since=_watched_since(row, days, situation.config.inventory.time_zone),

@@ -1,19 +1,21 @@
 """Work out what a status page shows of one period of a contract (pure)."""
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from itertools import pairwise
 
 import msgspec
 
-from cfa.api.public.days import DISRUPTION_SECONDS, calendar_until, is_bad_day
+from cfa.api.public.days import DISRUPTION_SECONDS, calendar_until, is_bad_day, recorded_rows
 from cfa.api.public.exclusions import exclusion_entry
 from cfa.api.public.impact import was_down
+from cfa.api.public.recorded_downtime import recorded_entries
 from cfa.contracts import method
 from cfa.contracts.figure import Figure
 from cfa.reports.contracts.judging import judge_line
 from cfa.reports.contracts.lines import Lines
 from cfa.reports.contracts.periods import ContractPeriod
 from cfa.reports.model.report import ServiceUptime
+from cfa.uptime.rows import DowntimeRow
 from fivenines_core.model.spans import clip
 from fivenines_core.wire import public_status as public
 
@@ -24,6 +26,7 @@ class LineFigures(msgspec.Struct, frozen=True):
     total: ServiceUptime
     days: list[public.Day]
     exclusions: list[public.Exclusion]
+    recorded_downtime: tuple[public.RecordedDowntime, ...]
 
 
 class PeriodFigures(msgspec.Struct, frozen=True):
@@ -39,25 +42,31 @@ def period_figures(contract: ContractPeriod, lines: Lines) -> PeriodFigures:
     period = contract.period
     days = public.ContractDays(period.local(contract.start).date(), period.local(period.end - 1).date())
     by_name = {name: _line(name, contract, lines) for name in contract.customer.services}
-    return PeriodFigures(days, by_name, " ".join(_method(contract, lines, days)))
+    has_recorded = any(line.recorded_downtime for line in by_name.values())
+    return PeriodFigures(days, by_name, " ".join(_method(contract, lines, days, has_recorded=has_recorded)))
 
 
 def _line(name: str, contract: ContractPeriod, lines: Lines) -> LineFigures:
     figure = lines.figure(name, contract)
     # A customer must not learn of the planned work on another tenant.
     of_everybody = lines.common_figure(name, contract)
+    rows = figure.outage_rows()
     return LineFigures(
         total=judge_line(name, figure, contract, lines),
-        days=list(_days(figure, of_everybody, contract, lines.book.at)),
+        days=list(_days(figure, of_everybody, rows, contract, lines.book.at)),
         exclusions=[exclusion_entry(row) for row in figure.exclusions()],
+        recorded_downtime=recorded_entries(rows),
     )
 
 
-def _days(figure: Figure, of_everybody: Figure | None, contract: ContractPeriod, now: float) -> Iterator[public.Day]:
+def _days(
+    figure: Figure, of_everybody: Figure | None, rows: Sequence[DowntimeRow], contract: ContractPeriod, now: float
+) -> Iterator[public.Day]:
     target = contract.customer.sla.target
     calendar = calendar_until(now, contract.period.zone)
-    rows = [row for row in figure.outage_rows() if row.downtime_seconds >= DISRUPTION_SECONDS]
-    outages = [row for row in rows if row.incident or was_down(row, DISRUPTION_SECONDS)]
+    long_rows = [row for row in rows if row.downtime_seconds >= DISRUPTION_SECONDS]
+    outages = [row for row in long_rows if row.incident or was_down(row, DISRUPTION_SECONDS)]
+    outages += recorded_rows(rows)
     disrupted = calendar.touched_by((row.began_at, row.ended_at) for row in outages)
     counted = calendar.touched_by(clip(figure.time.spans, figure.time.start, now))
     for index, (start, end) in enumerate(pairwise(calendar.midnights)):
@@ -79,13 +88,13 @@ def _days(figure: Figure, of_everybody: Figure | None, contract: ContractPeriod,
         yield public.Day(calendar.dates[index], state, None, day.uptime, day.downtime_seconds)
 
 
-def _method(contract: ContractPeriod, lines: Lines, days: public.ContractDays) -> Iterator[str]:
+def _method(contract: ContractPeriod, lines: Lines, days: public.ContractDays, *, has_recorded: bool) -> Iterator[str]:
     sla = contract.customer.sla
     counting = sla.counting
     yield f"Uptime and downtime are counted as your contract defines them, for each {sla.every}."
     if counting.interval:
         sources = {source for name in contract.customer.services for source in lines.sources(name, counting)}
-        yield from method.interval_rule(counting, sources)
+        yield from method.interval_rule(counting, sources, has_recorded=has_recorded)
     elif counting.uptime_from == ("checks",):
         yield method.BY_CHECKS
     holidays = [day for day in counting.holidays if days.first_day <= day <= days.last_day]

@@ -5,7 +5,7 @@ from collections.abc import Sequence
 from msgspec import UNSET
 from msgspec.structs import replace
 
-from cfa.api.public.days import calendar_until
+from cfa.api.public.days import Calendar, calendar_until
 from cfa.api.public.entries import moment
 from cfa.customers.contract_pages.figures import PeriodFigures
 from fivenines_core.model.inventory import BUDGET_SECONDS
@@ -42,22 +42,26 @@ def _only_times(incident: public.Incident) -> public.Incident:
 
 def with_figures(summary: public.Summary, periods: Sequence[PeriodFigures], at: float) -> public.Summary:
     """Add the figures as of ``at`` to a page :func:`without_own_figures`. The totals are those of the last period."""
-    dates = calendar_until(at, summary.time_zone).dates
-    blank_days = [public.Day(date, "not_counted", None) for date in dates]
-    services = (_service(each, periods, blank_days, at) if each.has_uptime else each for each in summary.services)
+    calendar = calendar_until(at, summary.time_zone)
+    services = (_service(each, periods, calendar, at) if each.has_uptime else each for each in summary.services)
     method = periods[-1].method if periods else UNSET
     return replace(summary, counted_at=moment(at), services=tuple(services), method=method)
 
 
 def _service(
-    service: public.Service, periods: Sequence[PeriodFigures], blank_days: Sequence[public.Day], at: float
+    service: public.Service, periods: Sequence[PeriodFigures], calendar: Calendar, at: float
 ) -> public.Service:
+    blank_days = [public.Day(date, "not_counted", None) for date in calendar.dates]
     if not periods:  # the contract has yet to begin
         return replace(service, days=tuple(blank_days))
     latest, *earlier = (period.lines[service.name] for period in reversed(periods))
     # After a change of the time zone, two periods may share a date. The earlier one has the whole day.
     counted = {day.date: day for line in (latest, *earlier) for day in line.days}
     recent = [each for line in earlier for each in line.exclusions if each.ended_at > moment(at - BUDGET_SECONDS)]
+    first_midnight = moment(calendar.midnights[0])
+    recorded = [
+        each for line in (latest, *earlier) for each in line.recorded_downtime if each.ended_at > first_midnight
+    ]
     total = latest.total
     return replace(
         service,
@@ -71,5 +75,6 @@ def _service(
         planned_downtime_seconds=total.planned_downtime_seconds,
         excluded_downtime_seconds=total.excluded_downtime_seconds,
         exclusions=tuple(sorted([*latest.exclusions, *recent], key=lambda each: each.started_at, reverse=True)),
+        recorded_downtime=tuple(recorded),
         days=tuple(counted.get(blank.date, blank) for blank in blank_days),
     )

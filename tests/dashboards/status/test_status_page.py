@@ -279,3 +279,14 @@ def test_an_empty_list_of_incidents_does_not_deny_the_downtime_of_a_logs_past():
     bad_day = replace(shop.days[0], state="disrupted", downtime_seconds=4260.0)
     with_past = replace(summary, services=(replace(shop, days=(bad_day, *shop.days[1:])),))
     assert no_incidents_text(with_past) == "The days above include downtime for which no incident is listed."
+
+
+async def test_recorded_downtime_is_a_row_whose_reason_stays_text(story):
+    story.record("shop", -3 * 86_400, seconds=2 * 86_400, public_reason="<b>Proxy</b> down")
+    async with status_page(story, public_services=["shop", "vault"]) as site:
+        page, summary, feed = [(await site.get(f"/status/{name}")).text for name in ("", "summary.json", "feed.atom")]
+    row = "Recorded downtime: 2 d, Fri 21 Nov 17:00 – Sun 23 Nov 17:00 CET · <bdi>&lt;b&gt;Proxy&lt;/b&gt; down</bdi>"
+    assert page.count(row) == 1
+    assert "22 Nov: Disrupted, 0 % uptime, down 1 d" in page
+    assert [len(each["recorded_downtime"]) for each in json.loads(summary)["services"]] == [1, 0]
+    assert "marker-" not in page + summary + feed

@@ -253,3 +253,24 @@ async def test_the_pause_after_a_slow_computation_does_not_delay_the_regular_one
         first = await site.page("minutes")
         later = await site.page("minutes", lambda page: page["counted_at"] != first["counted_at"])
     assert later["counted_at"] > first["counted_at"]
+
+
+async def test_recorded_downtime_is_a_row_and_a_red_day_only_for_whom_it_counts(tmp_path):
+    rules = {"minutes": MINUTES | {"uptime_from": ["requests"], "target": "90 %"}, "hours": HOURS}
+    async with site_with(tmp_path, contracts(rules), faults=[]) as site:
+        for name, day in (("api/birch", "10-20"), ("api/acme", "10-21"), ("api/acme", "11-03")):
+            notes = {"by": "marker-person", "reason": "marker-reason", "public_reason": f"Proxy down on {day}"}
+            times = {"start": at(f"{day} 10:00"), "end": at(f"{day} 10:02")}
+            await site.call("POST", "/v1/recorded-times", {"services": [name]} | notes | times)
+        for customer in rules:
+            page = await site.page(customer, lambda page: len(page["services"][0]["recorded_downtime"]) == 2)
+            acme, api = page["services"]
+            rows = [(row["public_reason"], row["downtime_seconds"]) for row in acme["recorded_downtime"]]
+            assert rows == [("Proxy down on 11-03", 120), ("Proxy down on 10-21", 120)]
+            assert states(acme, "10-20", "10-21", "11-03") == ["operational", "disrupted", "disrupted"]
+            assert (api["recorded_downtime"], set(states(api, "10-20", "10-21"))) == ([], {"operational"})
+            assert "marker-" not in str(page)
+        html = await site.file("minutes")
+    assert "Recorded downtime: 2 min, Tue 3 Nov 10:00 – 10:02 UTC" in html
+    assert "is up, unless it has recorded downtime." in html
+    assert site.mailbox.mails == []
