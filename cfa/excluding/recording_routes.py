@@ -48,6 +48,8 @@ class RecordingApi:
         body: RecordBody = await parse_body(request, RecordBody)
         action = self._recording(body.kind, body.services, body.start, body.end)
         action = replace(action, by=body.by, text=body.reason, public_reason=body.public_reason.strip())
+        if body.kind == "idle":
+            await self._refuse_to_replace_downtime(action)
         await self._operators.submit(action)
         return json_response(await self._with_id(action.subject), 201)
 
@@ -101,6 +103,13 @@ class RecordingApi:
             raise RequestRejected(422, "bad_value", f"a gap is a silence of the whole service; name {service} alone")
         if service not in divided_services(self._inventory) or not all(map(part_of, parts)):
             raise RequestRejected(404, "unknown_service", f"no service or part is called {parts[0]!r}")
+
+    async def _refuse_to_replace_downtime(self, action: OperatorAction) -> None:
+        """Refuse an idle time that would change a figure, since nobody has seen a preview of that."""
+        for each in (await self._with_id(action.subject)).recorded:
+            if each.kind == "downtime" and action.names(each.id, each.service):
+                problem = f"that time is recorded as downtime; undo that first: fivenines downtime undo {each.id}"
+                raise RequestRejected(409, "conflict", problem)
 
     async def _undoing(self, request: web.Request) -> tuple[OperatorAction, list[RecordedTime]]:
         """Return an action without its author, and the records that it takes back. Raises :class:`RequestRejected`."""
