@@ -1,8 +1,10 @@
 """Have the files of one log counted every few seconds, and their past once (shell)."""
 
 import asyncio
+import logging
 from functools import partial
 
+from collector.config import VerdictRule
 from collector.ingest.submission import ScrapeSubmission
 from collector.ledger.past_counts import PastCounts
 from collector.logs.files import LogFileError
@@ -10,10 +12,13 @@ from collector.logs.following import START, start_at_the_end
 from collector.logs.live_lines import FileLines
 from collector.logs.past_lines import PastLines
 from collector.logs.readings import STEP_SECONDS
+from collector.logs.server_gaps import describe_gaps
 from collector.logs.source import LogSource
 from collector.logs.worker import Worker
 from collector.past.reading import PastReading, PastSource, PastUnreadableError
 from fivenines_core.wire.series import ScrapeState
+
+logger = logging.getLogger("collector")
 
 
 class FollowedLog:
@@ -33,6 +38,7 @@ class FollowedLog:
         notes = list(self._past.notes)
         if lines := self._history.unreadable_lines:
             notes.append(f"lines of the past that are unreadable, and may be failures: {lines:,}")
+        notes += self._history.server_notes
         return self.source.state(notes, is_reading_past=self._past.is_unfinished)
 
     async def run(self) -> None:
@@ -84,6 +90,9 @@ class _LogHistory:
 
     def __init__(self, source: LogSource) -> None:
         self.unreadable_lines = 0
+        self.server_notes: list[str] = []
+        self._name = source.log.name
+        self._time_zone = source.ledger.config.verdicts.get(source.log.service, VerdictRule()).time_zone
         self._clock = source.ledger.clock
         kept_share = source.ledger.config.kept_share
         self._worker = Worker(lambda: partial(PastLines, source.log, source.bookmarks, source.published, kept_share))
@@ -92,9 +101,18 @@ class _LogHistory:
         try:
             fraction = await self._worker.call(PastLines.read_some, since, self._clock())
             self.unreadable_lines = await self._worker.call(PastLines.unreadable_lines)
+            if fraction == 1:
+                await self._note_server_gaps(since)
         except LogFileError as error:
             raise PastUnreadableError(str(error)) from error
         return fraction
+
+    async def _note_server_gaps(self, since: float) -> None:
+        gaps = await self._worker.call(PastLines.server_gaps)
+        for note in describe_gaps(gaps, (since, self._clock()), self._time_zone):
+            if note not in self.server_notes:
+                self.server_notes.append(note)
+                logger.warning("%s: %s", self._name, note)
 
     async def read(self, since: float, until: float) -> PastCounts:
         return await self._worker.call(PastLines.counts, since, until)

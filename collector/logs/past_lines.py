@@ -23,6 +23,7 @@ from collector.logs.part_places import PartPlaces
 from collector.logs.positions import find_again
 from collector.logs.reader import StreamReader, ValidTimes
 from collector.logs.readings import series_of
+from collector.logs.server_gaps import ServerGap
 from collector.logs.slot_counts import slot_totals
 from collector.logs.tally import Tally
 from collector.logs.time_limit import PatternTimeLimit
@@ -107,10 +108,10 @@ class PastLines:
             read = further
             self._time_limit.begin_block()
             for block in reader.read(decoded(read.data), ValidTimes(now)):
-                self._whole.add(block)
+                self._whole.add(block, file.listed_as)
                 tally.add(block.tally)
             yield file.fraction_before(read.offset)
-        self._whole.add(reader.judge(self._parser.parse(reader.stream.finish()), ValidTimes(now)))
+        self._whole.add(reader.judge(self._parser.parse(reader.stream.finish()), ValidTimes(now)), file.listed_as)
         if tally.is_unreadable:
             raise LogFileError(
                 f"too many lines of {file.path} are not understood ({tally.unreadable:,}); set format or skip, or move "
@@ -120,6 +121,10 @@ class PastLines:
     def unreadable_lines(self) -> int:
         """Return how many lines could not be read."""
         return self._whole.tally.unreadable
+
+    def server_gaps(self) -> list[ServerGap]:
+        """Return the times that single servers lack, once all files have been read."""
+        return self._whole.servers.gaps()
 
     def counts(self, since: float, until: float) -> PastCounts:
         """Return the counts of a time, once all files have been read."""

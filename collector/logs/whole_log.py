@@ -1,9 +1,12 @@
 """Sum the requests of whole files, which may come in any order, for the past and for a report (pure)."""
 
+from pathlib import PurePath
+
 from collector.logs.interval_sums import IntervalSums
 from collector.logs.judging import Judge, Requests
 from collector.logs.lines.columns import ParsedLines
 from collector.logs.reader import JudgedBlock
+from collector.logs.server_gaps import ServerLines
 from collector.logs.tally import Tally
 from collector.logs.verdicts import Verdict
 
@@ -15,13 +18,15 @@ class WholeLog:
         self.judge = judge
         self.sums = IntervalSums()
         self.tally = Tally()
+        self.servers = ServerLines()
         self._without_backend: list[tuple[ParsedLines, Requests]] = []
 
-    def add(self, block: JudgedBlock) -> None:
-        """Add a block."""
+    def add(self, block: JudgedBlock, file: PurePath) -> None:
+        """Add a block of a file."""
         self.tally.add(block.tally)
         for lines, requests in block.requests:
             self.sums.add(requests)
+            self.servers.add(file, requests.ended_at)
             lacks_backend = requests.verdict == Verdict.NO_BACKEND
             if lacks_backend.any():
                 self._without_backend.append((lines.where(lacks_backend), requests.where(lacks_backend)))

@@ -98,7 +98,7 @@ class LogReading(WholeLog):
                 self.samples.append(block._replace(text=beginning))
             self.compose_services |= parsed.services - {""}
             judged = reader.judge(parsed, valid)
-            self.add(judged)
+            self.add(judged, path)
             for lines, requests in judged.requests:
                 self.routes.add(lines, requests)
             tally.add(judged.tally)

@@ -1,0 +1,109 @@
+"""Find the times for which one server's lines are missing, although the other servers have theirs (pure).
+
+The sums of all servers do not show that. Such a gap changes no figure, and is only a note of the reading.
+"""
+
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Sequence
+from pathlib import PurePath
+from typing import NamedTuple
+
+import numpy as np
+from numpy.typing import NDArray
+
+from collector.logs.servers import server_of, short_name
+from fivenines_core.model.gap_wording import MAX_NAMED, time_range
+from fivenines_core.model.plain_text import one_line
+from fivenines_core.model.spans import Span, clip, length
+from fivenines_core.wire.interval import INTERVAL_SECONDS
+
+HOUR = 3_600 // INTERVAL_SECONDS
+MIN_MISSING_HOURS = 6
+"""Only the hours in which another server has lines are counted. Fewer may be a deployment, or a quiet night."""
+HOURS_AROUND = 24
+STEADY_SHARE = 0.9
+"""A server that shares the traffic has lines in this fraction of the hours before and after. An idle host has not."""
+
+_Ints = NDArray[np.int64]
+
+
+class ServerGap(NamedTuple):
+    """A time between two lines of a server."""
+
+    server: str
+    span: Span
+
+
+class ServerLines:
+    """The five-minute intervals in which each file has lines."""
+
+    def __init__(self) -> None:
+        self._by_file: defaultdict[PurePath, list[_Ints]] = defaultdict(list)
+
+    def add(self, file: PurePath, ended_at: NDArray[np.float64]) -> None:
+        """Add the times of some lines, of which the unknown ones are NaN."""
+        intervals = ended_at[~np.isnan(ended_at)].astype(np.int64) // INTERVAL_SECONDS
+        # Lines are nearly in order, so this leaves very few to sort.
+        changes = intervals[np.diff(intervals, prepend=-1) != 0]
+        if changes.size:
+            self._by_file[file].append(np.unique(changes))
+
+    def gaps(self) -> list[ServerGap]:
+        """Return the gaps of all servers. One that was added or retired has none before its first line or after its last."""
+        blocks: defaultdict[PurePath, list[_Ints]] = defaultdict(list)
+        for file, own in self._by_file.items():
+            blocks[server_of(file)] += own
+        if len(blocks) <= 1:
+            return []
+        by_server = {server: np.unique(np.concatenate(own)) for server, own in blocks.items()}
+        hours_by_server = {server: np.unique(intervals // HOUR) for server, intervals in by_server.items()}
+        hours, writers = np.unique(np.concatenate(list(hours_by_server.values())), return_counts=True)
+
+        gaps = []
+        for server, intervals in by_server.items():
+            has_lines = np.isin(hours, hours_by_server[server])
+            others_have_lines = writers > has_lines
+            for missing in _missing_hours(hours[others_have_lines], has_lines[others_have_lines]):
+                if any(_stands_in(other, missing) for other in hours_by_server.values()):
+                    continue
+                gaps.append(ServerGap(short_name(server, by_server), _silence_at(missing[0] * HOUR, intervals)))
+        return gaps
+
+
+def _missing_hours(hours: _Ints, has_lines: NDArray[np.bool_]) -> Iterator[_Ints]:
+    """Yield each long run of the others' ``hours`` in which a server has no lines, although it usually has."""
+    present = np.flatnonzero(has_lines)
+    for number in np.flatnonzero(np.diff(present) > MIN_MISSING_HOURS):
+        first, stop = present[number] + 1, present[number + 1]
+        around = np.concatenate([has_lines[:first][-HOURS_AROUND:], has_lines[stop:][:HOURS_AROUND]])
+        if len(around) >= HOURS_AROUND and around.mean() >= STEADY_SHARE:
+            yield hours[first:stop]
+
+
+def _stands_in(hours: _Ints, missing: _Ints) -> bool:
+    """Return whether a server has lines for just the ``missing`` hours, as a file does that was restored under a new name."""
+    is_inside = missing[0] - 1 <= hours[0] and hours[-1] <= missing[-1] + 1
+    return bool(is_inside and len(hours) >= STEADY_SHARE * len(missing))
+
+
+def _silence_at(interval: int, with_lines: _Ints) -> Span:
+    following = with_lines.searchsorted(interval)
+    return float((with_lines[following - 1] + 1) * INTERVAL_SECONDS), float(with_lines[following] * INTERVAL_SECONDS)
+
+
+def describe_gaps(gaps: Iterable[ServerGap], period: Span, time_zone: str) -> Iterator[str]:
+    """Yield a note on each of the longest gaps in a period, and one that counts the rest."""
+    inside = sorted((gap for gap in gaps if clip([gap.span], *period)), key=lambda gap: -length([gap.span]))
+    for server, span in inside[:MAX_NAMED]:
+        yield (
+            f"{one_line(server)} has no lines from {time_range(span, time_zone)}, although other files have. "
+            "If a file is missing, its failures are not counted."
+        )
+    if rest := inside[MAX_NAMED:]:
+        yield f"Further gaps of single servers: {len(rest):,}, of {_some_servers(rest)}."
+
+
+def _some_servers(gaps: Sequence[ServerGap]) -> str:
+    names = list(dict.fromkeys(one_line(gap.server) for gap in gaps))
+    named = ", ".join(names[:MAX_NAMED])
+    return f"{named} and others" if names[MAX_NAMED:] else named
