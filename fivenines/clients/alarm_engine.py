@@ -8,6 +8,7 @@ import contextlib
 import http.client
 import json
 import ssl
+import time
 import urllib.error
 import urllib.parse
 import urllib.request
@@ -37,6 +38,7 @@ from fivenines_core.wire.by_location import ByLocation
 from fivenines_core.wire.exclusion import IncidentExclusion
 from fivenines_core.wire.fleet import Fleet
 from fivenines_core.wire.notice import Notice
+from fivenines_core.wire.recorded_times import RecordBody, RecordedTime, RecordedTimes
 
 if TYPE_CHECKING:
     from cfa.config import CfaConfig
@@ -149,7 +151,9 @@ class AlarmEngineClient:
         return msgspec.convert(self._get(f"/v1/services/{urllib.parse.quote(service, safe='')}/parts"), Parts)
 
     def part_json(self, service: str, part: str) -> dict[str, Any]:
-        """Return ``GET /v1/services/NAME/part``; raise :class:`RequestRejected` if there is no such part."""
+        """Return a part's figures once they are computed; raise :class:`RequestRejected` if there is no such part."""
+        while self.parts(service).is_being_computed:
+            time.sleep(0.5)
         query = urllib.parse.urlencode({"part": part}, errors="replace")
         return self._get(f"/v1/services/{urllib.parse.quote(service, safe='')}/part?{query}")
 
@@ -249,6 +253,39 @@ class AlarmEngineClient:
     def exclude_incident(self, name: str, body: ExcludeBody) -> dict[str, Any]:
         """Exclude an incident, and return its ``exclusions``."""
         return self._request("POST", f"{_incident_path(name)}/exclude", msgspec.to_builtins(body))
+
+    def recorded_times(self, service: str = "") -> tuple[RecordedTime, ...]:
+        """Return the times that are recorded as downtime or as idle, the latest first."""
+        return msgspec.convert(self.recorded_times_json(service), RecordedTimes).recorded
+
+    def recorded_times_json(self, service: str = "") -> dict[str, Any]:
+        """Return ``GET /v1/recorded-times``, for a service or a part, or for all."""
+        return self._get(f"/v1/recorded-times?{urllib.parse.urlencode({'service': service})}")
+
+    def recorded_between(self, start: float, end: float, service: str = "") -> list[RecordedTime]:
+        """Return the recorded times that touch a period. An older alarm engine has none."""
+        with contextlib.suppress(RequestRejected):
+            return [each for each in self.recorded_times(service) if each.start < end and start < each.end]
+        return []
+
+    def preview_recording(self, body: RecordBody) -> Preview:
+        """Return whose figures would change if a time were recorded as downtime."""
+        query = urllib.parse.urlencode({"service": body.services, "start": body.start, "end": body.end}, doseq=True)
+        return msgspec.convert(self._get(f"/v1/recorded-times/preview?{query}"), Preview)
+
+    def record_time(self, body: RecordBody) -> dict[str, Any]:
+        """Record a time as downtime or as idle, and return all that is ``recorded`` under its id."""
+        return self._request("POST", "/v1/recorded-times", msgspec.to_builtins(body))
+
+    def preview_undoing(self, name: str, services: Sequence[str]) -> Preview:
+        """Return whose figures would change if a recorded time were taken back."""
+        query = urllib.parse.urlencode({"service": services}, doseq=True)
+        return msgspec.convert(self._get(f"{_recorded_path(name)}/preview?{query}"), Preview)
+
+    def undo_recording(self, name: str, by: str, services: Sequence[str]) -> dict[str, Any]:
+        """Take a recorded time back, for some ``services`` or for all, and return what is still ``recorded`` of it."""
+        query = urllib.parse.urlencode({"by": by, "service": services}, doseq=True)
+        return self._request("DELETE", f"{_recorded_path(name)}?{query}")
 
     def preview_update(self, name: str, to: Sequence[str] = ()) -> UpdatePreview:
         """Return where an incident's update would appear, and to whom it can be addressed."""
@@ -389,6 +426,10 @@ class AlarmEngineClient:
 
 def _incident_path(name: str) -> str:
     return f"/v1/incidents/{urllib.parse.quote(name, safe='')}"
+
+
+def _recorded_path(name: str) -> str:
+    return f"/v1/recorded-times/{urllib.parse.quote(name, safe='')}"
 
 
 def _is_after_sending(error: Exception) -> bool:

@@ -20,6 +20,7 @@ QUICK_COMMANDS = (
     "status",
     "incidents",
     "incidents ack i-1 --team web",
+    "downtime",
     "silence list",
     "silence add --scope service=shop --for 1h",
     "maintenance add --scope service=shop --for 1h",

@@ -9,6 +9,7 @@ import typer
 
 from dashboards.console.wording import plural
 from fivenines.clients.alarm_engine import AlarmEngineClient
+from fivenines.commands.customers.doubts import doubt_lines
 from fivenines.commands.customers.options import PERIOD_FORMS, format_of, save
 from fivenines.commands.customers.table import customer_lines, link_lines
 from fivenines.commands.shared.config_options import ConfigOption
@@ -59,7 +60,8 @@ def customers(
     if as_json:
         print_json(response)
     else:
-        _print_list(msgspec.convert(response, CustomerList), instance.console_url, links=links)
+        with exit_on_error("customers"):
+            _print_list(msgspec.convert(response, CustomerList), client, instance.console_url, links=links)
 
 
 def _export(client: AlarmEngineClient, month: str, out: Path) -> None:
@@ -69,13 +71,15 @@ def _export(client: AlarmEngineClient, month: str, out: Path) -> None:
     save(out, content)
 
 
-def _print_list(listed: CustomerList, console_url: str, *, links: bool) -> None:
+def _print_list(listed: CustomerList, client: AlarmEngineClient, console_url: str, *, links: bool) -> None:
     typer.echo(f"{listed.period} ({listed.time_zone})")
     typer.echo(customer_wording.summary(listed))
     if not listed.customers:
         typer.echo("Contracts are listed under slas and customers in the configuration.")
         return
     typer.echo("\n".join(["", *customer_lines(listed), ""]))
+    if doubts := list(doubt_lines(listed, client)):
+        typer.echo("\n".join([*doubts, ""]))
     if (age_seconds := time.time() - listed.computed_at) > NOTABLE_AGE_SECONDS:
         typer.echo(f"These figures were computed {duration(age_seconds)} ago.")
     if links:

@@ -1,6 +1,5 @@
 """The command ``fivenines customers send``: show the reports that would go, send them, and follow the mail (shell)."""
 
-import textwrap
 import time
 from collections import defaultdict
 from collections.abc import Collection, Sequence
@@ -11,13 +10,16 @@ import typer
 
 from dashboards.console.wording import plural
 from fivenines.clients.alarm_engine import AlarmEngineClient, EngineUnreachable, RequestRejected
+from fivenines.commands.customers.doubts import doubt_lines
 from fivenines.commands.customers.options import FinishedMonthOption, period_or_last_month
-from fivenines.commands.customers.table import WIDTH, customer_lines, refusal_lines
+from fivenines.commands.customers.table import customer_lines, refusal_lines
+from fivenines.commands.display.plain_lines import some_of, wrapped
 from fivenines.commands.shared.config_options import ConfigOption
 from fivenines.commands.shared.confirming import YesOption, confirm_or_exit
 from fivenines.commands.shared.connecting import COMPUTING_TIMEOUT_SECONDS, find_instance, operator_client
 from fivenines.commands.shared.errors import exit_on_error
 from fivenines.commands.shared.flag_kinds import Duration, duration_option, names_argument
+from fivenines.commands.shared.gap_lines import gaps_by_service
 from fivenines.commands.shared.name_checks import suggest_names
 from fivenines.commands.shared.options_operators import ByOption, CfaOption, operator_name
 from fivenines.commands.shared.output import FINDING, fail
@@ -28,7 +30,6 @@ from fivenines_core.wire.api_customers import SENDABLE, CustomerList, CustomerRo
 
 DEFAULT_WAIT = Duration("--wait", "1m")
 POLL_SECONDS = 1.0
-MAX_NAMES = 5
 
 
 def send(
@@ -62,7 +63,8 @@ def send(
         raise typer.Exit(FINDING if any(row.state == "sending" for row in chosen) else 0)
     if not listed.has_mail_server:
         fail("fivenines customers send: there is no mail server; add customer_mail to the configuration")
-    _print_plan(msgspec.structs.replace(listed, customers=tuple(going.values())))
+    with exit_on_error("customers send"):
+        _print_plan(msgspec.structs.replace(listed, customers=tuple(going.values())), client)
     if not yes:
         confirm_or_exit("Send now?")
     # With the digest, the alarm engine refuses to send if the reports are no longer those that were just shown.
@@ -92,28 +94,29 @@ def _print_left_out(rows: Sequence[CustomerRow]) -> None:
         state = row.state if row.state and row.to else "no_address"
         by_reason[EXPLANATIONS[state]].append(row.name)
     for reason, names in by_reason.items():
-        typer.echo(f"Left out: {_some_of(names)}\n  {reason}")
+        typer.echo(f"Left out: {some_of(names)}\n  {reason}")
 
 
-def _print_plan(going: CustomerList) -> None:
+def _print_plan(going: CustomerList, client: AlarmEngineClient) -> None:
     rows = going.customers
     addresses = [address for row in rows for address in row.recipients]
     corrections = [row.name for row in rows if row.to_correct]
-    typer.echo("\n".join(customer_lines(going)))
+    typer.echo("\n".join([*customer_lines(going), *doubt_lines(going, client)]))
     _print_silences(rows)
-    typer.echo(f"\n{plural(len(rows), 'report')} for {going.period} would go to {_some_of(addresses)}.")
+    typer.echo(f"\n{plural(len(rows), 'report')} for {going.period} would go to {some_of(addresses)}.")
     if corrections:
-        typer.echo(f"Marked as a correction: {_some_of(corrections)}.")
+        typer.echo(f"Marked as a correction: {some_of(corrections)}.")
 
 
 def _print_silences(rows: Sequence[CustomerRow]) -> None:
-    """Print each silence once, since a service's customers share it."""
+    """Print each silence once, since a service's customers share it. A service's gaps take its place."""
+    with_gaps = gaps_by_service(line for row in rows for line in row.lines)
     by_text = defaultdict(list)
     for row in rows:
-        if row.longest_silence:
+        if row.longest_silence and row.longest_silence.service not in with_gaps:
             by_text[silence(row)].append(row.name)
     for text, names in by_text.items():
-        typer.echo(textwrap.fill(one_line(f"{text} This concerns {_some_of(names)}."), WIDTH))
+        typer.echo("\n".join(wrapped(f"{text} This concerns {some_of(names)}.")))
 
 
 def _follow(client: AlarmEngineClient, period: str, names: Collection[str], seconds: float) -> list[CustomerRow]:
@@ -140,9 +143,9 @@ def _print_outcome(rows: Sequence[CustomerRow], period: str) -> None:
     for line in refusal_lines(rows):
         typer.echo(line)
     if cancelled:
-        typer.echo(f"Cancelled meanwhile: {_some_of(cancelled)}.")
+        typer.echo(f"Cancelled meanwhile: {some_of(cancelled)}.")
     if waiting:
-        typer.echo(f"Still waiting for the mail server: {_some_of(waiting)}.")
+        typer.echo(f"Still waiting for the mail server: {some_of(waiting)}.")
         typer.echo(f"Sending goes on. To see how far it is: fivenines customers --month {period}")
         typer.echo(f"To stop it: fivenines customers cancel --month {period}")
     if len(sent) < len(rows):
@@ -152,8 +155,3 @@ def _print_outcome(rows: Sequence[CustomerRow], period: str) -> None:
 def _was_cancelled(row: CustomerRow) -> bool:
     """Return whether the report was cancelled, or its correction, which leaves it outdated."""
     return row.state == "cancelled" or (row.is_outdated and bool(row.withdrawn))
-
-
-def _some_of(names: Sequence[str]) -> str:
-    shown = one_line(", ".join(names[:MAX_NAMES]))
-    return f"{shown} and {len(names) - MAX_NAMES:,} more" if len(names) > MAX_NAMES else shown

@@ -3,6 +3,7 @@
 from collections.abc import Iterator, Sequence
 from urllib.parse import urlencode
 
+from fivenines.commands.display.plain_lines import WIDTH
 from fivenines.commands.shared.output import align_columns
 from fivenines_core.model import customer_wording
 from fivenines_core.model.formatting import objective_percent
@@ -11,7 +12,6 @@ from fivenines_core.model.uptime_wording import uptime_text
 from fivenines_core.wire.api_customers import CustomerLine, CustomerList, CustomerRow
 
 HEADINGS = ("CUSTOMER", "TARGET", "UPTIME", "TIME LEFT", "CREDIT", "REPORT")
-WIDTH = 80
 
 
 def customer_lines(listed: CustomerList) -> Iterator[str]:

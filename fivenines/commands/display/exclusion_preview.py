@@ -1,4 +1,4 @@
-"""Describe whose figures an exclusion changes, from what to what (pure)."""
+"""Describe whose figures an exclusion or recorded downtime changes, from what to what (pure)."""
 
 from collections.abc import Iterator
 

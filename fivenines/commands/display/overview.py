@@ -83,7 +83,11 @@ def _fleet_warnings(fleet: Fleet | None) -> list[str]:
 
 
 def render_service_detail(
-    row: ServiceDetail, figures: ByLocation | None = None, width: int = 80, about_parts: Iterable[Text] = ()
+    row: ServiceDetail,
+    figures: ByLocation | None = None,
+    width: int = 80,
+    about_parts: Iterable[Text] = (),
+    below_verdict: Iterable[Text] = (),
 ) -> RenderableType:
     """Render one service with its open incidents, paging rule, blips, probe results by zone and availability."""
     incidents = _incident_lines(row.incidents, len(row.incidents), row.at)
@@ -92,6 +96,7 @@ def render_service_detail(
         *_table([row], row, width),
         *_age_lines(row),
         *_uptime_lines(row),
+        *below_verdict,
         *_source_lines(row),
         *about_parts,
         *_pending_lines([row], row.at),

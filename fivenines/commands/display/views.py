@@ -311,9 +311,14 @@ def exclusion_lines(exclusions: Sequence[IncidentExclusion], time_zone: str) -> 
     for each in exclusions:
         made_at = format_timestamp(each.at, time_zone)
         yield escape_for_terminal(f"Excluded for {each.service or 'everybody'} by {each.by} at {made_at}")
-        yield escape_for_terminal(f"  Reason: {each.reason}")
-        if each.public_reason:
-            yield escape_for_terminal(f"  Public reason: {each.public_reason}")
+        yield from reason_lines(each.reason, each.public_reason)
+
+
+def reason_lines(reason: str, public_reason: str) -> Iterator[str]:
+    """Yield the reasons of an exclusion or of a recorded time."""
+    yield escape_for_terminal(f"  Reason: {reason}")
+    if public_reason:
+        yield escape_for_terminal(f"  Public reason: {public_reason}")
 
 
 def _extra_rows(incident: Incident) -> list[tuple[str, str]]:

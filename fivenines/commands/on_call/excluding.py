@@ -10,10 +10,12 @@ import typer
 from dashboards.console import outage_wording, part_wording
 from fivenines.clients.alarm_engine import AlarmEngineClient
 from fivenines.commands.display.exclusion_preview import preview_text
+from fivenines.commands.display.recorded_lines import recorded_in_full
 from fivenines.commands.display.views import exclusion_lines, format_timestamp
+from fivenines.commands.on_call.correcting import computed, print_outcome, print_public_text
 from fivenines.commands.shared.confirming import confirm_or_exit
+from fivenines.commands.shared.gap_lines import MAX_LISTED, gaps_with_commands
 from fivenines.commands.shared.output import fail, print_json
-from fivenines.commands.shared.progress import spinner
 from fivenines_core.model.outage_id import parse_outage_id
 from fivenines_core.model.part_name import counted_form
 from fivenines_core.model.plain_text import one_line
@@ -24,7 +26,7 @@ from fivenines_core.wire.api_outages import Outages
 
 
 def print_outages(response: dict[str, Any], *, as_json: bool) -> None:
-    """Print outages with their ids, and their exclusions."""
+    """Print outages with their ids, the gaps, and what operators have excluded or recorded."""
     if as_json:
         print_json(response)
         return
@@ -34,6 +36,8 @@ def print_outages(response: dict[str, Any], *, as_json: bool) -> None:
         return f"{format_timestamp(start, found.time_zone)} to {format_timestamp(end, found.time_zone)}"
 
     typer.echo(one_line(f"{found.service}, {times(found.since, found.until)}: {outage_wording.total(found)}"))
+    for line in gaps_with_commands(owner_of(found.service), found.gaps, found.time_zone, MAX_LISTED):
+        typer.echo(line)
     for outage in found.outages:
         typer.echo(f"\n{times(outage.began_at, outage.ended_at)}: {one_line(part_wording.cause(outage))}")
         typer.echo(f"  {one_line(' · '.join(outage_wording.facts(outage)))}")
@@ -42,44 +46,39 @@ def print_outages(response: dict[str, Any], *, as_json: bool) -> None:
         typer.echo("\n" + "\n".join(exclusion_lines([exclusion], found.time_zone)))
         names = [exclusion.service] if exclusion.service else []
         typer.echo(f"  To take it back: {one_line(_undo_command(exclusion.incident, names))}")
+    for paragraph in recorded_in_full(found.recorded, found.time_zone):
+        typer.echo(f"\n{paragraph}")
 
 
 def exclude_incident(client: AlarmEngineClient, incident: str, body: ExcludeBody, *, yes: bool, as_json: bool) -> None:
     """Show what would change, ask, and exclude the incident or the outage."""
     if not body.reason.strip():
         fail("fivenines incidents exclude: say why with --reason")
-    with spinner("Computing what would change"):
-        preview = client.preview_exclusion(incident, body.services, undo=False)
+    preview = computed(lambda: client.preview_exclusion(incident, body.services, undo=False))
     _refuse_without_effect(incident, body.services, preview)
     typer.echo(preview_text(preview), err=as_json)
     if preview.is_open:
         typer.echo("The incident is still open. Downtime from now on will count.", err=as_json)
-    public_text = f"Excluded: {body.public_reason}" if body.public_reason else "Excluded"
-    typer.echo(one_line(f'Customers will read "{public_text}".'), err=as_json)
+    print_public_text("Excluded", body.public_reason, as_json=as_json)
     if not yes:
         confirm_or_exit(f"Exclude it for {_whom(incident, body.services)}?")
     response = client.exclude_incident(incident, body)
-    if as_json:
-        print_json(response | msgspec.to_builtins(preview))
-    else:
-        typer.echo(f"{incident} is excluded for {_whom(incident, body.services)}.")
-        typer.echo(f"To take it back: {_undo_command(incident, body.services)}")
+    done = f"{incident} is excluded for {_whom(incident, body.services)}."
+    way_back = f"To take it back: {_undo_command(incident, body.services)}"
+    print_outcome(response, preview, done, way_back, as_json=as_json)
 
 
 def undo_exclusion(client: AlarmEngineClient, incident: str, body: ExcludeBody, *, yes: bool, as_json: bool) -> None:
     """Show what would change, ask, and undo. That may change no figure, if another exclusion covers the same time."""
     if body.public_reason:
         fail("fivenines incidents exclude: --undo takes no --public-reason")
-    with spinner("Computing what would change"):
-        preview = client.preview_exclusion(incident, body.services, undo=True)
+    preview = computed(lambda: client.preview_exclusion(incident, body.services, undo=True))
     typer.echo(preview_text(preview), err=as_json)
     if not yes:
         confirm_or_exit(f"Undo the exclusion for {_whom(incident, body.services)}?")
     response = client.update_incident(incident, "include", body.by, body.reason, body.services)
-    if as_json:
-        print_json(response | msgspec.to_builtins(preview))
-    else:
-        typer.echo(f"The exclusion of {incident} is undone for {_whom(incident, body.services)}.")
+    done = f"The exclusion of {incident} is undone for {_whom(incident, body.services)}."
+    print_outcome(response, preview, done, as_json=as_json)
 
 
 def _refuse_without_effect(incident: str, names: Sequence[str], preview: Preview) -> None:

@@ -94,7 +94,7 @@ def incidents(
 
     With exclude, the incident's downtime no longer counts. It first shows whose figures change, and asks.
 
-    With outages, it lists the downtime of one --service, also where there was no incident. Show and exclude take these ids too.
+    With outages, it lists the downtime of one --service, also where there was no incident, and its gaps. Show and exclude take these ids too.
 
     Example: fivenines incidents ack i-20261124-090000-service-shop --comment "looking at it"
 

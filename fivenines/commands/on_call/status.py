@@ -11,17 +11,22 @@ import msgspec
 import typer
 from rich.console import Console, Group, RenderableType
 from rich.live import Live
+from rich.text import Text
 
 from fivenines.clients.alarm_engine import AlarmEngineClient, EngineUnreachable, RequestRejected
 from fivenines.commands.display.overview import render_locations, render_overview, render_service_detail
 from fivenines.commands.display.part_views import parts_lines, render_part
+from fivenines.commands.display.recorded_lines import recorded_in_short
 from fivenines.commands.display.views import render_status
 from fivenines.commands.shared.command_table import RENDER_DEMO_REGIONS, definition_at
 from fivenines.commands.shared.config_options import ConfigOption, RegionOption
 from fivenines.commands.shared.connecting import find_instance, reading_client
+from fivenines.commands.shared.gap_lines import gaps_with_commands
 from fivenines.commands.shared.output import FINDING, JsonOption, fail, print_json
+from fivenines_core.model.inventory import BUDGET_SECONDS
 from fivenines_core.model.subject import part_of, service_of
 from fivenines_core.wire.api_parts import Parts, PartWithOutages
+from fivenines_core.wire.api_services import ServiceDetail
 from fivenines_core.wire.by_location import ByLocation
 from fivenines_core.wire.fleet import Fleet
 
@@ -110,7 +115,10 @@ def render_screen(
     if service:
         row = client.service(service)
         about_parts = parts_lines(_parts(client, service) if row.traffic else None)
-        return render_service_detail(row, _by_location(client, service), width, about_parts), bool(row.incidents)
+        screen = render_service_detail(
+            row, _by_location(client, service), width, about_parts, _gaps_and_records(client, row)
+        )
+        return screen, bool(row.incidents)
     if team:
         overview = client.services(team)
         return render_overview(overview, width, fleet=_fleet(client)), bool(overview.incidents_open)
@@ -122,6 +130,12 @@ def render_screen(
     engine_status, incidents = client.status_and_incidents()
     screen = Group(render_status(engine_status, incidents), *render_locations(_by_location(client), engine_status.at))
     return screen, any(incident.state == "open" for incident in incidents)
+
+
+def _gaps_and_records(client: AlarmEngineClient, row: ServiceDetail) -> list[Text]:
+    gaps = gaps_with_commands(row.name, row.gaps, row.time_zone)
+    recorded = client.recorded_between(row.at - BUDGET_SECONDS, row.at, row.name)
+    return [*(Text(line, "yellow") for line in gaps), *map(Text, recorded_in_short(recorded, row.time_zone))]
 
 
 def _json_body(client: AlarmEngineClient, service: str, team: str) -> tuple[dict[str, Any], bool]:
@@ -143,8 +157,6 @@ def _render_part_screen(client: AlarmEngineClient, service: str, part: str, _wid
 
 def _part_json(client: AlarmEngineClient, service: str, part: str) -> tuple[dict[str, Any], bool]:
     """Return a part's figures once the engine has computed them, and whether one of its outages goes on."""
-    while client.parts(service).is_being_computed:
-        time.sleep(0.5)
     body = client.part_json(service, part)
     return body, any(outage["is_ongoing"] for outage in body["outages"])
 

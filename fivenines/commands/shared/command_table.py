@@ -37,6 +37,7 @@ SECTIONS = {
     "Status and incidents": {
         "status": "commands.on_call.status:status",
         "incidents": "commands.on_call.incidents:incidents",
+        "downtime": "commands.on_call.downtime:app",
         "silence": "commands.on_call.silence:silence",
         "maintenance": "commands.on_call.maintenance:maintenance",
         "notice": "commands.on_call.notice:notice",

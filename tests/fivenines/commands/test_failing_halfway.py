@@ -73,6 +73,7 @@ def failing(command, status=2, **settings):
         "silence add --scope zone=az1 --for 1h --anyway",
         "maintenance expire m-1",
         "notice add Delays",
+        "downtime idle api --from 2024-03-04T10:00Z --to 11:00 --reason holiday --yes",
         "users remove ann",
         "subscribers remove ann@acme.example",
         "drill page --now",

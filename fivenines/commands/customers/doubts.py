@@ -1,0 +1,29 @@
+"""Say what an operator should know before trusting or sending the customers' figures (shell)."""
+
+from collections.abc import Iterator
+
+from fivenines.clients.alarm_engine import AlarmEngineClient
+from fivenines.commands.display.plain_lines import wrapped
+from fivenines.commands.display.recorded_lines import recorded_in_short
+from fivenines.commands.display.run_notes import run_notes
+from fivenines.commands.shared.gap_lines import gaps_by_service, gaps_with_commands
+from fivenines_core.model.subject import owner_of
+from fivenines_core.wire.api_customers import CustomerList, CustomerRow
+from fivenines_core.wire.recorded_times import RecordedTime
+
+
+def doubt_lines(listed: CustomerList, client: AlarmEngineClient) -> Iterator[str]:
+    """Yield each service's gaps, the doubtful runs of failures, and the recorded times that concern these customers."""
+    rows = listed.customers
+    for service, gaps in gaps_by_service(line for row in rows for line in row.lines).items():
+        yield from gaps_with_commands(service, gaps, listed.time_zone)
+    for note in run_notes(rows):
+        yield from wrapped(note)
+    recorded = client.recorded_between(min(row.start for row in rows), max(row.end for row in rows))
+    theirs = [each for each in recorded if any(_concerns(each, row) for row in rows)]
+    yield from recorded_in_short(theirs, listed.time_zone)
+
+
+def _concerns(record: RecordedTime, row: CustomerRow) -> bool:
+    is_in_period = record.start < row.end and row.start < record.end
+    return is_in_period and any(record.service in (line.service, owner_of(line.service)) for line in row.lines)

@@ -1,0 +1,92 @@
+"""Record a time as downtime or as idle, or take that back, after showing what it changes (shell)."""
+
+from collections.abc import Sequence
+from zoneinfo import ZoneInfo
+
+import msgspec
+import typer
+
+from fivenines.clients.alarm_engine import AlarmEngineClient, RequestRejected
+from fivenines.commands.display.exclusion_preview import preview_text
+from fivenines.commands.display.recorded_lines import recorded_in_short, undo_command
+from fivenines.commands.on_call.correcting import computed, print_outcome, print_public_text
+from fivenines.commands.shared.confirming import confirm_or_exit
+from fivenines.commands.shared.output import fail, print_warnings
+from fivenines.commands.shared.times import format_time_range
+from fivenines_core.model.formatting import duration
+from fivenines_core.model.part_name import counted_form
+from fivenines_core.model.plain_text import one_line
+from fivenines_core.model.status_page import is_part
+from fivenines_core.model.subject import owner_of, part_of
+from fivenines_core.wire.api_exclusions import Preview
+from fivenines_core.wire.recorded_times import RecordBody, RecordedTimes
+
+
+def record_downtime(client: AlarmEngineClient, body: RecordBody, zone: str, *, yes: bool, as_json: bool) -> None:
+    """Show what would change, ask, and record the downtime."""
+    if not body.reason.strip():
+        fail("fivenines downtime record: say why with --reason")
+    preview = computed(lambda: client.preview_recording(body))
+    typer.echo(_time_of(body, zone), err=as_json)
+    typer.echo(preview_text(preview), err=as_json)
+    print_public_text("Recorded downtime", body.public_reason, as_json=as_json)
+    print_warnings(
+        one_line(f"{name} is no customer's, and had no requests in the last 30 days; check its spelling")
+        for name in map(counted_form, body.services)
+        if is_part(name) and not _is_known(name, preview, client)
+    )
+    _confirm_and_record(client, body, preview, yes=yes, as_json=as_json)
+
+
+def record_idle(client: AlarmEngineClient, body: RecordBody, zone: str, *, yes: bool, as_json: bool) -> None:
+    """Say what marking a time as idle means, ask, and do it."""
+    if not body.reason.strip():
+        fail("fivenines downtime idle: say why with --reason")
+    typer.echo(_time_of(body, zone), err=as_json)
+    typer.echo("This changes no figure. The time is no longer a gap, and holds back no statement.", err=as_json)
+    _confirm_and_record(client, body, Preview(changes=()), yes=yes, as_json=as_json)
+
+
+def undo_recording(
+    client: AlarmEngineClient, record_id: str, names: Sequence[str], *, by: str, zone: str, yes: bool, as_json: bool
+) -> None:
+    """Show a record and what would change without it, ask, and take it back for these ``names`` or for all."""
+    preview = computed(lambda: client.preview_undoing(record_id, names))
+    recorded = [each for each in client.recorded_times() if each.id == record_id]
+    typer.echo("\n".join([*recorded_in_short(recorded, zone), preview_text(preview)]), err=as_json)
+    whom = _whom(names or [each.service for each in recorded])
+    if not yes:
+        confirm_or_exit(f"Undo it for {whom}?")
+    response = client.undo_recording(record_id, by, names)
+    print_outcome(response, preview, f"{record_id} is undone for {whom}.", as_json=as_json)
+
+
+def _confirm_and_record(
+    client: AlarmEngineClient, body: RecordBody, preview: Preview, *, yes: bool, as_json: bool
+) -> None:
+    if not yes:
+        confirm_or_exit(f"Record it as {body.kind} for {_whom(body.services)}?")
+    response = client.record_time(body)
+    record_id = msgspec.convert(response, RecordedTimes).recorded[0].id
+    done = f"It is recorded as {body.kind} for {_whom(body.services)}."
+    way_back = f"To take it back: {undo_command(record_id, body.services)}"
+    print_outcome(response, preview, done, way_back, as_json=as_json)
+
+
+def _is_known(part: str, preview: Preview, client: AlarmEngineClient) -> bool:
+    """Return False for a tenant that may be misspelt. It would get the downtime too, since an idle one can be down."""
+    if any(change.customer and change.service == part for change in preview.changes):
+        return True
+    try:
+        client.part_json(owner_of(part), part_of(part))
+    except RequestRejected:
+        return False
+    return True
+
+
+def _time_of(body: RecordBody, zone: str) -> str:
+    return f"The time is {duration(body.end - body.start)}, {format_time_range(body.start, body.end, ZoneInfo(zone))}."
+
+
+def _whom(names: Sequence[str]) -> str:
+    return one_line(", ".join(names))
