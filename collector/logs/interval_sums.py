@@ -93,6 +93,15 @@ class IntervalSums:
         cells, good, failed = np.concatenate([np.zeros((3, 0), np.int64), *inside], axis=1)
         return Sums(_start_of(cells), _part_of(cells), good, failed)
 
+    def requests(self, start: float = -inf, end: float = inf) -> int:
+        """Return the number of good and failed requests in the intervals that begin in ``[start, end)``."""
+        self._settle()
+        requests = 0
+        for cells, good, failed in self._by_day.values():
+            starts = _start_of(cells)
+            requests += int((good + failed)[(start <= starts) & (starts < end)].sum())
+        return requests
+
     def slots_of(self, starts: _Ints) -> Iterator[SlotCounts]:
         """Yield the slots of the intervals with these starts, in batches that divide no interval."""
         self._settle()

@@ -1,6 +1,6 @@
 """Offer the sums of a log as a ledger, and compute the usual report from it (shell)."""
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from dataclasses import replace
 
 import numpy as np
@@ -9,15 +9,13 @@ from cfa.config import CfaConfig
 from cfa.reports.generating.order import Order
 from cfa.reports.model.period import Period
 from cfa.reports.model.report import Report
-from cfa.uptime.book import UptimeRecord
-from cfa.uptime.record import WatchedTime
 from cfa.uptime.requests.runs import REACH_SECONDS
-from cfa.uptime.traffic_times import traffic_times
 from collector.logs.interval_sums import DAY_SECONDS, IntervalSums, Sums
 from collector.logs.slot_counts import slot_totals
-from fivenines.log_report.wording import ACCOUNTING, FROM_LOGS, limits_of_figures
+from fivenines.log_report.record import GivenTime, given_downtime, record_of, watched_time
+from fivenines.log_report.wording import ACCOUNTING, limits_of_figures, long_silences, origin
 from fivenines_core.model.part_detail import PartDetail
-from fivenines_core.model.spans import Span
+from fivenines_core.model.spans import union
 from fivenines_core.wire.codec import UnobservedRow
 from fivenines_core.wire.counts import OUTCOMES
 from fivenines_core.wire.exclusion import LedgerExclusion
@@ -110,36 +108,37 @@ def covered_period(sums: IntervalSums, zone: str) -> Period:
     return Period.covering(first_at, sums.last_at, zone)
 
 
-def record_of(service: str, sums: IntervalSums) -> UptimeRecord:
-    """Return what an alarm engine would have recorded, had it followed the log."""
-    with_lines = sums.with_lines()
-    until = {service: with_lines[-1][1]}
-    return UptimeRecord(watched=WatchedTime(traffic={service: with_lines}, logged_until=until, followed_until=until))
+def computed_as_of(period: Period, sums: IntervalSums, now: float) -> float:
+    """Return the time as of which a period is computed.
 
-
-def watched_time(sums: IntervalSums) -> list[Span]:
-    """Return the time that a log has watched."""
-    return traffic_times(record_of("", sums).watched, [""], intervals_with_counts=[]).watched
-
-
-def computed_as_of(period: Period, now: float) -> float:
-    """Return the time as of which a period is computed. Nothing in a log expires, as the alarm engine's records do."""
-    return min(now, period.end + REACH_SECONDS)
+    Nothing in a log expires, as the alarm engine's records do. And the weeks since its last line are no silence, which
+    would end a run of failures.
+    """
+    return min(now, period.end + REACH_SECONDS, max(period.end, sums.last_at) + DAY_SECONDS)
 
 
 async def build_report(
-    config: CfaConfig, parts: Iterable[str], sums: IntervalSums, period: Period, now: float
+    config: CfaConfig,
+    parts: Iterable[str],
+    sums: IntervalSums,
+    period: Period,
+    now: float,
+    *,
+    given: Sequence[GivenTime] = (),
 ) -> Report:
     """Compute the report of the configuration's only service."""
     (service,) = config.inventory.services
     (failure_rule,) = config.inventory.services[service].failure_rules.values()
-    record = record_of(service, sums)
-    order = Order(config, config.default_report, period, computed_as_of(period, now), record=record)
+    record = record_of(service, sums, given)
+    order = Order(config, config.default_report, period, computed_as_of(period, sums, now), record=record)
     report = await order.compute(LogLedger(service, parts, sums))
+    span = (period.start, period.end)
+    watched = union([*watched_time(sums), *given_downtime(given, span)])
+    has_given_downtime = bool(given_downtime(given, span, [f"{service}/{line.part}" for line in report.parts]))
     return replace(
         report,
         computed_at=now,
         from_logs=True,
-        accounting=(f"{FROM_LOGS} {failure_rule}", *ACCOUNTING),
-        missing=tuple(limits_of_figures(report, watched_time(sums))),
+        accounting=(f"{origin(has_given_downtime=has_given_downtime)} {failure_rule}", *ACCOUNTING),
+        missing=(*long_silences(watched, period), *limits_of_figures(report)),
     )

@@ -9,6 +9,8 @@ import numpy as np
 from cfa.reports.model.period import Period
 from cfa.reports.model.report import Report
 from collector.logs.interval_sums import IntervalSums
+from fivenines.log_report.record import GivenTime, given_downtime
+from fivenines_core.model.spans import Span
 from fivenines_core.wire.api_customers import CustomerRow
 
 WHOLE_LOG = "all"
@@ -31,10 +33,17 @@ class CountedLog:
     sums: IntervalSums
     failure_rule: str
     unreadable_lines: int
+    watched: Sequence[Span]
+    """The time that the log itself has watched."""
+    given: Sequence[GivenTime]
 
     def parts_in(self, period: Period) -> list[str]:
         """Return the parts that have requests in a period."""
         return [self.parts[number] for number in np.unique(self.sums.between(period.start, period.end).part)]
+
+    def downtime_in(self, period: Period, names: Sequence[str] = ()) -> list[Span]:
+        """Return the downtime that was given for the whole service, or for a part among these ``names``."""
+        return given_downtime(self.given, (period.start, period.end), names)
 
     def lines_in(self, period: Period) -> set[str]:
         """Return the names that have requests in a period, such as ``api`` and ``api/acme``."""

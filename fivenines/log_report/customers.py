@@ -31,7 +31,7 @@ def contracts_of_customers(
     log: CountedLog, settings: CfaConfig, chosen: Period | None, zone: str, now: float
 ) -> Iterator[ContractPeriod]:
     """Yield the contracts, limited to the lines that the log has requests for. ``zone`` is for those without their own."""
-    usual_period = cache(partial(default_period, log.sums))
+    usual_period = cache(partial(default_period, log))
     lines_in = cache(log.lines_in)
     sources = settings.inventory.services[log.service].uptime_from
     for customer in settings.customers:
@@ -51,6 +51,7 @@ def contracts_of_customers(
 def notes_on(statements: Sequence[Statement], customers: Sequence[Customer]) -> Iterator[str]:
     """Yield what the operator should know before passing the statements on. A note may come more than once."""
     by_name = {each.row.name: each for each in statements}
+    has_gaps = any(line.gaps for each in statements for line in each.row.lines)
     left_out: list[str] = []
     for customer in customers:
         if customer.name not in by_name:
@@ -60,8 +61,8 @@ def notes_on(statements: Sequence[Statement], customers: Sequence[Customer]) -> 
         left_out += [f"{name} of {customer.name}" for name in customer.services if name not in report.services]
         if customer.sla.credits and report.span.unit != customer.sla.every:
             yield wording.no_credit(customer.sla, report.span)
-        if silence := customer_wording.silence(row):
-            yield silence
+        if row.longest_silence and not has_gaps:
+            yield customer_wording.silence(row)
     if more := left_out[MAX_NAMED:]:
         left_out[MAX_NAMED:] = [f"{len(more):,} more"]
     if left_out:

@@ -1,10 +1,9 @@
 """Say what has become of the lines of the files that were read (shell)."""
 
 from collections.abc import Iterator
-from math import ceil
 
 from cfa.reports.model.period import Period
-from collector.logs.interval_sums import DAY_SECONDS, IntervalSums
+from collector.logs.server_gaps import describe_gaps
 from collector.logs.verdicts import COUNTED, FAILURES, Verdict
 from fivenines.log_report.reading import LogReading
 from fivenines.log_report.remedies import describe_untimed
@@ -65,22 +64,24 @@ def remarks(reading: LogReading, period: Period, zone: str, now: float) -> Itera
         yield f"{copy} is not counted, because its lines are in {original} too."
     if reading.judge.has_local_times:
         yield f"The log's times have no offset, and are taken to be in {zone}. --time-zone sets that."
-    if outside := reading.tally.of(*COUNTED) - _requests_between(reading.sums, period.start, min(period.end, now)):
-        yield (
-            "The report leaves out the requests that lie before the log's real start, outside its period or in the "
-            f"future: {outside:,}."
-        )
+    yield from _left_out_by_time(reading, period, now)
 
 
-def _requests_between(sums: IntervalSums, start: float, end: float) -> int:
-    # All days at once would take much memory.
-    days = (sums.between(day, min(day + DAY_SECONDS, end)) for day in range(int(start), ceil(end), DAY_SECONDS))
-    return sum(int(day.good.sum() + day.failed.sum()) for day in days)
+def _left_out_by_time(reading: LogReading, period: Period, now: float) -> Iterator[str]:
+    sums = reading.sums
+    if dropped := reading.tally.of(*COUNTED) - sums.requests():
+        first = f"{period.local(sums.first_at):%d %b %Y %H:%M}"
+        yield f"The log is taken to begin on {first}. Earlier requests are left out: {dropped:,}."
+    if outside := sums.requests(end=now) - sums.requests(period.start, min(period.end, now)):
+        yield f"Requests outside {period.name}, which this report does not cover: {outside:,}."
+    if ahead := sums.requests(start=now):
+        yield f"Requests that are dated in the future are left out: {ahead:,}. Check the server's clock, and --time-zone."
 
 
-def caveats(reading: LogReading) -> Iterator[str]:
+def caveats(reading: LogReading, period: Period) -> Iterator[str]:
     """Yield what the reader should know before trusting the figures."""
     yield from unreadable_lines(reading.tally.unreadable)
+    yield from describe_gaps(reading.servers.gaps(), (period.start, period.end), period.zone)
     if len(reading.compose_services) > 1:
         yield (
             f"{join_names(sorted(reading.compose_services))} have each logged requests. If one passes them on to another, "

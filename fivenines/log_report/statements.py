@@ -8,11 +8,13 @@ from cfa.config import CfaConfig
 from cfa.reports.contracts.periods import ContractPeriod
 from cfa.reports.generating.customers import CustomerFigures
 from cfa.reports.model.period import Period
+from cfa.reports.model.report import Report
 from fivenines.config import parse
-from fivenines.log_report.building import LogLedger, computed_as_of, record_of
+from fivenines.log_report.building import LogLedger, computed_as_of
 from fivenines.log_report.counted_log import CountedLog, Statement
+from fivenines.log_report.record import record_of
 from fivenines.log_report.terms import source_for
-from fivenines.log_report.wording import FROM_LOGS, ONLY_THE_LOG, uncovered_time, unreadable_lines
+from fivenines.log_report.wording import ONLY_THE_LOG, origin, uncovered_time, unreadable_lines
 from fivenines_core.model.kept_slots import kept_share
 from fivenines_core.wire.traffic import TrafficSource
 
@@ -23,18 +25,27 @@ async def statements_of(
     log: CountedLog, contracts: Sequence[ContractPeriod], settings: CfaConfig, now: float
 ) -> list[Statement]:
     """Return a statement for each contract. The ``settings`` give the supplier and the title."""
-    record = record_of(log.service, log.sums)
+    record = record_of(log.service, log.sums, log.given)
     share = kept_share({contract.customer.sla for contract in contracts})
     statements = []
     for source, period in dict.fromkeys(map(_source_and_period, contracts)):
         alike = [contract for contract in contracts if _source_and_period(contract) == (source, period)]
-        figures = CustomerFigures(_config_of(log, source, settings), record, computed_as_of(period, now))
+        figures = CustomerFigures(_config_of(log, source, settings), record, computed_as_of(period, log.sums, now))
         ledger = LogLedger(log.service, log.parts, log.sums, source, share)
         async for row, report in figures.reports(ledger, alike):
-            accounting = (FROM_LOGS, ONLY_THE_LOG, *report.accounting)
-            missing = (*unreadable_lines(log.unreadable_lines), *uncovered_time(log.sums, period), *report.missing)
-            statements.append(Statement(row, replace(report, computed_at=now, accounting=accounting, missing=missing)))
+            statements.append(Statement(row, replace(_with_notes(report, log), computed_at=now)))
     return statements
+
+
+def _with_notes(report: Report, log: CountedLog) -> Report:
+    """No note may tell a customer of the downtime that was given for another tenant."""
+    has_given_downtime = bool(log.downtime_in(report.span, report.services))
+    uncovered = uncovered_time(log, report.span, report.services)
+    return replace(
+        report,
+        accounting=(origin(has_given_downtime=has_given_downtime), ONLY_THE_LOG, *report.accounting),
+        missing=(*unreadable_lines(log.unreadable_lines), *uncovered, *report.missing),
+    )
 
 
 def _source_and_period(contract: ContractPeriod) -> tuple[TrafficSource, Period]:

@@ -8,7 +8,6 @@ from cfa.reports.contracts.rows import worst_first
 from cfa.reports.model.period import Period
 from cfa.reports.model.report import Report, ReportedPart, ServiceUptime
 from fivenines.log_report import wording
-from fivenines.log_report.building import watched_time
 from fivenines.log_report.counted_log import CountedLog, Statement
 from fivenines.log_report.terms import contract_for, is_as_long_as
 from fivenines_core.model import customer_wording
@@ -46,9 +45,24 @@ def report_of_tenants(log: CountedLog, sla: Sla, label: str, statements: Sequenc
         downtime=tuple(row for each in reports for row in each.downtime),
         proof=tuple(proof for each in reports for proof in each.proof),
     )
-    if sla.counting.interval and not customer_wording.silence(ranked[0].row):
-        report = replace(report, accounting=(wording.NO_SILENCE, *report.accounting))
-    return replace(report, missing=tuple(_notes(log, sla, report, ranked[0])))
+    accounting = tuple(_method(log, sla, report, ranked[0]))
+    return replace(report, accounting=accounting, missing=tuple(_notes(log, sla, report, ranked[0])))
+
+
+def _method(log: CountedLog, sla: Sla, report: Report, any_statement: Statement) -> Iterator[str]:
+    """Yield a statement's notes on the method, with the first one changed so that it holds for all tenants."""
+    period = report.span
+    has_given_downtime = bool(log.downtime_in(period, report.services))
+    # The longest silence is never a gap, recorded downtime or unwatched time, so without one there may still be those.
+    has_other_silences = has_given_downtime or _has_gaps(report) or any(wording.long_silences(log.watched, period))
+    if sla.counting.interval and not any_statement.row.longest_silence and not has_other_silences:
+        yield wording.NO_SILENCE
+    yield wording.origin(has_given_downtime=has_given_downtime)
+    yield from any_statement.report.accounting[1:]
+
+
+def _has_gaps(report: Report) -> bool:
+    return any(line.gaps for line in report.uptime)
 
 
 def _as_part(line: ServiceUptime, label: str) -> ReportedPart:
@@ -60,10 +74,10 @@ def _as_part(line: ServiceUptime, label: str) -> ReportedPart:
 def _notes(log: CountedLog, sla: Sla, report: Report, any_statement: Statement) -> Iterator[str]:
     if sla.credits and not is_as_long_as(report.span, sla.every):
         yield wording.no_credit(sla, report.span)
-    yield from wording.uncovered_time(log.sums, report.span)
+    yield from wording.uncovered_time(log, report.span)
     if sla.counting.interval is None:
-        yield from wording.limits_of_figures(report, watched_time(log.sums))
+        yield from wording.limits_of_figures(report)
     else:
-        if silence := customer_wording.silence(any_statement.row):
-            yield silence
+        if any_statement.row.longest_silence and not _has_gaps(report):
+            yield customer_wording.silence(any_statement.row)
         yield from wording.without_a_part(report)

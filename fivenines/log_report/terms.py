@@ -1,13 +1,14 @@
 """Apply a contract to a log: say which source the log is, which period to judge, and whether that earns a credit (pure)."""
 
+from collections.abc import Sequence
 from dataclasses import replace
 
 from cfa.reports.contracts.periods import ContractPeriod
 from cfa.reports.model.period import Period
 from cfa.uptime.timeline import MIN_WATCHED
-from collector.logs.interval_sums import IntervalSums
+from fivenines.log_report.counted_log import CountedLog
 from fivenines_core.model.contracts import Customer, Sla, SlaUnit
-from fivenines_core.model.spans import clip, length
+from fivenines_core.model.spans import Span, clip, length
 from fivenines_core.wire.traffic import ALL_SOURCES, TrafficSource
 
 _DAYS: dict[SlaUnit, tuple[int, int]] = {"week": (7, 7), "month": (28, 31), "quarter": (89, 92), "year": (365, 366)}
@@ -23,19 +24,19 @@ def source_for(sla: Sla) -> TrafficSource:
     return "clients" if "clients" in (sla.counting.uptime_from or ALL_SOURCES) else "servers"
 
 
-def covered_share(sums: IntervalSums, period: Period) -> float:
-    """Return how much of a period lies between the log's first request and its last."""
-    return length(clip([(sums.first_at, sums.last_at)], period.start, period.end)) / (period.end - period.start)
+def covered_share(watched: Sequence[Span], period: Period) -> float:
+    """Return how much of a period a log has watched."""
+    return length(clip(watched, period.start, period.end)) / (period.end - period.start)
 
 
-def default_period(sums: IntervalSums, unit: SlaUnit, zone: str, now: float) -> Period:
+def default_period(log: CountedLog, unit: SlaUnit, zone: str, now: float) -> Period:
     """Return the latest finished period of which the log covers enough for a verdict, or else the best covered one."""
-    periods = [Period.containing(sums.first_at, unit, zone)]
-    for start in sums.starts():
+    periods = [Period.containing(log.sums.first_at, unit, zone)]
+    for start in log.sums.starts():
         if start >= periods[-1].end:
             periods.append(Period.containing(start, unit, zone))
-    judgeable = [each for each in periods if each.end <= now and covered_share(sums, each) >= MIN_WATCHED]
-    return judgeable[-1] if judgeable else max(periods, key=lambda period: covered_share(sums, period))
+    judgeable = [each for each in periods if each.end <= now and covered_share(log.watched, each) >= MIN_WATCHED]
+    return judgeable[-1] if judgeable else max(periods, key=lambda period: covered_share(log.watched, period))
 
 
 def is_as_long_as(period: Period, unit: SlaUnit) -> bool:

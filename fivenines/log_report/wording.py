@@ -11,12 +11,12 @@ from cfa.reports.figures.accounting import REQUEST_NOTES
 from cfa.reports.model.period import Period
 from cfa.reports.model.report import Report
 from cfa.reports.rendering.tenants import tenant_rows
-from collector.logs.interval_sums import IntervalSums
-from fivenines.log_report.counted_log import Statement
+from fivenines.log_report.counted_log import CountedLog, Statement
 from fivenines.log_report.terms import covered_share
 from fivenines_core.model.contracts import Sla
 from fivenines_core.model.formatting import duration, failed_percent, uptime_percent
-from fivenines_core.model.spans import Span, clip
+from fivenines_core.model.gap_wording import time_range
+from fivenines_core.model.spans import Span, clip, union
 from fivenines_core.wire.traffic import OTHER
 
 WORST_PARTS = 10
@@ -26,14 +26,16 @@ UNDERSTATED_FAILURES = 10
 """The report warns that a tenant's downtime may be too low if it has at least ``UNDERSTATED_FAILURES`` failed requests,
 and their share exceeds both ``UNDERSTATED_SHARE`` and ``UNDERSTATED_FACTOR`` times its share of downtime.
 """
-NOTABLE_GAP = 0.01
+NOTABLE_SHARE = 0.01
 UNNAMED_SERVICE = "service"
-FROM_LOGS = "All figures come from access logs."
 SETTINGS_IGNORED = (
     "A configured service counts its log by other rules, which do not apply here. "
     "To use them, give --bad, --good, --excluded or --fails-after."
 )
-ONLY_THE_LOG = "The logs show no checks, planned work or excluded time, so none were taken into account."
+ONLY_THE_LOG = (
+    "The logs show no checks, planned work or excluded time, so none were taken into account. An outage in which no "
+    "request was logged counts only if an operator has recorded it."
+)
 NO_SILENCE = "The logs have requests in every five-minute interval that counts."
 STATEMENTS_DIFFER = (
     "The report has fivenines' own figure, and each customer's statement has that of their contract. Both count the "
@@ -57,14 +59,15 @@ ACCOUNTING = (
 )
 
 
-def limits_of_figures(report: Report, watched: Sequence[Span]) -> Iterator[str]:
-    """Yield the ways in which the report may look better than the truth. ``watched`` is the log's watched time."""
-    silences = [(end, start) for (_, end), (start, _) in pairwise(watched)]
-    for since, until in clip(silences, report.start, report.end):
-        yield (
-            f"The logs have no line for {duration(until - since)} from {report.span.format_time(since)}. That is part "
-            "of a silence of over a week, which counts as neither up nor down. Files may be missing."
-        )
+def origin(*, has_given_downtime: bool) -> str:
+    """Say, in words that a customer may read, where the figures come from."""
+    if has_given_downtime:
+        return "The figures come from access logs, and from the downtime that an operator has recorded."
+    return "All figures come from access logs."
+
+
+def limits_of_figures(report: Report) -> Iterator[str]:
+    """Yield the ways in which the tenants' figures may look better than the truth."""
     understated = [
         line
         for line in report.parts
@@ -87,11 +90,34 @@ def without_a_part(report: Report) -> Iterator[str]:
             yield f"Requests without a {line.label}, or without a match of the pattern, count as other: {line.requests:,}."
 
 
-def uncovered_time(sums: IntervalSums, period: Period) -> Iterator[str]:
-    """Yield a note if the log begins well after the period does, or ends well before."""
-    if covered_share(sums, period) < 1 - NOTABLE_GAP:
-        first, last = (f"{period.local(at):%d %b %Y %H:%M}" for at in (sums.first_at, sums.last_at))
+def uncovered_time(log: CountedLog, period: Period, names: Sequence[str] = ()) -> Iterator[str]:
+    """Yield notes, which a customer may read, on the time in which the service or these parts were not watched."""
+    watched = union([*log.watched, *log.downtime_in(period, names)])
+    if covered_share([(watched[0][0], watched[-1][1])], period) < 1 - NOTABLE_SHARE:
+        first, last = (f"{period.local(at):%d %b %Y %H:%M}" for at in (log.sums.first_at, log.sums.last_at))
         yield f"The logs reach from {first} to {last}. The rest of the period was not watched."
+    yield from long_silences(watched, period)
+
+
+def long_silences(watched: Sequence[Span], period: Period) -> Iterator[str]:
+    """Yield a note on each hole that a log's watched time has in a period."""
+    silences = [(end, start) for (_, end), (start, _) in pairwise(watched)]
+    for since, until in clip(silences, period.start, period.end):
+        yield (
+            f"The logs have no line for {duration(until - since)}, from {time_range((since, until), period.zone)}. "
+            "That time was not watched, because a silence of over a week may be missing files."
+        )
+
+
+def downtime_and_divisor(report: Report) -> str:
+    """Return the times from which the uptime follows, such as ``down 3 min in 12 d of watched time``."""
+    watched = duration(max(line.watched_seconds for line in report.uptime))
+    if report.contract is None:
+        return f"down {duration(report.uptime[0].downtime_seconds or 0.0)} in {watched} of watched time"
+    most = duration(max(line.downtime_seconds or 0.0 for line in report.uptime))
+    if report.contract.counting.interval is None:
+        return f"the worst was down {most} in {watched} of watched time"
+    return f"the worst was down {most} in the contract's {duration(report.counted_seconds)}"
 
 
 def unreadable_lines(count: int) -> Iterator[str]:

@@ -68,6 +68,18 @@ SlaOption = Annotated[
         help="Give each tenant's verdict and credit under this contract of the configuration's slas.",
     ),
 ]
+DowntimeOption = Annotated[
+    list[str] | None,
+    _option(
+        "--downtime",
+        metavar="'START to END'",
+        help="Count this time as downtime, such as '2026-12-22 10:15 to 11:40'. For one tenant, end it with 'for TENANT'. Repeatable.",
+    ),
+]
+IdleOption = Annotated[
+    list[str] | None,
+    _option("--idle", metavar="'START to END'", help="Do not name this time as a gap, as for a holiday. Repeatable."),
+]
 TimeZoneOption = Annotated[
     str | None, _option("--time-zone", help="The zone of the report, and of times without an offset. Default: UTC.")
 ]
@@ -89,4 +101,6 @@ class LogOptions:
     name: str | None
     objective: str | None
     sla: str | None
+    downtime: list[str] | None
+    idle: list[str] | None
     time_zone: str | None

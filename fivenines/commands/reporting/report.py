@@ -19,13 +19,16 @@ from cfa.reports.publishing.schedule import period_at
 from fivenines.clients.alarm_engine import AlarmEngineClient
 from fivenines.commands.reporting import log_options, period_options
 from fivenines.commands.shared.flag_kinds import names_option, warn
+from fivenines.commands.shared.gap_lines import gaps_by_service, gaps_with_commands
 from fivenines.commands.shared.options import REGION, ConfigOption, RegionOption, fail, load_effective_config
 from fivenines.commands.shared.progress import spinner
 from fivenines.commands.shared.writing import writing_to
 from fivenines.config import Config
 from fivenines.config.status_pages import name_problem, part_doubt
+from fivenines_core.model.gap_wording import MAX_NAMED, time_range
 from fivenines_core.model.listening import listener_url
 from fivenines_core.model.part_name import counted_form
+from fivenines_core.model.plain_text import one_line
 
 ServicesOption = Annotated[
     list[str] | None, names_option("--service", "Limit the report to these services, or to parts such as api/acme.")
@@ -81,6 +84,8 @@ def report(
     name: log_options.NameOption = None,
     objective: log_options.ObjectiveOption = None,
     sla: log_options.SlaOption = None,
+    downtime: log_options.DowntimeOption = None,
+    idle: log_options.IdleOption = None,
     time_zone: log_options.TimeZoneOption = None,
 ) -> None:
     """Write an availability report for a week, a month or a day.
@@ -94,6 +99,8 @@ def report(
     Example: fivenines report --log '/var/log/nginx/access.log*' --part host
 
     Example: fivenines report --log 'access.log*' --part host --sla premium
+
+    Example: fivenines report --log 'access.log*' --downtime '2026-12-22 10:15 to 11:40'
     """
     from cfa.reports.generating.files import check_formats  # noqa: PLC0415
 
@@ -117,6 +124,8 @@ def report(
         name=name,
         objective=objective,
         sla=sla,
+        downtime=downtime,
+        idle=idle,
         time_zone=time_zone,
     )
     if log:
@@ -142,6 +151,7 @@ def report(
     except (ValueError, OSError) as error:
         fail(f"fivenines report: {error}")
     folder = out or Path("reports", REGION.get() or "")
+    _print_gaps_and_records(content)
     _write_files(content, chosen.key, format_names, folder, settings.cfa.supplier.logo_file)
     if send and not asyncio.run(_send(settings, chosen, content)):
         raise typer.Exit(1)
@@ -158,6 +168,7 @@ def _write_report_of_logs(
     from fivenines.commands.reporting.contracts_of_logs import load_contracts, named_sla  # noqa: PLC0415
     from fivenines.commands.reporting.report_of_logs import report_of_logs, report_under_sla  # noqa: PLC0415
     from fivenines.log_report.statement_files import safe_name, write_statements  # noqa: PLC0415
+    from fivenines.log_report.wording import downtime_and_divisor  # noqa: PLC0415
 
     key = options.name or "log"
     try:
@@ -172,7 +183,7 @@ def _write_report_of_logs(
             key = f"{key}-{safe_name(options.sla)}"
     except (ValueError, OSError) as error:
         fail(f"fivenines report: {error}")
-    _write_files(content, key, formats, out)
+    _write_files(content, key, formats, out, basis=downtime_and_divisor(content))
     if statements and statement_formats:
         folder = out.expanduser() / f"statements-{key}"
         with writing_to("report", folder), spinner("Writing the statements"):
@@ -186,6 +197,8 @@ def _refuse_options_of_logs(options: log_options.LogOptions) -> None:
             f"fivenines report: unexpected argument {options.files[0]}; write --week before a period, or --log before a log"
         )
     for name, value in asdict(options).items():
+        if name in ("downtime", "idle") and value:
+            fail(f"fivenines report: --{name} needs --log. Otherwise, record the time first: fivenines downtime --help")
         if value:
             fail(f"fivenines report: --{name.replace('_', '-')} needs --log")
 
@@ -263,14 +276,28 @@ def _from_engine(cfa: CfaConfig, chosen: ReportConfig, period: Period, services:
     return content
 
 
-def _write_files(content: Report, key: str, formats: list[str], out: Path, logo_file: Path | None = None) -> None:
+def _print_gaps_and_records(content: Report) -> None:
+    for service, gaps in gaps_by_service(content.uptime).items():
+        typer.echo("\n".join(gaps_with_commands(service, gaps, content.time_zone)), err=True)
+    recorded = [row for row in content.downtime if row.kind == "recorded"]
+    for row in recorded[:MAX_NAMED]:
+        times = time_range((row.began_at, row.ended_at), content.time_zone)
+        typer.echo(one_line(f"Recorded as downtime for {row.service}: {times}."), err=True)
+    if rest := recorded[MAX_NAMED:]:
+        typer.echo(f"and {len(rest):,} more: fivenines downtime list", err=True)
+
+
+def _write_files(
+    content: Report, key: str, formats: list[str], out: Path, logo_file: Path | None = None, basis: str = ""
+) -> None:
+    """Save a report, and print its summary. A ``basis`` is added to that."""
     from cfa.reports.publishing.saving import save_files  # noqa: PLC0415
     from cfa.reports.rendering.layout import counted_until, one_line_summary  # noqa: PLC0415
 
     with writing_to("report", out.expanduser()), spinner(f"Writing {', '.join(formats)}"):
         names = save_files(content, key, formats, out.expanduser(), logo_file=logo_file)
     typer.echo(f"{content.span}{': provisional' if content.provisional else ''}{counted_until(content)}", err=True)
-    typer.echo(one_line_summary(content), err=True)
+    typer.echo("; ".join(filter(None, (one_line_summary(content), basis))), err=True)
     for name in names:
         typer.echo(out.expanduser() / name)
 

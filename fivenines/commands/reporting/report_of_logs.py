@@ -20,7 +20,14 @@ from collector.config.selector import format_matchers
 from collector.logs.files import LogFileError, find_files
 from collector.logs.judging import NO_TIME_LIMIT
 from collector.logs.reader import ValidTimes
+from fivenines.commands.display.run_notes import run_notes
 from fivenines.commands.reporting.contracts_of_logs import print_table, statements_of_customers
+from fivenines.commands.reporting.given_times import (
+    describe_given,
+    gaps_with_options,
+    read_given_times,
+    require_known_parts,
+)
 from fivenines.commands.reporting.log_options import LogOptions
 from fivenines.commands.shared.progress import progress_bar, spinner
 from fivenines.commands.shared.route_lines import route_lines
@@ -32,12 +39,15 @@ from fivenines.log_report.building import build_report, covered_period
 from fivenines.log_report.counted_log import WHOLE_LOG, CountedLog, Statement
 from fivenines.log_report.line_account import account_in_sentences, account_of_lines, caveats, remarks
 from fivenines.log_report.reading import LogReading
+from fivenines.log_report.record import GivenTime, watched_time
 from fivenines.log_report.refusal.excerpt import Excerpt
 from fivenines.log_report.remedies import HEALTH_CHECKS_HARM
 from fivenines.log_report.statements import statements_of
 from fivenines.log_report.tenants import contracts_of_tenants, report_of_tenants
 from fivenines.log_report.terms import default_period
 from fivenines_core.model.contracts import Sla
+from fivenines_core.model.spans import union
+from fivenines_core.model.subject import owner_of
 from fivenines_core.wire.traffic import HIGHEST_PARTS_MAX, OTHER
 
 
@@ -57,20 +67,25 @@ def report_of_logs(options: LogOptions, settings: CfaConfig, period_in: Callable
     config = _as_config(options)
     zone = config.cfa.report_zone
     chosen = period_in(zone)
+    given = read_given_times(options, zone)
     reading = _read(options, config, chosen, now)
+    log = _counted(reading, config, given)
     period = chosen or covered_period(reading.sums, zone)
     _require_requests_in(period, reading)
     with spinner("Computing the report"):
-        report = asyncio.run(build_report(config.cfa, reading.judge.parts, reading.sums, period, now))
-    report = _with_notes(report, reading, config, now)
+        report = asyncio.run(build_report(config.cfa, reading.judge.parts, reading.sums, period, now, given=given))
+    report = _with_notes(report, reading, config, given, now)
     report = _with_routes(report, reading)
     print_table(wording.worst_parts(report))
     if not settings.customers:
+        _print_gaps(report, [])
         return LogReports(report, [])
     zone_of_contracts = zone if options.time_zone else settings.report_zone
     statements = statements_of_customers(
-        _counted(reading, config), settings, name=options.name, chosen=chosen, zone=zone_of_contracts, now=now
+        log, settings, name=options.name, chosen=chosen, zone=zone_of_contracts, now=now
     )
+    report = _with_runs(report, statements)
+    _print_gaps(report, statements)
     return LogReports(report, statements)
 
 
@@ -85,14 +100,15 @@ def report_under_sla(
     usual_zone = config.cfa.report_zone if options.time_zone else settings.report_zone
     zone = sla.time_zone or usual_zone
     chosen = period_in(zone)
+    given = read_given_times(options, zone)
     reading = _read(options, config, chosen, now)
-    period = chosen or default_period(reading.sums, sla.every, zone, now)
+    log = _counted(reading, config, given)
+    period = chosen or default_period(log, sla.every, zone, now)
     _require_requests_in(period, reading)
-    log = _counted(reading, config)
     with spinner("Computing the report"):
         statements = asyncio.run(statements_of(log, list(contracts_of_tenants(log, sla, period)), settings, now))
     report = report_of_tenants(log, sla, config.collector.logs[0].part or "", statements)
-    report = _with_notes(report, reading, config, now)
+    report = _with_notes(report, reading, config, given, now)
     if any(
         rule != log.failure_rule
         for each in settings.inventory.services.values()
@@ -101,13 +117,18 @@ def report_under_sla(
         typer.echo(wording.SETTINGS_IGNORED, err=True)
     report = _with_routes(report, reading)
     print_table(wording.worst_tenants(report))
-    return LogReports(report, [each for each in statements if each.row.name != OTHER])
+    of_tenants = [each for each in statements if each.row.name != OTHER]
+    report = _with_runs(report, of_tenants)
+    _print_gaps(report, [])
+    return LogReports(report, of_tenants)
 
 
-def _counted(reading: LogReading, config: Config) -> CountedLog:
+def _counted(reading: LogReading, config: Config, given: Sequence[GivenTime]) -> CountedLog:
     (log,) = config.collector.logs
     parts = list(reading.judge.parts) if log.part else [WHOLE_LOG]
-    return CountedLog(log.service, parts, reading.sums, failure_rule(log), reading.tally.unreadable)
+    require_known_parts(given, parts)
+    watched = watched_time(reading.sums)
+    return CountedLog(log.service, parts, reading.sums, failure_rule(log), reading.tally.unreadable, watched, given)
 
 
 def _require_requests_in(period: Period, reading: LogReading) -> None:
@@ -116,13 +137,29 @@ def _require_requests_in(period: Period, reading: LogReading) -> None:
         raise ValueError(f"the logs have no request in {period.name}; they cover {covered}")
 
 
-def _with_notes(report: Report, reading: LogReading, config: Config, now: float) -> Report:
+def _with_notes(report: Report, reading: LogReading, config: Config, given: Sequence[GivenTime], now: float) -> Report:
     """Print the notes on the lines, and add them to the operator's report. Its summary shows what is ``missing``."""
-    method = tuple(remarks(reading, report.span, config.cfa.report_zone, now))
-    missing = (*caveats(reading), *_counted_health_checks(reading, config, now), *report.missing)
+    method = (*remarks(reading, report.span, config.cfa.report_zone, now), *describe_given(given, report.span))
+    missing = (*caveats(reading, report.span), *_counted_health_checks(reading, config, now), *report.missing)
     for note in (*method, *missing):
         typer.echo(note, err=True)
     return replace(report, accounting=(account_in_sentences(reading), *method, *report.accounting), missing=missing)
+
+
+def _with_runs(report: Report, statements: Sequence[Statement]) -> Report:
+    """Print the runs of failures that make statements doubtful, and add them to the operator's report."""
+    notes = list(run_notes([each.row for each in statements]))
+    for note in notes:
+        typer.echo(note, err=True)
+    return replace(report, missing=(*report.missing, *notes))
+
+
+def _print_gaps(report: Report, statements: Sequence[Statement]) -> None:
+    """Print each gap once, although the customers' statements may have another name for the service."""
+    lines = [*report.uptime, *(line for each in statements for line in each.report.uptime)]
+    gaps = union(gap for line in lines for gap in line.gaps)
+    for text in gaps_with_options(owner_of(lines[-1].service), gaps, report.time_zone):
+        typer.echo(text, err=True)
 
 
 def _with_routes(report: Report, reading: LogReading) -> Report:

@@ -50,7 +50,7 @@ def test_sums_and_slots_do_not_depend_on_order_or_batches(monkeypatch):
 
 STRAYS = {
     "1970": rows([41]),
-    "a failing boot": rows(range(41, 1_000), verdict=Verdict.FAILED),
+    "a failing boot": rows(range(41, 1_000, 240), verdict=Verdict.FAILED),
     "two days before": rows([START - 2 * DAY]),
     "several dates": rows([41, START - 400 * DAY, START - 20 * DAY]),
     "without a part": rows([41], UNNAMED),
@@ -77,12 +77,20 @@ def test_a_stray_with_a_part_does_not_make_the_time_without_parts_count(stray_at
     "requests",
     [
         rows([START - 3 * DAY] * 5, verdict=Verdict.FAILED) + rows(WEEK),
+        rows([START - 23 * DAY] * 5, verdict=Verdict.FAILED) + rows(WEEK),
         rows(range(START - 3 * DAY, START - 3 * DAY + 3_600, 600)) + rows(WEEK),
         rows(range(START, START + 365 * DAY, 7 * DAY)),
         rows([START, START + 1, START + 900 * DAY]),
         rows(WEEK, UNNAMED),
     ],
-    ids=["outage, then dead", "hour before a weekend", "once a week", "late stray", "no part at all"],
+    ids=[
+        "outage, then dead",
+        "outage, then no lines for weeks",
+        "hour before a weekend",
+        "once a week",
+        "late stray",
+        "no part at all",
+    ],
 )
 def test_a_real_beginning_is_kept(requests):
     sums = sums_of(requests)

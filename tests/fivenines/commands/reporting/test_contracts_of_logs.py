@@ -1,21 +1,14 @@
 """``fivenines report --log`` under contracts: with ``--sla``, and for configured customers."""
 
-import csv
 import json
-from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from zipfile import ZipFile
 
 import pytest
-from typer.testing import CliRunner
 
-from fivenines import cli
 from fivenines.log_report.statement_files import safe_name
-from tests.collector.logs.sample_lines import line
+from tests.fivenines.commands.reporting.logged_april import DAY, TERMS, judged, minutes, quiet, run, table
 
-APRIL = datetime(2024, 4, 1, tzinfo=UTC)
-DAY = 1440
-TERMS = "down_at: 5 %, credits: {99.99 %: 5 %, 99.9 %: 10 %}"
 CUSTOMERS = """
 services:
   api: {title: The API 🚀, clients: {log: /var/log/api.log, part: host}}
@@ -31,40 +24,8 @@ def _in_an_empty_folder(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
 
 
-def minutes(first, count=1, *, host="acme", total=20, failed=0):
-    """Return the lines of some minutes, counted from the start of April."""
-    lines = []
-    for minute in range(first, first + count):
-        for number in range(total):
-            moment = APRIL + timedelta(minutes=minute, seconds=60 * number // total)
-            lines.append(line(host=host, time=f"{moment:%d/%b/%Y:%H:%M:%S %z}", status=503 if number < failed else 200))
-    return lines
-
-
-def quiet(days):
-    return [each for day in days for each in minutes(day * DAY + 720, total=1)]
-
-
 OUTAGE = minutes(3 * DAY, 10, failed=1)
 MONTH = quiet(range(-2, 33)) + OUTAGE + minutes(9 * DAY, 10, host="birch", total=25, failed=1)
-
-
-def run(lines, options, terms=TERMS, more=""):
-    Path("access.log").write_text("".join(lines))
-    Path("fivenines.yaml").write_text(f"slas:\n  gold: {{target: 99.99 %, {terms}}}\n{more}")
-    result = CliRunner().invoke(cli.app, f"report --log access.log {options}", catch_exceptions=False)
-    return result.exit_code, " ".join(result.stderr.split())
-
-
-def table(name, *columns):
-    (path,) = Path("reports").glob(f"*-{name}.csv")
-    return [tuple(row[each] for each in columns) for row in csv.DictReader(path.read_text("utf-8-sig").splitlines())]
-
-
-def judged(lines, options="--part host", terms=TERMS):
-    status, messages = run(lines, f"--sla gold {options}", terms)
-    assert status == 0, messages
-    return table("parts", "part", "downtime_seconds", "uptime_verdict", "credit_percent"), messages
 
 
 @pytest.mark.slow
@@ -112,7 +73,7 @@ def test_an_sla_without_its_own_rule_has_the_usual_figure():
 def test_outages_across_the_edges_of_the_contracts_local_month_are_long_enough():
     edges = minutes(-120 - 3, 5, failed=20) + minutes(30 * DAY - 120 - 1, 5, failed=20)
     terms = "down_at: 5 %, min_outage: 5m, time_zone: Europe/Berlin"
-    parts, _ = judged(edges + minutes(DAY, 4, failed=20), "--month 2024-04", terms)
+    parts, _ = judged(edges + minutes(DAY, 4, failed=20) + quiet(range(3, 28, 5)), "--month 2024-04", terms)
     assert parts == [("all", "180.0", "met", "")]
 
 

@@ -103,7 +103,7 @@ def test_an_outage_is_listed_and_no_estimate_however_old_the_log_is():
     assert (outage["downtime_seconds"], outage["summary"]) == (60, "100 % of requests failed")
     assert document["uptime"][0]["downtime_seconds"] == 65
     assert not document["uptime"][0]["uptime_estimated"]
-    assert "The logs have no request for 55 min" in messages
+    assert messages.endswith("; down 1 min 5 s in 1 h 5 min of watched time")
 
 
 @pytest.mark.slow
@@ -118,9 +118,9 @@ def test_an_outage_names_its_tenant_unless_the_others_failed_too():
     assert "alarm engine" not in page
 
 
-def test_five_minutes_without_a_request_that_counts_are_not_watched():
+def test_a_log_is_watched_from_its_first_request_to_its_last():
     document, _ = report([*five_minutes(-30), line(status=404), *five_minutes(30)])
-    assert document["uptime"][0]["watched_seconds"] == 600
+    assert document["uptime"][0]["watched_seconds"] == 65 * 60
     assert document["uptime"][0]["objective"] == 0.9999
 
 
@@ -140,7 +140,17 @@ def test_the_period_is_the_chosen_one_or_the_days_with_requests_within_a_year(op
     assert document["start"] == datetime.fromisoformat(start).timestamp()
     assert document["end"] - document["start"] == days * 86_400
     assert document["parts"][0]["requests"] == requests
-    assert f"outside its period or in the future: {180 - requests}." in messages
+    assert sum(map(int, re.findall(r"(?:left out|does not cover): (\d+)\.", messages))) == 180 - requests
+
+
+def test_each_reason_to_leave_out_requests_has_its_own_note():
+    tomorrow = f"{datetime.now(UTC) + timedelta(hours=12):%d/%b/%Y:%H:%M:%S %z}"
+    lines = [line(time="01/Jan/1970:00:00:41 +0000"), *five_minutes(0), *five_minutes(DAY_MINUTES, total=7)]
+    _, messages = report([*lines, line(time=tomorrow) * 2], "--week", "2024-03-04")
+    assert "taken to begin on 04 Mar 2024 10:00. Earlier requests are left out: 1." in messages
+    assert "Requests outside 2024-03-04, which this report does not cover: 7." in messages
+    assert "in the future are left out: 2." in messages
+    assert "left out:" not in report(five_minutes(0))[1]
 
 
 def test_a_given_format_names_the_tenant():

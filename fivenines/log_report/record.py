@@ -1,0 +1,57 @@
+"""Give a log the record that an alarm engine would have kept, with the times that the operator has given (pure)."""
+
+from collections.abc import Iterable, Sequence
+from typing import NamedTuple
+
+from cfa.uptime.book import UptimeRecord
+from cfa.uptime.record import WatchedTime
+from cfa.uptime.traffic_times import traffic_times
+from collector.logs.interval_sums import IntervalSums
+from fivenines_core.model.outage_id import outage_id
+from fivenines_core.model.spans import Span, clip, union
+from fivenines_core.model.status_page import is_part
+from fivenines_core.model.subject import part_of
+from fivenines_core.wire.recorded_times import RecordedKind, RecordedTime
+
+
+class GivenTime(NamedTuple):
+    """The value of ``--downtime`` or ``--idle``. Without a ``part``, it is for the whole service."""
+
+    kind: RecordedKind
+    span: Span
+    part: str | None = None
+
+
+def record_of(service: str, sums: IntervalSums, given: Iterable[GivenTime] = ()) -> UptimeRecord:
+    """Return what an alarm engine would have recorded, had it followed the log."""
+    with_lines = sums.with_lines()
+    until = {service: with_lines[-1][1]}
+    return UptimeRecord(
+        watched=WatchedTime(traffic={service: with_lines}, logged_until=until, followed_until=until),
+        recorded_times=[_as_recorded(each, service) for each in given],
+    )
+
+
+def _as_recorded(given: GivenTime, service: str) -> RecordedTime:
+    start, end = given.span
+    return RecordedTime(
+        id=outage_id(service, start, end),
+        kind=given.kind,
+        service=service if given.part is None else f"{service}/{given.part}",
+        start=start,
+        end=end,
+        at=end,
+        by="the operator",
+        reason=f"given with --{given.kind}",
+    )
+
+
+def watched_time(sums: IntervalSums) -> list[Span]:
+    """Return the time that a log has watched."""
+    return traffic_times(record_of("", sums).watched, [""], intervals_with_counts=[]).watched
+
+
+def given_downtime(given: Iterable[GivenTime], period: Span, names: Sequence[str] = ()) -> list[Span]:
+    """Return the downtime in a period that was given for the whole service, or for a part among these ``names``."""
+    parts = {None, *map(part_of, filter(is_part, names))}
+    return clip(union(each.span for each in given if each.kind == "downtime" and each.part in parts), *period)
