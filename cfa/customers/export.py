@@ -7,6 +7,7 @@ from typing import Any
 from msgspec import structs
 
 from cfa.reports.rendering import sheets
+from fivenines_core.model.spans import length
 from fivenines_core.wire.api_customers import CustomerLine, CustomerRow
 
 CONTENT_TYPES = {"csv": "text/csv", "xlsx": "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet"}
@@ -40,6 +41,7 @@ COLUMNS: dict[str, type] = {
     "has_only_failures": bool,
     "credit_days": float,
     "requests": int,
+    "gap_seconds": float,
 }
 
 
@@ -62,4 +64,5 @@ def _record(row: CustomerRow, line: CustomerLine) -> dict[str, Any]:
         "start_utc": dt.datetime.fromtimestamp(row.start, dt.UTC),
         "end_utc": dt.datetime.fromtimestamp(row.end, dt.UTC),
         "to": ", ".join(row.to),
+        "gap_seconds": length(line.gaps),
     }

@@ -46,7 +46,7 @@ def sentences(rows: Sequence[CustomerRow], zone: str) -> list[str]:
         whose = f" of {plural(len(by_customer), 'customer')}" if len(rows) > 1 else ""
         texts.append(
             f"{no_requests(service, _joined(by_customer), zone)} "
-            f"That time counts as up. As downtime, it could change the verdict or credit{whose}."
+            f"That time is not counted as downtime. If it were, it could change the verdict or credit{whose}."
         )
     return texts
 
