@@ -27,6 +27,7 @@ from fivenines_core.io.responses import json_response
 from fivenines_core.model.part_name import counted_form
 from fivenines_core.model.status_page import is_part
 from fivenines_core.model.subject import owner_of, part_of
+from fivenines_core.wire.interval import INTERVAL_SECONDS
 from fivenines_core.wire.traffic import OTHER
 
 # The number of requests that may read incidents or outages from the database at once.
@@ -35,6 +36,8 @@ MAX_WAITING = 32
 """Requests that wait for their turn may take only half of the API's places, so that a page can still be acknowledged."""
 MAX_KEPT = 64
 MAX_KEPT_BYTES = 32 * 1024 * 1024
+GROWING_SECONDS = INTERVAL_SECONDS
+"""A report is kept only this long if the next request could prolong one of its runs of failures."""
 
 
 class _Kept(NamedTuple):
@@ -43,6 +46,7 @@ class _Kept(NamedTuple):
     until: float
     fingerprint: bytes
     body: bytes
+    expires_at: float = inf
 
 
 class ReportsApi:
@@ -129,7 +133,8 @@ class ReportsApi:
         Only one report is computed at a time, because each reads weeks of stored counts. A kept one need not wait.
         """
         key = (job, report.model_dump_json(), period)
-        if kept := self._kept.get(key):
+        kept = self._kept.get(key)
+        if kept and self._clock() < kept.expires_at:
             async with self._turn(request, self._listing):
                 order = await self._order(report, period)
                 if kept.fingerprint == await fingerprint_of(order, kept.until, *arguments):
@@ -143,16 +148,24 @@ class ReportsApi:
                 body, read_until = msgspec.msgpack.decode(await run_in_child(job, order, *arguments), type=Output)
             except ReportFailed as error:
                 raise web.HTTPBadGateway(text=str(error)) from error
-            # A run of failures or a silence needed later counts. While a run is open, they reach to the present, of
-            # which there is no fingerprint.
-            if read_until > until and fingerprint is not None:
-                is_unchanged = fingerprint == await fingerprint_of(order, until, *arguments)
-                until = read_until
-                fingerprint = await fingerprint_of(order, until, *arguments) if is_unchanged else None
+            kept = _Kept(until, fingerprint, body) if fingerprint else None
+            if kept and read_until > until:
+                kept = await self._with_later_counts(kept, order, read_until, arguments)
         self._kept.pop(key, None)
-        if fingerprint is not None:
-            self._keep(key, _Kept(until, fingerprint, body))
+        if kept:
+            self._keep(key, kept)
         return body
+
+    async def _with_later_counts(
+        self, kept: _Kept, order: Order, until: float, arguments: tuple[object, ...]
+    ) -> _Kept | None:
+        """Extend the fingerprint of a report that needed later counts, for a run of failures or for a silence."""
+        if kept.fingerprint != await fingerprint_of(order, kept.until, *arguments):
+            return None
+        if fingerprint := await fingerprint_of(order, until, *arguments):
+            return _Kept(until, fingerprint, kept.body)
+        # While a run may be open, the counts reach to the present, of which there is no fingerprint.
+        return kept._replace(expires_at=self._clock() + GROWING_SECONDS)
 
     async def _order(self, report: ReportConfig, period: Period) -> Order:
         order = Order(self._config, report, period, self._clock())

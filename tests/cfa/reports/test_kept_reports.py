@@ -5,6 +5,7 @@ import contextlib
 import itertools
 import time
 from dataclasses import replace
+from types import SimpleNamespace
 
 import aiohttp
 import msgspec
@@ -62,11 +63,13 @@ async def shop(folder):
 def numbered(monkeypatch):
     """Makes each report the number of its computation, because a real one takes seconds."""
     numbers = itertools.count(1)
+    job = SimpleNamespace(read_until=0)
 
     async def compute(*_):
-        return msgspec.msgpack.encode(Output(b"%d" % next(numbers), read_until=0))
+        return msgspec.msgpack.encode(Output(b"%d" % next(numbers), read_until=job.read_until))
 
     monkeypatch.setattr(routes, "run_in_child", compute)
+    return job
 
 
 async def answers(config, *paths):
@@ -121,6 +124,24 @@ async def test_late_counts_in_and_around_the_period_discard_it(tmp_path, seconds
         assert await answers(config, REPORT, REPORT) == [1, 1]
         await post(client, 1, DAY.start + seconds_into_day, 5, 5)
         assert await answers(config, REPORT) == [2]
+
+
+@pytest.mark.slow
+async def test_late_counts_discard_it_as_far_after_the_period_as_it_has_read(tmp_path, numbered):
+    numbered.read_until = DAY.end + 86_400
+    async with shop(tmp_path) as (client, config):
+        assert await answers(config, REPORT, REPORT) == [1, 1]
+        await post(client, 1, DAY.end + 80_000, 5, 5)
+        assert await answers(config, REPORT) == [2]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("seconds", "second_answer"), [(3_600, 1), (0, 2)])
+async def test_it_expires_if_it_has_read_up_to_the_present(tmp_path, monkeypatch, numbered, seconds, second_answer):
+    numbered.read_until = time.time() + 3_600
+    monkeypatch.setattr(routes, "GROWING_SECONDS", seconds)
+    async with shop(tmp_path) as (_, config):
+        assert await answers(config, REPORT, REPORT) == [1, second_answer]
 
 
 def order_at(config, now):

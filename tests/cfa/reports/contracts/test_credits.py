@@ -66,7 +66,9 @@ async def test_credits_change_exactly_at_each_tiers_edge(name, zone, since, seco
             uptime = 1 - down / seconds
             credit = max((percent for below, percent in TIERS.items() if uptime < Fraction(below)), default=0)
 
-            (row,) = await rows_of(month, (start, float(start + down)), line=line, since=since)
+            # The tenant makes no request after its outage, so its run of failures stays open for a week.
+            now = month.end + 7 * DAY
+            (row,) = await rows_of(month, (start, float(start + down)), line=line, since=since, now=now)
             (shown,) = row.lines
             assert (shown.credit_percent, shown.uptime_verdict) == (credit, "missed" if credit else "met")
             assert shown.uptime == pytest.approx(float(uptime), abs=1e-12)
