@@ -1,7 +1,7 @@
 """Close the month for 1,000 customers: compute all drafts, mail them without PDF, and time pages meanwhile.
 
-``fivenines up`` starts an hour after the end of a month in which each tenant was counted in every interval, and goes on
-scraping them. ``BENCH_CUSTOMERS`` changes their number, and ``BENCH_ERRORS=0.001`` lets that share of all requests fail.
+``fivenines up`` starts two days after the end of the month, on the ledger of :mod:`benchmarks.customers_ledger`, and goes
+on scraping the tenants. ``BENCH_CUSTOMERS`` changes their number.
 The month is closed twice: under our own figure, and under contracts by minutes.
 """
 
@@ -19,15 +19,16 @@ from typing import Any
 
 import aiohttp
 
+from benchmarks.customers_ledger import write_state
 from benchmarks.figures import Result
-from benchmarks.tenant_pages import COUNTER, ERROR_SHARE, Replica, serving
+from benchmarks.tenant_pages import COUNTER, Replica, serving
 from cfa.reports.model.period import Period
 from collector.queries.ledger import LedgerReader
 from fivenines.config import load
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 from tests.cfa.api.people.company import TOKEN
 from tests.cfa.customers.closed_month import DAY, SLAS, settings_for
-from tests.cfa.customers.stored_month import USUAL_SHARE, Fault, write_state
+from tests.cfa.customers.stored_month import Fault
 from tests.cfa.mail_server import Mailbox, mail_server
 from tests.cfa.shell_world import eventually
 from tests.processes import cpu_seconds, memory_bytes, running
@@ -35,7 +36,9 @@ from tests.site import site
 
 TENANTS = [f"tenant-{number}" for number in range(int(os.environ.get("BENCH_CUSTOMERS", "1000")))]
 MONTH = Period.parse("2026-10")
-STARTS_AT = MONTH.end + 3600
+COUNTED_SINCE = MONTH.start - 7 * DAY
+STARTS_AT = MONTH.end + 2 * DAY
+"""The ledger reaches beyond the month, because a tenant is dead across each of its ends."""
 PHASES = ("idle", "drafts", "sending")
 """Each has a service of that name, which fails as it begins."""
 BY_MINUTES = {name: terms | {"down_at": "over 5 %", "min_outage": "2m"} for name, terms in SLAS.items()}
@@ -95,9 +98,7 @@ class Installation:
     async def start(self) -> None:
         """Write the month, roll it up as the collector would have done hour by hour, and start the program."""
         config = load(self._config_file)
-        write_state(
-            config, TENANTS, faults(), range(MONTH.start, STARTS_AT, INTERVAL_SECONDS), ERROR_SHARE or USUAL_SHARE
-        )
+        write_state(config, TENANTS, faults(), MONTH, range(COUNTED_SINCE, STARTS_AT, INTERVAL_SECONDS))
         with contextlib.closing(LedgerReader(config.collector.data_dir)) as reader:
             await reader.roll_up_parts()
         (self._folder / "weasyprint.py").write_text("raise ImportError\n")  # as if the PDF extra were not installed

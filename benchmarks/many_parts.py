@@ -41,9 +41,10 @@ FIVENINES = [sys.executable, "-m", "fivenines"]
 def prepare(state: Path, services: list[str]) -> dict[str, float]:
     """Write the ledger, and roll it up as the collector would have done hour by hour."""
     now = time.time()
-    since = min(interval_of(now - DAYS * 86_400), Period.last_week(now, "UTC").start)
+    week = Period.last_week(now, "UTC")
+    since = min(interval_of(now - DAYS * 86_400), week.start)
     starts = range(since, interval_of(now), INTERVAL_SECONDS)
-    write_state(state, services, TENANTS // len(services), starts)
+    write_state(state, services, TENANTS // len(services), week, starts)
     before = time.process_time()
     with contextlib.closing(LedgerReader(state / "collector")) as reader:
         asyncio.run(reader.roll_up_parts())

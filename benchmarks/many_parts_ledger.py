@@ -1,17 +1,20 @@
 """Write the ledger and the outages of services with thousands of tenants, for :mod:`benchmarks.many_parts`.
 
-Three replicas and one balancer count every tenant in every interval, at a request a second. One request in 20,000
-fails. Each service has a blip a day, and once a week a tenth of all requests fail for five minutes. Packing an interval
-is slow, so a few dozen different ones repeat. With ``BENCH_ERRORS=0.001``, that share of the requests fails throughout.
+Three replicas and one balancer count the requests of :mod:`benchmarks.tenant_traffic`, at one a second for a busy tenant.
+The dead tenants are in the first service. Each service has a blip a day, and once a week a tenth of all requests fail for
+five minutes. Packing an interval is slow, so those with the same situation have the same counts.
 """
 
 import contextlib
+import functools
+import itertools
 from collections.abc import Iterator
 from pathlib import Path
 
 import numpy as np
 
-from benchmarks.tenant_pages import ERROR_SHARE
+from benchmarks.tenant_traffic import USUAL_SHARE, Situation, dead_weeks, draw_requests, situation_at
+from cfa.reports.model.period import Period
 from cfa.state.database import Commit, EngineDatabase
 from cfa.uptime.record import FailingTime, RecordedOutage
 from collector.ledger import columns
@@ -25,9 +28,8 @@ from fivenines_core.wire.series import Series
 from tests.collector.stored_slots import kept_sheet, scattered, write_slots
 
 REPLICAS = 3
-DIFFERENT_INTERVALS = 41
+BUSY_REQUESTS_PER_INTERVAL = 300
 INTERVALS_A_DAY = 288
-USUAL_SHARE = ERROR_SHARE or 0.00005
 OUTAGE_SHARE = 0.1
 
 
@@ -43,17 +45,18 @@ def all_series(services: list[str], tenants: int) -> Iterator[Series]:
         yield Series(vantage=Vantage.CANARY, host="canary", zone="local", operation=check, table=name, endpoint=name)
 
 
-def interval(service_count: int, tenants: int, failed_share: float, seed: int) -> columns.Table:
+def interval(service_count: int, tenants: int, situation: Situation, failed_share: float, seed: int) -> columns.Table:
     """Return the counts of one interval."""
     dice = np.random.default_rng(seed)
     part_count = service_count * tenants
     table = np.zeros((columns.COLUMNS, (REPLICAS + 1) * part_count + service_count), np.int64)
     table[0] = np.arange(table.shape[1]) + 1
-    shares = {Outcome.SUCCESS: 1 - failed_share, Outcome.SERVER_FAULT: failed_share, Outcome.CUSTOMER_FAULT: 0.01}
-    for outcome, share in shares.items():
-        at_replicas = dice.poisson(100 * share, (REPLICAS, part_count))
+    good, failed = draw_requests(situation, part_count, BUSY_REQUESTS_PER_INTERVAL, failed_share, dice)
+    by_outcome = {Outcome.SUCCESS: good, Outcome.SERVER_FAULT: failed, Outcome.CUSTOMER_FAULT: dice.poisson(good / 100)}
+    for outcome, requests in by_outcome.items():
+        at_replicas = dice.multinomial(requests, [1 / REPLICAS] * REPLICAS).T
         probes = np.full(service_count, 150 if outcome is Outcome.SUCCESS else 0)
-        table[2 + OUTCOMES.index(outcome)] = np.concatenate([*at_replicas, at_replicas.sum(axis=0), probes])
+        table[2 + OUTCOMES.index(outcome)] = np.concatenate([*at_replicas, requests, probes])
     return table
 
 
@@ -92,20 +95,26 @@ def outage_starts(starts: range) -> range:
     return starts[100 :: 7 * INTERVALS_A_DAY]
 
 
-def write_state(state: Path, services: list[str], tenants: int, starts: range) -> None:
+def write_state(state: Path, services: list[str], tenants: int, reported: Period, starts: range) -> None:
     """Write these intervals into a state folder, as sealing does."""
     with contextlib.closing(Ledger(state / "collector")) as ledger, ledger.transaction() as database:
         registry = SeriesRegistry(database)
         registry.intern_all(all_series(services, tenants))
+        summary_ids = registry.map_to_summary_ids()
+        seeds = itertools.count()
 
-        def packed(failed_share: float, seed: int) -> tuple[bytes, bytes, dict[str, Sheet | None]]:
-            table = interval(len(services), tenants, failed_share, seed)
-            summary = columns.regroup(table, registry.map_to_summary_ids())
-            return columns.pack_table(summary), columns.pack_table(table), sheets_of(table, services, tenants, seed)
+        @functools.cache
+        def packed(situation: Situation, failed_share: float) -> tuple[bytes, bytes, dict[str, Sheet | None]]:
+            seed = next(seeds)
+            table = interval(len(services), tenants, situation, failed_share, seed)
+            sheets = sheets_of(table, services, tenants, seed)
+            table = table[:, table[2:].any(axis=0)]  # an idle tenant has no row
+            return columns.pack_table(columns.regroup(table, summary_ids)), columns.pack_table(table), sheets
 
-        usual = [packed(USUAL_SHARE, seed) for seed in range(DIFFERENT_INTERVALS)]
-        for number, at in enumerate(starts):
-            *bodies, sheets = packed(OUTAGE_SHARE, at) if at in outage_starts(starts) else usual[number % len(usual)]
+        weeks = dead_weeks(reported, starts)
+        for at in starts:
+            failed_share = OUTAGE_SHARE if at in outage_starts(starts) else USUAL_SHARE
+            *bodies, sheets = packed(situation_at(at, weeks), failed_share)
             database.execute("INSERT INTO sealed VALUES (?, 1, ?, ?, ?, 'first')", (at, at + 900, *bodies))
             for vantage in (Vantage.SERVER, Vantage.CUSTOMER):
                 write_slots(database, at, vantage, sheets)
