@@ -43,7 +43,7 @@ PHASES = ("idle", "drafts", "sending")
 """Each has a service of that name, which fails as it begins."""
 BY_MINUTES = {name: terms | {"down_at": "over 5 %", "min_outage": "2m"} for name, terms in SLAS.items()}
 WARM_UP_SECONDS = 30
-PATIENCE_SECONDS = 3600
+PATIENCE_SECONDS = 4 * 3600
 
 
 def faults() -> list[Fault]:

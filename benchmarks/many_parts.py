@@ -35,6 +35,7 @@ from tests.site import site
 TENANTS = 10_000
 DAYS = float(os.environ.get("BENCH_DAYS", "30"))
 PAGE_VIEWS = 10
+PATIENCE_SECONDS = 3600
 FIVENINES = [sys.executable, "-m", "fivenines"]
 
 
@@ -77,7 +78,7 @@ def get(port: int, path: str) -> bytes:
 
 def wait_until(condition: Callable[[], object]) -> None:
     """Wait for the running program."""
-    for _ in range(600):
+    for _ in range(PATIENCE_SECONDS):
         with contextlib.suppress(OSError):
             if condition():
                 return
