@@ -116,7 +116,9 @@ class _Clock:
 
     def gaps(self, firsts: Array, stops: Array) -> list[Span]:
         """Return the gaps in some silences, trimmed to the hours that usually have requests."""
-        is_unusual = self._are_unusual(firsts, stops)
+        # If the users' clocks are not ours, an idle weekend has an hour at one end that has requests in other weeks.
+        margins = np.where(stops - firsts > MIN_NIGHT, HOUR, 0)
+        is_unusual = self._are_unusual(firsts + margins, stops - margins)
         # A proxy that dies just before a weekend is silent for a time that, as a whole, hardly ever has traffic.
         has_idle_hours = stops - firsts > SHORT_PAUSE
         gaps: list[Span] = []

@@ -37,6 +37,10 @@ async def test_nights_weekends_and_a_change_of_clocks_are_no_gaps():
     assert await gaps_in(office_log(DEAD)) == [DEAD]
 
 
+async def test_the_weekend_of_a_change_of_clocks_is_no_gap_in_a_zone_that_has_none():
+    assert await gaps_in(office_log(DEAD, days=range(1, 58)), zone="UTC") == [DEAD]
+
+
 async def test_a_silence_that_still_lasts_hides_no_earlier_gap():
     log = office_log(DEAD, days=range(26, 31))
     log.now = local(38)
