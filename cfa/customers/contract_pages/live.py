@@ -8,6 +8,7 @@ import logging
 import time
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
+from math import ceil
 from typing import NamedTuple
 
 import msgspec
@@ -31,6 +32,7 @@ from fivenines_core.wire.public_status import Summary
 logger = logging.getLogger("cfa.api")
 
 MIN_REST_SECONDS = 30.0
+POLL_SECONDS = 2.0
 REST_FACTOR = 10
 """The pause after a computation is this many times as long as it took, so that visitors cannot keep a core busy."""
 EncodedPeriods = dict[str, dict[int, bytes]]
@@ -80,7 +82,15 @@ class ContractPages:
                 self._refresh.rest(0.0)
             self._start_if_due()
             await self._refresh.wait()
-            await asyncio.sleep(MIN_REST_SECONDS if self._computed is None else IDLE_REFRESH_SECONDS)
+            await self._sleep_unless_corrected(MIN_REST_SECONDS if self._computed is None else IDLE_REFRESH_SECONDS)
+
+    async def _sleep_unless_corrected(self, seconds: float) -> None:
+        """Wake early for a correction, because a customer who is mailed about it may open the page at once."""
+        steps = ceil(seconds / POLL_SECONDS)
+        for _ in range(steps):
+            await asyncio.sleep(seconds / steps)
+            if self._uptime.known_corrections != self._tried_with:
+                return
 
     async def close(self) -> None:
         """Cancel a computation that is in progress."""

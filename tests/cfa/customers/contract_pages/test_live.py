@@ -255,6 +255,21 @@ async def test_the_pause_after_a_slow_computation_does_not_delay_the_regular_one
     assert later["counted_at"] > first["counted_at"]
 
 
+async def test_a_correction_does_not_wait_for_a_visitor(tmp_path, monkeypatch):
+    has_started = asyncio.Event()
+
+    async def note_the_start(*_, **__):
+        has_started.set()
+        raise ReportFailed("the test needs no figures")
+
+    async with site_with(tmp_path, contracts({"minutes": MINUTES}), faults=[]) as site:
+        await site.page("minutes")
+        monkeypatch.setattr(live, "run_in_child", note_the_start)
+        times = {"start": at("10-20 10:00"), "end": at("10-20 10:02")}
+        await site.call("POST", "/v1/recorded-times", {"services": ["api"], "by": "ann", "reason": "a test"} | times)
+        await asyncio.wait_for(has_started.wait(), live.IDLE_REFRESH_SECONDS / 2)
+
+
 async def test_recorded_downtime_is_a_row_and_a_red_day_only_for_whom_it_counts(tmp_path):
     rules = {"minutes": MINUTES | {"uptime_from": ["requests"], "target": "90 %"}, "hours": HOURS}
     async with site_with(tmp_path, contracts(rules), faults=[]) as site:
