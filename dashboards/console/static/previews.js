@@ -5,8 +5,9 @@ export function loadPreview(dialog, path, query) {
   loadFragment(dialog.querySelector(".changes"), path, query, "The preview did not load. Try again.");
 }
 
-export function loadChoices(form, path, query) {
-  loadFragment(form.querySelector(".choices"), path, query, "The list did not load. Type a name below.");
+export async function loadChoices(form, path, query) {
+  await loadFragment(form.querySelector(".choices"), path, query, "The list did not load. Type a name below.");
+  form.querySelector(".error").textContent = ""; // it may ask for a choice that the list has now made
 }
 
 export function whomAndWhy(form) {
@@ -28,8 +29,8 @@ export function confirmationOf(form, confirmation, label, withoutChoice) {
     const { services, public_reason: publicReason } = whomAndWhy(form);
     form.querySelector(".error").textContent = services.length ? "" : withoutChoice;
     if (!services.length) return; // the alarm engine would exclude it for everybody
-    const reason = publicReason ? `with the reason “${publicReason}”` : "without a reason";
-    confirmation.querySelector(".about").textContent = `For ${services.join(", ")}. Customers read “${label}”, ${reason}.`;
+    const reason = publicReason ? `with this reason: “${publicReason}”` : "without a reason.";
+    confirmation.querySelector(".about").textContent = `For ${services.join(", ")}. Customers read “${label}”, ${reason}`;
     confirmation.querySelector(".error").textContent = "";
     loadPreview(confirmation, path, [...query, ...serviceQuery(services)]);
     confirmation.showModal();
