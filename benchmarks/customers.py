@@ -1,7 +1,8 @@
 """Close the month for 1,000 customers: compute all drafts, mail them without PDF, and time pages meanwhile.
 
 ``fivenines up`` starts two days after the end of the month, on the ledger of :mod:`benchmarks.customers_ledger`, and goes
-on scraping the tenants. ``BENCH_CUSTOMERS`` changes their number.
+on scraping the tenants. ``BENCH_CUSTOMERS`` changes their number, and ``BENCH_ERRORS=0.001`` lets that share of all
+requests fail.
 The month is closed twice: under our own figure, and under contracts by minutes.
 """
 
@@ -38,7 +39,7 @@ TENANTS = [f"tenant-{number}" for number in range(int(os.environ.get("BENCH_CUST
 MONTH = Period.parse("2026-10")
 COUNTED_SINCE = MONTH.start - 7 * DAY
 STARTS_AT = MONTH.end + 2 * DAY
-"""The ledger reaches beyond the month, because a tenant is dead across each of its ends."""
+"""The ledger reaches beyond the month, because a tenant may be dead across each of its ends."""
 PHASES = ("idle", "drafts", "sending")
 """Each has a service of that name, which fails as it begins."""
 BY_MINUTES = {name: terms | {"down_at": "over 5 %", "min_outage": "2m"} for name, terms in SLAS.items()}

@@ -1,8 +1,9 @@
 """Write the ledger and the outages of services with thousands of tenants, for :mod:`benchmarks.many_parts`.
 
 Three replicas and one balancer count the requests of :mod:`benchmarks.tenant_traffic`, at one a second for a busy tenant.
-The dead tenants are in the first service. Each service has a blip a day, and once a week a tenth of all requests fail for
-five minutes. Packing an interval is slow, so those with the same situation have the same counts.
+One request in 20,000 fails, unless ``BENCH_ERRORS`` gives another share. Any dead tenants are in the first service. Each
+service has a blip a day, and once a week a tenth of all requests fail for five minutes. Packing an interval is slow, so
+those with the same situation have the same counts.
 """
 
 import contextlib
@@ -13,7 +14,8 @@ from pathlib import Path
 
 import numpy as np
 
-from benchmarks.tenant_traffic import USUAL_SHARE, Situation, dead_weeks, draw_requests, situation_at
+from benchmarks.tenant_pages import ERROR_SHARE
+from benchmarks.tenant_traffic import Situation, dead_weeks, draw_requests, situation_at
 from cfa.reports.model.period import Period
 from cfa.state.database import Commit, EngineDatabase
 from cfa.uptime.record import FailingTime, RecordedOutage
@@ -30,6 +32,7 @@ from tests.collector.stored_slots import kept_sheet, scattered, write_slots
 REPLICAS = 3
 BUSY_REQUESTS_PER_INTERVAL = 300
 INTERVALS_A_DAY = 288
+USUAL_SHARE = ERROR_SHARE or 0.00005
 OUTAGE_SHARE = 0.1
 
 

@@ -1,7 +1,7 @@
 """Model the requests of many tenants, for the ledgers of :mod:`benchmarks.many_parts` and :mod:`benchmarks.customers`.
 
-One request in 1,000 fails, unless ``BENCH_ERRORS`` gives another share. Every fifth tenant is *quiet*: it makes a request
-a minute, and none at night. Ten tenants are *dead* for a week each, in which they have no success. Five of these are
+All tenants are equally busy, unless ``BENCH_DEAD=1`` is set. Then every fifth tenant is *quiet*: it makes a request a
+minute, and none at night. And ten tenants are *dead* for a week each, in which they have no success. Five of these are
 quiet, and then have one failed request about every three hours.
 """
 
@@ -18,7 +18,7 @@ from fivenines_core.wire.totals import Ints
 HOUR = 3_600
 DAY = 24 * HOUR
 WEEK = 7 * DAY
-USUAL_SHARE = float(os.environ.get("BENCH_ERRORS", "0.001"))
+HAS_DEAD_TENANTS = os.environ.get("BENCH_DEAD") == "1"
 QUIET_EVERY = 5
 QUIET_REQUESTS_PER_INTERVAL = 5
 WAKING_HOURS = range(6, 22)
@@ -41,6 +41,8 @@ class Situation(NamedTuple):
 
 def dead_weeks(reported: Period, starts: range) -> dict[int, range]:
     """Return the times in which tenants are dead, by the tenant's number. ``starts`` are the ledger's intervals."""
+    if not HAS_DEAD_TENANTS:
+        return {}
     across_start = reported.start - DEAD_BEFORE_EDGE_SECONDS
     across_end = min(reported.end - DEAD_BEFORE_EDGE_SECONDS, starts.stop - WEEK)
     # The others begin half a week apart, so that some begin as others end, and there are fewer situations.
@@ -66,7 +68,7 @@ def draw_requests(
 ) -> tuple[Ints, Ints]:
     """Return each tenant's good and failed requests in an interval, of which a busy one makes about ``busy_requests``."""
     tenants = np.arange(tenant_count)
-    is_quiet = tenants % QUIET_EVERY == 0
+    is_quiet = HAS_DEAD_TENANTS & (tenants % QUIET_EVERY == 0)
     is_dead = np.isin(tenants, situation.dead_tenants)
     quiet_requests = 0 if situation.is_night else QUIET_REQUESTS_PER_INTERVAL
     requests = dice.poisson(np.where(is_quiet, quiet_requests, busy_requests))

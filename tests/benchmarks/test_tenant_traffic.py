@@ -3,12 +3,18 @@
 import numpy as np
 import pytest
 
+from benchmarks import tenant_traffic
 from benchmarks.tenant_traffic import DAY, HOUR, WEEK, Situation, dead_weeks, draw_requests, situation_at
 from cfa.reports.model.period import Period
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 
 MONTH = Period.parse("2026-10")
 STARTS = range(MONTH.start - WEEK, MONTH.end + 2 * DAY, INTERVAL_SECONDS)
+
+
+@pytest.fixture(autouse=True)
+def _with_dead_tenants(monkeypatch):
+    monkeypatch.setattr(tenant_traffic, "HAS_DEAD_TENANTS", True)
 
 
 @pytest.mark.parametrize("reported", [MONTH, Period.last_week(MONTH.end)])
