@@ -109,7 +109,7 @@ class RecordingApi:
         for each in (await self._with_id(action.subject)).recorded:
             if each.kind == "downtime" and action.names(each.id, each.service):
                 problem = f"that time is recorded as downtime; undo that first: fivenines downtime undo {each.id}"
-                raise RequestRejected(409, "conflict", problem)
+                raise RequestRejected(409, "already_recorded", problem)
 
     async def _undoing(self, request: web.Request) -> tuple[OperatorAction, list[RecordedTime]]:
         """Return an action without its author, and the records that it takes back. Raises :class:`RequestRejected`."""
