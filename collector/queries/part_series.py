@@ -8,6 +8,7 @@ parts uses the negative of that id, because its first series may belong to a lar
 """
 
 from collections.abc import Iterable, Mapping
+from functools import cache
 
 import numpy as np
 from msgspec.structs import replace
@@ -46,6 +47,7 @@ class PartSeries:
         self._series = series
         self._first_ids: dict[TotalKey, int] = {}
         self._places = np.zeros(1, _PLACES)
+        self._key_of = cache(self._new_key)  # a report asks for the same thousands of parts dozens of times
         self.has_many_parts = False
         """True once any service has had more than ``MAX_SEPARATE_PARTS``."""
 
@@ -112,7 +114,7 @@ class PartSeries:
         totals = Totals(kind, keys, key, rows[START], rows[VERSION], counts)
         return totals if len(set(keys)) == len(keys) else merge_totals([totals])
 
-    def _key_of(self, kind: str, number: int, flags: int) -> TotalKey:
+    def _new_key(self, kind: str, number: int, flags: int) -> TotalKey:
         key = key_of(kind, self._series[abs(number)], recused=bool(flags & RECUSED), excluded=bool(flags & EXCLUDED))
         if number < 0 and key.table:
             return replace(key, table=small_parts_of(key.table))

@@ -111,6 +111,8 @@ def _slot_by_slot(
 def _until_next_request(slots: Slots) -> Array:
     """Return each slot's failed share. A slot without requests has that of the last one that stands for it."""
     requests = slots.good + slots.failed
+    if requests.min(initial=1) >= 1:  # a busy subject has no such slot
+        return divided(slots.failed, requests)
     # A slot with a fraction of a request is a piece of a longer sample, and counts only as that fraction.
     is_lone = np.minimum(slots.failed, 1).sum(axis=1, keepdims=True).round() <= 1
     reach = np.where(is_lone, 1, SLOTS_PER_MINUTE) * np.minimum(requests, 1)

@@ -96,12 +96,14 @@ class FailedSlots(NamedTuple):
 
 def failed_slots(slots: Slots, worked: Sequence[Span], counting: Sequence[Span]) -> FailedSlots:
     """Return the slots of all runs. ``worked`` has the intervals with a success, and only ``counting`` time is bridged."""
-    # The ledger need not keep the slots of an interval without a bad minute, so they are never used.
-    has_only_failures = (slots.failed > 0) & (slots.good == 0) & has_bad_minute(slots.good, slots.failed)[:, None]
+    has_only_failures = (slots.failed > 0) & (slots.good == 0)
+    if has_only_failures.any():
+        # The ledger need not keep the slots of an interval without a bad minute, so they are never used.
+        has_only_failures &= has_bad_minute(slots.good, slots.failed)[:, None]
     places = np.flatnonzero(has_only_failures)
-    times = slot_times(slots.starts).ravel()[places]
     if not places.size:
-        return FailedSlots(times, times, np.zeros(0, bool))
+        return FailedSlots(np.zeros(0), np.zeros(0), np.zeros(0, bool))
+    times = slot_times(slots.starts).ravel()[places]
 
     # These arrays have an entry for the time between each such slot and the next.
     before = times[:-1]
