@@ -17,7 +17,10 @@ pytestmark = pytest.mark.slow
 def reader_of(story):
     def parts_of(service):
         uptime = SimpleNamespace(
-            refresh=AsyncMock(), read_ledger=AsyncMock(return_value=story._ledger), book=story.book, known_exclusions=()
+            refresh=AsyncMock(),
+            read_ledger=AsyncMock(return_value=story._ledger),
+            book=story.book,
+            known_corrections=(),
         )
         return LiveParts(uptime, service)
 

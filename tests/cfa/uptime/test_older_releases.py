@@ -43,7 +43,9 @@ def test_a_recorded_outage_keeps_its_seconds(requests: int, notes_failures: bool
             id="1", service="api", source="servers", started_at=stretches[0].start, stretches=stretches, failed=noted
         )
 
-        converted = RecordedTraffic([outage], read_back=[]).of_service(Requests(sums, worked=readable), readable)
+        converted = RecordedTraffic([outage], read_back=[], counted_from=0).of_service(
+            Requests(sums, worked=readable), readable
+        )
         downtime = downtime_of(converted, readable)
         assert downtime.total_seconds == pytest.approx(outage.seconds, abs=1e-4), seed
         assert downtime.estimated_seconds == 0, seed
