@@ -85,7 +85,14 @@ class ExclusionStory(TrueStory):
 
     async def preview(self, exclusions):
         """Return the announced downtime of the lines that would change."""
-        proposal = Proposal(services=frozenset([SERVICE]), start=START, end=NOW, of_incidents=exclusions, of_ledger=())
+        proposal = Proposal(
+            services=frozenset([SERVICE]),
+            start=START,
+            end=NOW,
+            of_incidents=exclusions,
+            of_ledger=(),
+            recorded_times=(),
+        )
         changes = await changes_by(proposal, self.config.cfa, self.record(), self, NOW)
         return {change.service: change.after.downtime_seconds for change in changes}
 
