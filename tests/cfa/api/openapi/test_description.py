@@ -79,6 +79,8 @@ async def test_real_responses_conform_and_have_no_other_fields(tmp_path) -> None
         del description["paths"]["/v1/services/{name}/part"]  # it needs a ledger, which test_part_routes.py has
         for path in ("/v1/incidents/{id}/exclusions/preview", "/v1/outages", "/v1/outages/{id}"):
             del description["paths"][path]  # they need a ledger too
+        for path in ("/v1/recorded-times/preview", "/v1/recorded-times/{id}/preview"):
+            del description["paths"][path]  # so do these, and test_recording_routes.py has one
         for path, operations in description["paths"].items():
             content = operations["get"]["responses"]["200"]["content"] if "get" in operations else {}
             schema = content.get(JSON, {}).get("schema", {})
