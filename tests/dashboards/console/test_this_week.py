@@ -3,10 +3,11 @@
 import asyncio
 from unittest.mock import AsyncMock
 
+import msgspec
 import pytest
 
 from cfa.reports import routes
-from cfa.reports.generating.job_process import ReportFailed
+from cfa.reports.generating.job_process import Output, ReportFailed
 from collector import process as collector
 from collector.config import CollectorConfig
 from tests.cfa.api.people.company import company_in, cookie
@@ -73,7 +74,7 @@ async def test_reports_wait_for_their_turn_and_leave_room_for_other_requests(tmp
 
     async def compute_slowly(*_):
         await may_end.wait()
-        return b"{}"
+        return msgspec.msgpack.encode(Output(b"{}", read_until=0))
 
     monkeypatch.setattr(routes, "run_in_child", AsyncMock(side_effect=compute_slowly))
     async with company_in(tmp_path, SERVICES) as company:
