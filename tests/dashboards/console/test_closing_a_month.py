@@ -18,7 +18,7 @@ async def find_who_is_owed_a_credit(page, site):
     await follow(page, "Customers")
     await page.get_by_label("Month").select_option(site.month.name)
     await expect(page.locator("#customers")).to_contain_text("1 is owed a credit")
-    await expect(page.locator(".notice")).to_contain_text("3 drafts")
+    await expect(page.locator(".notice:visible")).to_contain_text("3 drafts")
     await expect(page.locator(".customer").first).to_contain_text("Acme Inc.")
     await expect(page.locator(".customer").first).to_contain_text("10 %")
     async with page.expect_download() as download:
