@@ -43,7 +43,7 @@ MAX_PAUSE_SECONDS = 2.0
 PRUNE_SECONDS = 600.0
 
 
-class _StoredState(msgspec.Struct):
+class _StoredAlerts(msgspec.Struct):
     """The section ``checks`` of a snapshot: the alerts, and the votes and watched time that must match them."""
 
     monitors: dict[ServiceName, MonitorState] = {}
@@ -61,7 +61,7 @@ class _StoredState(msgspec.Struct):
 class ServiceAlerts:
     """The alerts of all services. A healthy service costs only the recording of its results."""
 
-    stored_type = _StoredState
+    stored_type = _StoredAlerts
 
     def __init__(self, config: CfaConfig, checks: CheckDetector, recorder: UptimeRecorder, triage: Triage) -> None:
         self._inventory = config.inventory
@@ -233,9 +233,9 @@ class ServiceAlerts:
 
     # --- Snapshots ---
 
-    def state(self) -> _StoredState:
+    def state(self) -> _StoredAlerts:
         """Return the state to store in a snapshot."""
-        return _StoredState(
+        return _StoredAlerts(
             monitors={name: monitor.stored() for name, monitor in self.monitors.known.items()},
             groups=self.groups.book.state,
             attendance=self._environment.attendance,
@@ -249,7 +249,7 @@ class ServiceAlerts:
 
     def load(self, state: Any) -> None:
         """Restore a decoded :meth:`state`."""
-        stored = msgspec.convert(state, _StoredState)
+        stored = msgspec.convert(state, _StoredAlerts)
         self.groups.book.state = stored.groups
         self._environment.attendance = stored.attendance
         self._evaluated_at = stored.evaluated_at

@@ -43,7 +43,7 @@ READS_MAX = 4
 
 
 @dataclass(slots=True)
-class _Entry:
+class _CachedFigures:
     """The latest figures of one query, and their refresh."""
 
     refresh: BackgroundRefresh
@@ -55,7 +55,7 @@ class ByLocationApi:
 
     def __init__(self, engine: Engine, services: ServicesApi, tls: ssl.SSLContext | None) -> None:
         self._engine, self._services, self._tls = engine, services, tls
-        self._entries: dict[tuple[str | None, str], _Entry] = {}
+        self._entries: dict[tuple[str | None, str], _CachedFigures] = {}
         self._read_limit = asyncio.Semaphore(READS_MAX)
 
     async def get(self, request: web.Request) -> web.Response:
@@ -70,7 +70,7 @@ class ByLocationApi:
         self._entries = {
             key: entry for key, entry in self._entries.items() if not entry.refresh.has_been_due_for(EXPIRY_SECONDS)
         }
-        entry = self._entries.setdefault((service, range_name), _Entry(BackgroundRefresh(WAIT_SECONDS)))
+        entry = self._entries.setdefault((service, range_name), _CachedFigures(BackgroundRefresh(WAIT_SECONDS)))
         if entry.refresh.is_due:
             entry.refresh.start(self._refresh(entry, service, range_name))
         await entry.refresh.wait_briefly()
@@ -83,7 +83,7 @@ class ByLocationApi:
         """Cancel the reads that are under way."""
         await asyncio.gather(*(entry.refresh.close() for entry in self._entries.values()))
 
-    async def _refresh(self, entry: _Entry, service: str | None, range_name: str) -> None:
+    async def _refresh(self, entry: _CachedFigures, service: str | None, range_name: str) -> None:
         began = time.monotonic()
         try:
             async with self._read_limit:

@@ -11,7 +11,7 @@ from msgspec.structs import replace
 from cfa.api.daily_counts import DailyCounts
 from cfa.api.public.days import calendar_until
 from cfa.api.public.entries import moment
-from cfa.api.public.situation import Situation, may_be_listed
+from cfa.api.public.situation import StatusSituation, may_be_listed
 from cfa.api.public.summary import PageContent, names_on, page_content
 from cfa.api.service_routes import ServicesApi
 from cfa.config.policy import KEEP_CLOSED_SECONDS
@@ -30,7 +30,7 @@ SHARED_SECONDS = 1.0
 
 
 class _Cached(NamedTuple):
-    situation: Situation
+    situation: StatusSituation
     built_at: float
     last_action: int
 
@@ -86,7 +86,7 @@ class StatusPageApi:
             summary = self.by_contract(page, summary)
         return PageContent(summary, content.open_alerts)
 
-    def _counted_at(self, page: StatusPage, situation: Situation, services: list[str]) -> datetime | None:
+    def _counted_at(self, page: StatusPage, situation: StatusSituation, services: list[str]) -> datetime | None:
         """Return the time of the oldest counts behind a page's figures, or None if none have been read."""
         times = [self._counts.counted_at.get(name) for name in services]
         times.append(situation.counted_at)
@@ -95,11 +95,11 @@ class StatusPageApi:
         known = [at for at in times if at is not None]
         return moment(min(known)) if known else None
 
-    async def situation(self) -> Situation:
+    async def situation(self) -> StatusSituation:
         """Return what the pages have in common now."""
         return await asyncio.shield(self._current_situation())  # the first read may take longer than a client waits
 
-    async def _current_situation(self) -> Situation:
+    async def _current_situation(self) -> StatusSituation:
         async with self._lock:
             last_action = self._engine.evaluator.triage.applied
             cached = self._cached
@@ -114,7 +114,7 @@ class StatusPageApi:
             parts_counted_at = None if part_counts is None else self.part_counts.counted_at
             await uptime.refresh()
             await self._catch_up()
-            situation = Situation(
+            situation = StatusSituation(
                 self._engine.evaluator,
                 self._services.catalogue,
                 list(self._incidents.values()),

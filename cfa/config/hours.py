@@ -29,7 +29,7 @@ class _Span(NamedTuple):
     length: int
 
 
-class _Group(NamedTuple):
+class _DaysAndTimes(NamedTuple):
     """The words for some days, and those for their times. Without days, the times apply daily."""
 
     days: list[str]
@@ -90,7 +90,7 @@ def _spans_of_week(hours: str) -> list[_Span]:
     return spans
 
 
-def _groups(hours: str) -> list[_Group]:
+def _groups(hours: str) -> list[_DaysAndTimes]:
     """Pair each run of days with its times, which either all follow their days or all precede them."""
     refuse_zone_and_cron(hours)
     if named := re.search(r"(?i)\b[a-z]+[ _-]hours\b", hours):
@@ -105,11 +105,11 @@ def _groups(hours: str) -> list[_Group]:
     if _is_time(words[-1]):
         if _is_time(words[0]):
             runs.insert(0, [])
-        return list(map(_Group, runs[::2], runs[1::2]))
+        return list(map(_DaysAndTimes, runs[::2], runs[1::2]))
     if _is_time(words[0]):
-        return list(map(_Group, runs[1::2], runs[::2]))
+        return list(map(_DaysAndTimes, runs[1::2], runs[::2]))
     if len(runs) == 1:
-        return [_Group(words, ["0-24"])]
+        return [_DaysAndTimes(words, ["0-24"])]
     for word in runs[-1]:
         parse_weekdays(word)  # if it is not a day at all, say that
     raise ValueError(f"'{words[-1]}' has no times, although the other days have")

@@ -5,7 +5,7 @@ Each array has an entry for each row of a :class:`cfa.contracts.intervals.Grid`.
 
 import numpy as np
 
-from cfa.contracts.intervals import Counts, Grid
+from cfa.contracts.intervals import Grid, RowCounts
 from cfa.uptime.requests.counts import divided
 from cfa.uptime.requests.downtime import Array
 from fivenines_core.model.contracts import Counting
@@ -14,7 +14,7 @@ SHARE_DIGITS = 9
 """A share is rounded before it is compared, so that exactly 5 % is neither more nor less than that."""
 
 
-def failed_seconds(grid: Grid, counts: Counts, counting: Counting) -> Array:
+def failed_seconds(grid: Grid, counts: RowCounts, counting: Counting) -> Array:
     """Return the share of each row's requests that failed, as seconds of the row. Too few requests cost nothing."""
     has_enough = counts.requests >= counting.min_requests * grid.seconds / counting.row_seconds
     return np.asarray(divided(counts.failed, counts.requests) * has_enough * grid.seconds)

@@ -7,7 +7,7 @@ from cfa.contracts.counted_time import CountedTime
 from cfa.contracts.interval_figure import IntervalFigure
 from cfa.contracts.limits import within_limits
 from cfa.contracts.own_figure import OwnFigure
-from cfa.contracts.volumes import Volume
+from cfa.contracts.volumes import IntervalVolume
 from cfa.uptime.evidence import UptimeEvidence
 from cfa.uptime.requests.rules import NOTHING_SHARED
 from fivenines_core.model.contracts import Counting
@@ -16,7 +16,7 @@ Figure = OwnFigure | IntervalFigure
 
 
 def figure_of(
-    evidence: UptimeEvidence, counting: Counting, time: CountedTime, volumes: Mapping[int, Volume], now: float
+    evidence: UptimeEvidence, counting: Counting, time: CountedTime, volumes: Mapping[int, IntervalVolume], now: float
 ) -> Figure:
     """Return the figure of one period. The ``evidence`` must be that of the sources which the contract counts."""
     evidence = within_limits(evidence, counting, time)

@@ -7,8 +7,8 @@ import numpy as np
 
 from cfa.contracts.costs import downtime_seconds, failed_seconds
 from cfa.contracts.counted_time import CountedTime
-from cfa.contracts.intervals import Counts, counts_in, downtime_for_everybody, grid_of, grid_of_outages
-from cfa.contracts.volumes import Volume
+from cfa.contracts.intervals import RowCounts, counts_in, downtime_for_everybody, grid_of, grid_of_outages
+from cfa.contracts.volumes import IntervalVolume
 from cfa.uptime.evidence import UptimeEvidence
 from cfa.uptime.excuses import Excuse
 from cfa.uptime.ledger.interval_shares import are_inside
@@ -38,7 +38,7 @@ class Costs(NamedTuple):
 
 
 class _Source(NamedTuple):
-    counts: Counts
+    counts: RowCounts
     unexcused: Array
     seconds: Array
     is_exact: Array
@@ -49,7 +49,12 @@ class IntervalCosts:
     """The rows of one service or part. They reach beyond the counted time, since an outage's length may depend on that."""
 
     def __init__(
-        self, evidence: UptimeEvidence, counting: Counting, time: CountedTime, volumes: Mapping[int, Volume], now: float
+        self,
+        evidence: UptimeEvidence,
+        counting: Counting,
+        time: CountedTime,
+        volumes: Mapping[int, IntervalVolume],
+        now: float,
     ) -> None:
         self._evidence = evidence
         self._counting = counting
@@ -95,17 +100,17 @@ class IntervalCosts:
     def _sources(self, excuses: Sequence[Excuse]) -> list[_Source]:
         if not self._evidence.requests:
             nothing = np.zeros(len(self.grid.start))
-            return [_Source(Counts(nothing, nothing), nothing, nothing, nothing)]
+            return [_Source(RowCounts(nothing, nothing), nothing, nothing, nothing)]
         sources = zip(self._evidence.requests, self._counts, strict=True)
         return [self._source(source, counts, excuses) for source, counts in sources]
 
-    def _source(self, source: SourceRequests, counts: Counts, excuses: Sequence[Excuse]) -> _Source:
+    def _source(self, source: SourceRequests, counts: RowCounts, excuses: Sequence[Excuse]) -> _Source:
         unexcused = counts.failed
         if excuses:
             requests = source.unexcused(self._evidence.masks_of(excuses))
             unexcused = counts_in(self.grid, requests, source.readable).failed
         if self._counting.interval != "period":
-            seconds = failed_seconds(self.grid, Counts(counts.requests, unexcused), self._counting)
+            seconds = failed_seconds(self.grid, RowCounts(counts.requests, unexcused), self._counting)
             return _Source(counts, unexcused, seconds, self._is_exact(source))
 
         # The period is one interval, so each failed request costs the same.

@@ -11,7 +11,7 @@ from cfa.contracts.interval_costs import IntervalCosts
 from cfa.contracts.interval_outages import IntervalOutages
 from cfa.contracts.intervals import Grid
 from cfa.contracts.proof import Proof, column, excuses_in, recorded_in, requests_column
-from cfa.contracts.volumes import Volume
+from cfa.contracts.volumes import IntervalVolume
 from cfa.uptime.evidence import UptimeEvidence
 from cfa.uptime.masks import masks_of
 from cfa.uptime.requests.downtime import Array, overlap_seconds
@@ -29,7 +29,12 @@ class IntervalFigure:
     """The figure of one period. An interval belongs to the time in which it begins."""
 
     def __init__(
-        self, evidence: UptimeEvidence, counting: Counting, time: CountedTime, volumes: Mapping[int, Volume], now: float
+        self,
+        evidence: UptimeEvidence,
+        counting: Counting,
+        time: CountedTime,
+        volumes: Mapping[int, IntervalVolume],
+        now: float,
     ) -> None:
         self.time = time
         self.planned = intersect(evidence.planned_time, time.spans)

@@ -10,7 +10,7 @@ from typing import NamedTuple
 
 import numpy as np
 
-from cfa.contracts.volumes import Volume
+from cfa.contracts.volumes import IntervalVolume
 from cfa.uptime.evidence import UptimeEvidence
 from cfa.uptime.excuses import Excuse
 from cfa.uptime.pieces import Piece
@@ -39,7 +39,7 @@ class Grid(NamedTuple):
         return np.bincount(rows[is_inside], amounts[is_inside], len(self.start)).astype(float)
 
 
-class Counts(NamedTuple):
+class RowCounts(NamedTuple):
     """One source's requests in each row."""
 
     requests: Array
@@ -104,7 +104,9 @@ def grid_of_outages(of_checks: Downtime, pieces: Sequence[Piece], seconds: int) 
     return Grid(edges[:-1][is_down], edges[1:][is_down])
 
 
-def counts_in(grid: Grid, requests: Requests, readable: Sequence[Span], volume: Volume | None = None) -> Counts:
+def counts_in(
+    grid: Grid, requests: Requests, readable: Sequence[Span], volume: IntervalVolume | None = None
+) -> RowCounts:
     """Sum one source's requests in each row. A row of over five minutes needs the ``volume`` of the healthy intervals."""
     minutes = grid.start[grid.seconds < INTERVAL_SECONDS]
     divided = minutes[minutes % INTERVAL_SECONDS == 0]
@@ -116,4 +118,4 @@ def counts_in(grid: Grid, requests: Requests, readable: Sequence[Span], volume: 
     if volume is not None:
         is_healthy = ~are_among(volume.starts, requests.intervals)
         good += grid.sums(volume.starts[is_healthy], volume.requests[is_healthy])
-    return Counts((good + failed).round(3), failed.round(3))  # a slot holds thousandths of a request
+    return RowCounts((good + failed).round(3), failed.round(3))  # a slot holds thousandths of a request

@@ -22,7 +22,7 @@ _NUMBER_OF_SOURCE = {SOURCES[number]: number for number in TRAFFIC_SOURCES}
 _UNUSED = -1
 
 
-class Volume(NamedTuple):
+class IntervalVolume(NamedTuple):
     """The ``requests`` of the intervals with these ``starts``, at one source."""
 
     starts: Array
@@ -55,12 +55,12 @@ class Volumes:
             np.add.at(grid, (rows[totals.key], columns), good + bad)
         self._chunks.append((starts, grid[:_UNUSED].astype(np.min_scalar_type(grid.max()))))
 
-    def of(self, name: str) -> dict[int, Volume]:
+    def of(self, name: str) -> dict[int, IntervalVolume]:
         """Return the requests of a service or part, by the number of each source that has counted some."""
         by_source = {}
         for number, row in self._rows[name].items():
             chunks = [(starts, grid[row]) for starts, grid in self._chunks if row < len(grid)]
-            by_source[number] = Volume(*map(np.concatenate, zip(*chunks, strict=True)))
+            by_source[number] = IntervalVolume(*map(np.concatenate, zip(*chunks, strict=True)))
         return by_source
 
     def _rows_for(self, key: TotalKey) -> tuple[int, int]:

@@ -38,7 +38,7 @@ class Computed(NamedTuple):
     """The services whose past was still being read when the computation began."""
 
 
-class _Basis(NamedTuple):
+class _DraftBasis(NamedTuple):
     """Drafts are out of date as soon as an operator has excluded or recorded downtime, or has changed a public update."""
 
     last_action: int
@@ -47,7 +47,7 @@ class _Basis(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class _Computation:
-    basis: _Basis
+    basis: _DraftBasis
     task: asyncio.Task[Computed]
 
 
@@ -73,7 +73,7 @@ class Drafts:
     async def get(self, period: Period) -> Computed:
         """Return current drafts. The work goes on if the caller gives up. Raises ``ReportFailed`` or ``FeedUnavailable``."""
         ledger_exclusions = await self._uptime.ledger_exclusions()
-        basis = _Basis(self._engine.evaluator.triage.applied, ledger_exclusions)
+        basis = _DraftBasis(self._engine.evaluator.triage.applied, ledger_exclusions)
         known = self._computations.get(period)
         if known and not known.task.done():
             computed = await asyncio.shield(known.task)

@@ -17,7 +17,7 @@ from cfa.customers.files import ReportFiles
 from cfa.customers.sent import ReportKey, SentReport, SentReports
 from cfa.customers.set_aside import SetAside
 from cfa.delivery.customer_mail.account import MailAccount
-from cfa.delivery.customer_mail.connection import Failure
+from cfa.delivery.customer_mail.connection import MailFailure
 from cfa.delivery.customer_mail.finishing import finish_before_cancel
 from cfa.delivery.customer_mail.pace import FIRST_RETRY_SECONDS, GIVE_UP_SECONDS, MAX_RETRY_SECONDS
 from cfa.delivery.destinations.mail import message_id
@@ -180,13 +180,13 @@ class ReportSender:
         self._deferrals.pop(address, None)
         await self._sent.finish(key, address, refusal, self._clock())
 
-    def _is_given_up(self, address: str, failure: Failure) -> bool:
+    def _is_given_up(self, address: str, failure: MailFailure) -> bool:
         """Return whether an address has been deferred for too long. A failure of the whole account gives up on none."""
         if failure.stops_all or address not in self._deferrals:
             return False
         return self._clock() - self._deferrals[address].since >= GIVE_UP_SECONDS
 
-    def _defer(self, address: str, failure: Failure) -> None:
+    def _defer(self, address: str, failure: MailFailure) -> None:
         now = self._clock()
         since = now
         wait_seconds = FIRST_RETRY_SECONDS

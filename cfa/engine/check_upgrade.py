@@ -16,11 +16,11 @@ import numpy as np
 
 from cfa.alerts.checks.from_votes import update_scope
 from cfa.alerts.model.alert import Alert, AlertKind, AlertState
-from cfa.detectors.checks.failures import Failure
+from cfa.detectors.checks.failures import FailedProbe
 from cfa.detectors.checks.target import NO_ADDRESS, TargetKey
 from cfa.detectors.table_probes.alert import ProbeAlert
 from cfa.engine.evaluator_state import EvaluatorState
-from cfa.incidents.alert_status import KnownFailure
+from cfa.incidents.alert_status import KnownDownCheck
 from cfa.incidents.incident import Incident, alerts_of
 from cfa.incidents.source import DetectorKind
 from cfa.statistics.cube import AttemptPath
@@ -76,7 +76,7 @@ def _take_failures_as_known(evaluator: EvaluatorState) -> None:
         for alert in triaged.alerts:
             targets = evaluator.alerts.monitors.of(alert.service).results.targets()
             down_checks = sorted({key.check for key, target in targets if target.is_down})
-            alerts.append(replace(alert, known_failures=tuple(map(KnownFailure, down_checks))))
+            alerts.append(replace(alert, known_failures=tuple(map(KnownDownCheck, down_checks))))
         triaged.alerts = alerts
 
 
@@ -107,7 +107,9 @@ def _to_alerts(
             at=last_failure_at, host=path.host, reason=main_reason, endpoint=subject.check, operation=path.operation
         )
         # The old counts lack these details, so each failure is taken for an ordinary one of a scheduled probe.
-        failure = Failure(key, subject.location, is_planned=True, is_wrong_response=False, phase=None, example=example)
+        failure = FailedProbe(
+            key, subject.location, is_planned=True, is_wrong_response=False, phase=None, example=example
+        )
 
         alert = alerts.setdefault(subject.service, _firing_alert(subject.service, incident))
         alert.counts.add_failure(failure, count)

@@ -9,7 +9,7 @@ from collections.abc import Iterator, Sequence
 
 from cfa.detectors.traffic.model.report import WHOLE
 from cfa.detectors.traffic.stops.past_volume import PastVolumes
-from cfa.detectors.traffic.stops.volume import KEPT_SECONDS, Volume
+from cfa.detectors.traffic.stops.volume import KEPT_SECONDS, SourceVolume
 from cfa.engine.engine import Engine
 from cfa.engine.usual_shares import BLOCK_SECONDS, outage_times
 from cfa.feeds.collector_client import CollectorClient
@@ -45,7 +45,7 @@ class PastVolumeReader:
             except FeedUnavailable as error:
                 logger.info("cannot read last week's requests yet: %s", error)
 
-    def _outdated(self) -> Iterator[tuple[str, TrafficSource, Volume]]:
+    def _outdated(self) -> Iterator[tuple[str, TrafficSource, SourceVolume]]:
         for service, traffic in self._engine.evaluator.require_traffic().state().services.items():
             for source, flow in traffic.stops.flows.items():
                 if flow.volume.past_read_at < flow.volume.past_changed_at + RESEAL_SECONDS:

@@ -8,7 +8,7 @@ import logging
 import time
 from collections.abc import Iterator, Sequence
 
-from cfa.detectors.traffic.failures.past_shares import KnownFailure, PastCounts
+from cfa.detectors.traffic.failures.past_shares import PastCounts, PastFailure
 from cfa.detectors.traffic.failures.usual import HALF_HOUR_SECONDS
 from cfa.detectors.traffic.model.report import WHOLE
 from cfa.engine.engine import Engine
@@ -81,16 +81,16 @@ class UsualShareReader:
         await self._engine.saver.wait_for_snapshot()
 
 
-def outage_times(recorder: UptimeRecorder, service: str) -> Iterator[KnownFailure]:
+def outage_times(recorder: UptimeRecorder, service: str) -> Iterator[PastFailure]:
     """Yield the times whose failed requests must not be taken for usual ones."""
     for failing in recorder.failing_times.get(service, {}).values():
         for part, span in failing.parts.items():
-            yield KnownFailure(failing.source, part, span)
+            yield PastFailure(failing.source, part, span)
         if not failing.parts and not failing.lone_client and failing.share >= MIN_OUTAGE_SHARE:
-            yield KnownFailure(failing.source, WHOLE, (failing.started_at, failing.ended_at))
+            yield PastFailure(failing.source, WHOLE, (failing.started_at, failing.ended_at))
     for outage in recorder.outages.get(service, {}).values():
         by_subject = outage.parts if outage.is_limited_to_parts else outage.parts | {WHOLE: outage.stretches}
         for subject, stretches in by_subject.items():
             serious = [stretch for stretch in stretches if stretch.share >= MIN_OUTAGE_SHARE]
             if serious and not outage.is_blip:
-                yield KnownFailure(outage.source, subject, (serious[0].start, serious[-1].end))
+                yield PastFailure(outage.source, subject, (serious[0].start, serious[-1].end))

@@ -43,7 +43,7 @@ LONGEST_WINDOW = -1
 """The index of the longest rolling window, which is the last."""
 
 
-class Overview(NamedTuple):
+class StatusOverview(NamedTuple):
     """The fields of the status that need no counting."""
 
     state: str
@@ -93,7 +93,7 @@ def status_view(
     )
 
 
-def overview_of(evaluator: Evaluator, at: float, counter_incidents: Sequence[Incident] = ()) -> Overview:
+def overview_of(evaluator: Evaluator, at: float, counter_incidents: Sequence[Incident] = ()) -> StatusOverview:
     """Return the alarm state, the age of the canaries' newest result, and the state of each scraped server."""
     age = None if evaluator.canary_at is None else max(0.0, at - evaluator.canary_at)
     has_recent_results = age is not None and age <= BLIND_SECONDS
@@ -104,7 +104,7 @@ def overview_of(evaluator: Evaluator, at: float, counter_incidents: Sequence[Inc
     else:
         state = "OK"
     targets = [target for _, each in sorted(evaluator.servers.targets.items()) for target in _servers_of(each)]
-    return Overview(state, age, targets)
+    return StatusOverview(state, age, targets)
 
 
 def _servers_of(state: ScrapeState) -> list[Target]:

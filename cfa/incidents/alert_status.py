@@ -41,7 +41,7 @@ class Cause:
 
 
 @dataclass(frozen=True, slots=True)
-class KnownFailure:
+class KnownDownCheck:
     """A check that people know to be down at all of its addresses. ``ended_at`` is None while it is."""
 
     check: str
@@ -93,7 +93,7 @@ class AlertStatus:
     """Since when the needed services that share its page have worked, or failed too narrowly to explain it."""
     has_outlasted_causes: bool = False
     """True once it has gone on failing although the needed services no longer explain that."""
-    known_failures: tuple[KnownFailure, ...] | None = None
+    known_failures: tuple[KnownDownCheck, ...] | None = None
     """The checks whose failure at all addresses is no news. None until the alert has been announced."""
     worse_checks: tuple[str, ...] = ()
     """The checks that have made it worse, and of which people have had only an update."""

@@ -27,7 +27,7 @@ Customers use some routers and partitions more than others.
 """
 
 
-class Cause(msgspec.Struct, frozen=True, kw_only=True):
+class PossibleCause(msgspec.Struct, frozen=True, kw_only=True):
     """An incident that has paged and may explain table failures.
 
     Of all requests for these ``operations`` in the region, at most the fraction ``share`` fails because of it.
@@ -62,7 +62,7 @@ class Cause(msgspec.Struct, frozen=True, kw_only=True):
 
 ActionPosition = tuple[int, float]
 """An operator action's number, and the tick after which it was applied."""
-CausesAtTick = tuple[float, tuple[Cause, ...]]
+CausesAtTick = tuple[float, tuple[PossibleCause, ...]]
 """A tick, and the causes known from that tick on."""
 
 

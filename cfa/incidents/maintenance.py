@@ -31,7 +31,7 @@ class Revision(NamedTuple):
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Window:
+class MaintenanceWindow:
     """One occurrence of a maintenance ``mute``, which was created by the action with this ``number``.
 
     ``start`` and ``planned_end`` are its scheduled times. ``end`` is earlier than ``planned_end`` if an operator ended
@@ -143,9 +143,9 @@ class MaintenanceLog:
         if notice := self.notices.get(notice_id):
             self.notices[notice_id] = msgspec.structs.replace(notice, ended_at=at)
 
-    def windows(self, since: float, at: float) -> list[Window]:
+    def windows(self, since: float, at: float) -> list[MaintenanceWindow]:
         """Return the windows that end after ``since`` and were announced by ``at``, sorted by start."""
-        windows: list[Window] = []
+        windows: list[MaintenanceWindow] = []
         for number, (created_at, mute) in self._created.items():
             if mute.over_at > since:  # ``over_at`` is the end of all its repetitions
                 revisions = tuple(self._revisions.get(number, ()))
@@ -153,13 +153,15 @@ class MaintenanceLog:
         return sorted(windows, key=lambda window: (window.start, window.number))
 
 
-def _occurrences(mute: Mute, number: int, revisions: Sequence[Revision], since: float, at: float) -> Iterator[Window]:
+def _occurrences(
+    mute: Mute, number: int, revisions: Sequence[Revision], since: float, at: float
+) -> Iterator[MaintenanceWindow]:
     """Yield the window that is current or next at ``since``, and its repetitions that were announced by ``at``."""
     announced_at = since
     while True:
         # Look a moment past the end of the previous window, so that rounding cannot find the same one again.
         current = mute.window(announced_at + 0.001)
-        yield Window(
+        yield MaintenanceWindow(
             mute=mute,
             number=number,
             announced_at=announced_at,

@@ -15,7 +15,7 @@ once it has lasted for two minutes. :mod:`cfa.alerts.traffic.coverage` finds the
 from collections.abc import Sequence
 from dataclasses import replace
 
-from cfa.incidents.alert_status import WORSE, AlertStatus, KnownFailure
+from cfa.incidents.alert_status import WORSE, AlertStatus, KnownDownCheck
 from cfa.incidents.evidence import TotalFailure
 from fivenines_core.model.page_after import RECOVERY_SECONDS
 from fivenines_core.wire.flapping import RETURN_PAGE_SECONDS, RETURN_SECONDS, Returns
@@ -46,7 +46,7 @@ def follow_failures(
     """Return a firing alert, brought up to date with the checks that are down everywhere now."""
     # The alert has only just been announced, or comes from a release that did not keep track. Nothing is news then.
     if alert.known_failures is None:
-        return replace(alert, known_failures=tuple(KnownFailure(failure.check) for failure in failures))
+        return replace(alert, known_failures=tuple(KnownDownCheck(failure.check) for failure in failures))
 
     down_checks = {failure.check for failure in failures}
     known = _still_known(alert.known_failures, down_checks, at)
@@ -56,9 +56,9 @@ def follow_failures(
         # None means that the check is known to be down still, and ``NEVER`` that it has no known earlier failure.
         recovered_at = earlier.ended_at if earlier else NEVER
         if recovered_at is None or _is_covered(failure, recovered_at, alert, returns):
-            known[failure.check] = KnownFailure(failure.check)
+            known[failure.check] = KnownDownCheck(failure.check)
         elif failure.has_lasted and has_lasted_as_return(failure.since, failure.seconds, recovered_at):
-            known[failure.check] = KnownFailure(failure.check)
+            known[failure.check] = KnownDownCheck(failure.check)
             worse.append(failure.check)
     alert = replace(alert, known_failures=tuple(known.values()), worse_at=at if worse else alert.worse_at)
 
@@ -81,12 +81,12 @@ def without_worsening(alert: AlertStatus) -> AlertStatus:
     return replace(alert, known_failures=known, worse_checks=())
 
 
-def _still_known(known: Sequence[KnownFailure], down_checks: set[str], at: float) -> dict[str, KnownFailure]:
+def _still_known(known: Sequence[KnownDownCheck], down_checks: set[str], at: float) -> dict[str, KnownDownCheck]:
     """Return the known failures by check, each with the time at which it has ended, without those that ended long ago."""
     kept = {}
     for each in known:
         if each.ended_at is None and each.check not in down_checks:
-            kept[each.check] = KnownFailure(each.check, ended_at=at)
+            kept[each.check] = KnownDownCheck(each.check, ended_at=at)
         elif each.ended_at is None or each.check in down_checks or at - each.ended_at <= RETURN_SECONDS:
             kept[each.check] = each
     return kept

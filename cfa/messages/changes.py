@@ -20,7 +20,7 @@ from fivenines_core.wire.flapping import RETURNED
 from fivenines_core.wire.incident import AffectedService
 
 
-class _Wording(NamedTuple):
+class _ChangeWording(NamedTuple):
     """A few words for the first line of an update, and the sentence that starts its text."""
 
     tag: str = ""
@@ -32,36 +32,40 @@ _CLOSED = "closed"
 _TRAFFIC_CHANGED = "traffic_changed"
 
 _OF_INCIDENT = {
-    REMINDER: _Wording(sentence="Nobody has acknowledged this yet."),
-    ACKNOWLEDGED: _Wording("acknowledged"),
-    CAUSE_ACKNOWLEDGED: _Wording("cause acknowledged"),
-    RETURNED: _Wording("failing again"),
-    JOINED: _Wording("more services fail", "More services are affected."),
-    FOLLOWS: _Wording("needs a failing service", "It fails with a service that it needs."),
-    OUTLASTED: _Wording("still failing", "It still fails, and the service that it needs no longer explains that."),
-    WORSE: _Wording("worse", "This has got worse since the last page."),
-    RESTORED: _Wording("still failing", "fivenines was restored from a backup, and this still fails."),
-    "took_over": _Wording("wider", "This is wider than first reported."),
-    "scope_wider": _Wording("wider", "This is wider than first reported."),
-    "rescoped": _Wording("better located", "The affected area is now better known."),
-    RESULTS_STOPPED: _Wording("state unknown", "No probe results arrive any more, so the current state is unknown."),
-    RESULTS_RESUMED: _Wording("results again", "Probe results arrive again, and will show whether this is over."),
-    "maintenance_ended": _Wording(sentence="Maintenance has ended."),
-    "silence_ended": _Wording(sentence="Its silence has ended."),
+    REMINDER: _ChangeWording(sentence="Nobody has acknowledged this yet."),
+    ACKNOWLEDGED: _ChangeWording("acknowledged"),
+    CAUSE_ACKNOWLEDGED: _ChangeWording("cause acknowledged"),
+    RETURNED: _ChangeWording("failing again"),
+    JOINED: _ChangeWording("more services fail", "More services are affected."),
+    FOLLOWS: _ChangeWording("needs a failing service", "It fails with a service that it needs."),
+    OUTLASTED: _ChangeWording(
+        "still failing", "It still fails, and the service that it needs no longer explains that."
+    ),
+    WORSE: _ChangeWording("worse", "This has got worse since the last page."),
+    RESTORED: _ChangeWording("still failing", "fivenines was restored from a backup, and this still fails."),
+    "took_over": _ChangeWording("wider", "This is wider than first reported."),
+    "scope_wider": _ChangeWording("wider", "This is wider than first reported."),
+    "rescoped": _ChangeWording("better located", "The affected area is now better known."),
+    RESULTS_STOPPED: _ChangeWording(
+        "state unknown", "No probe results arrive any more, so the current state is unknown."
+    ),
+    RESULTS_RESUMED: _ChangeWording("results again", "Probe results arrive again, and will show whether this is over."),
+    "maintenance_ended": _ChangeWording(sentence="Maintenance has ended."),
+    "silence_ended": _ChangeWording(sentence="Its silence has ended."),
 }
 """The wording by a notification's reason. There is no sentence where the rest of the message says it."""
 
 _OF_SERVICES = {
-    WORSE: _Wording("worse", "{names} {has} got worse since the last page."),
-    OUTLASTED: _Wording("still failing", "{names} {is} still failing, which {needed} no longer explains."),
-    RETURNED: _Wording("failing again", "{names} {is} failing again."),
-    JOINED: _Wording("more services fail", "{names} {is} failing too."),
-    FOLLOWS: _Wording("more services fail", "{names} {is} failing too, with {needed}."),
-    CAUSE_RECOVERED: _Wording("cause recovered", "{names} {has} not recovered yet, although {needed} is back."),
-    _RECOVERED: _Wording("partly over", "{names} {is} back."),
-    _CLOSED: _Wording("partly closed", "{names} {has} been closed without a confirmed recovery."),
-    _TRAFFIC_CHANGED: _Wording("failures changed", "What fails in {names} has changed."),
-    CHANGED: _Wording("failures changed", "The failing checks or addresses of {names} have changed."),
+    WORSE: _ChangeWording("worse", "{names} {has} got worse since the last page."),
+    OUTLASTED: _ChangeWording("still failing", "{names} {is} still failing, which {needed} no longer explains."),
+    RETURNED: _ChangeWording("failing again", "{names} {is} failing again."),
+    JOINED: _ChangeWording("more services fail", "{names} {is} failing too."),
+    FOLLOWS: _ChangeWording("more services fail", "{names} {is} failing too, with {needed}."),
+    CAUSE_RECOVERED: _ChangeWording("cause recovered", "{names} {has} not recovered yet, although {needed} is back."),
+    _RECOVERED: _ChangeWording("partly over", "{names} {is} back."),
+    _CLOSED: _ChangeWording("partly closed", "{names} {has} been closed without a confirmed recovery."),
+    _TRAFFIC_CHANGED: _ChangeWording("failures changed", "What fails in {names} has changed."),
+    CHANGED: _ChangeWording("failures changed", "The failing checks or addresses of {names} have changed."),
 }
 """The wording of the changes of single services, the most important first."""
 
@@ -104,12 +108,12 @@ def _kind_of(change: Change, affected: AffectedService) -> str:
     return _RECOVERED if affected.has_recovered else _CLOSED
 
 
-def _naming(situation: Situation, kind: str, services: Sequence[str]) -> _Wording:
+def _naming(situation: Situation, kind: str, services: Sequence[str]) -> _ChangeWording:
     """Return the wording of one kind of change, with the names of these services filled in."""
     verbs = {"is": "is", "has": "has"} if len(services) == 1 else {"is": "are", "has": "have"}
     tag, template = _OF_SERVICES[kind]
     sentence = template.format(names=situation.names(services), needed=_needed_by(situation, kind, services), **verbs)
-    return _Wording(tag, sentence)
+    return _ChangeWording(tag, sentence)
 
 
 def _needed_by(situation: Situation, kind: str, services: Sequence[str]) -> str:

@@ -18,7 +18,7 @@ MAX_LISTED = 5
 MAX_DETAIL_CHARS = 200
 
 
-class _Wording(NamedTuple):
+class _LocationWording(NamedTuple):
     """The texts of a problem: for one location and for several, its effect, the first step, and its end."""
 
     singular: str
@@ -29,56 +29,56 @@ class _Wording(NamedTuple):
 
 
 _WORDING = {
-    FleetReason.SILENT: _Wording(
+    FleetReason.SILENT: _LocationWording(
         "is silent",
         "are silent",
         "No results",
         "check that the canary runs there and can reach the centre",
         "reporting again",
     ),
-    FleetReason.NEVER_REPORTED: _Wording(
+    FleetReason.NEVER_REPORTED: _LocationWording(
         "has never reported",
         "have never reported",
         "Waiting for a canary",
         "start a canary there, or remove the location",
         "reporting",
     ),
-    FleetReason.OUTDATED: _Wording(
+    FleetReason.OUTDATED: _LocationWording(
         "runs an old configuration",
         "run an old configuration",
         "Changes to the checks have not been applied there",
         "read the canary's log there, then restart it",
         "up to date",
     ),
-    FleetReason.FILE_DIFFERS: _Wording(
+    FleetReason.FILE_DIFFERS: _LocationWording(
         "has a file that differs from the centre's",
         "have files that differ from the centre's",
         "Different checks have run there",
         "copy the centre's configuration file there, and reload the canary",
         "up to date",
     ),
-    FleetReason.CLOCK_WRONG: _Wording(
+    FleetReason.CLOCK_WRONG: _LocationWording(
         "has a wrong clock",
         "have wrong clocks",
         "Results from there may have been ignored or misdated",
         "synchronise the clocks there and at the centre (NTP)",
         "clock right again",
     ),
-    FleetReason.UNTRUSTED: _Wording(
+    FleetReason.UNTRUSTED: _LocationWording(
         "fails its self-check",
         "fail their self-checks",
         "Its probes of DynamoDB tables have been ignored",
         "check the load and the network of the canary's machine",
         "trusted again",
     ),
-    FleetReason.CHECKS_UNUSABLE: _Wording(
+    FleetReason.CHECKS_UNUSABLE: _LocationWording(
         "cannot run",
         "cannot run",
         "Not probed from there",
         "fix that cause",
         "running",
     ),
-    FleetReason.NO_LOCATION: _Wording(
+    FleetReason.NO_LOCATION: _LocationWording(
         "no location runs",
         "no location runs",
         "Not probed",

@@ -14,7 +14,7 @@ from fivenines_core.model.reasons import step_of
 from fivenines_core.model.subject import STORE, service_of
 
 
-class Place(NamedTuple):
+class ScopeWording(NamedTuple):
     """The wording for a scope that has all of the space-separated ``keys``.
 
     A scope says where requests fail, such as ``{"zone": "az1"}``. ``where`` and the ``steps`` that the reader should
@@ -29,51 +29,55 @@ class Place(NamedTuple):
 # In these scopes only certain canaries see failures, so the fault is likely to be theirs and not the store's.
 _OBSERVERS = ("observer", "observer_zone")
 PLACES = (
-    Place("observer", "only from canary {observer}", ("check the network, clock and load of {observer}",)),
-    Place("observer_zone", "only from {observer_zone}", ("check the network and resolver of {observer_zone}",)),
-    Place("version", "on version {version}", ("roll back version {version}, or stop its deployment",)),
-    Place(
+    ScopeWording("observer", "only from canary {observer}", ("check the network, clock and load of {observer}",)),
+    ScopeWording("observer_zone", "only from {observer_zone}", ("check the network and resolver of {observer_zone}",)),
+    ScopeWording("version", "on version {version}", ("roll back version {version}, or stop its deployment",)),
+    ScopeWording(
         "from node",
         "between {from} and {node}",
         ("check the network between {from} and {node}", "move leaders away from {node} meanwhile"),
     ),
-    Place("node", "on storage node {node}", ("take {node} out of service", "check its disk and its log")),
-    Place("router", "on server {router}", ("take {router} out of the load balancer or DNS", "check its log")),
-    Place(
+    ScopeWording("node", "on storage node {node}", ("take {node} out of service", "check its disk and its log")),
+    ScopeWording("router", "on server {router}", ("take {router} out of the load balancer or DNS", "check its log")),
+    ScopeWording(
         "table partition",
         "in partition {partition} of table {table}",
         ("check the partition's leader and replicas", "look for a hot key, which needs a split"),
     ),
-    Place("table", "in table {table}", ("check the table's capacity and recent changes", "notify its owners")),
-    Place(
+    ScopeWording("table", "in table {table}", ("check the table's capacity and recent changes", "notify its owners")),
+    ScopeWording(
         "zone endpoint",
         "at endpoint {endpoint} in {zone}",
         ("take {endpoint} in {zone} out of DNS", "check the listeners and certificates in {zone}"),
     ),
-    Place(
+    ScopeWording(
         "endpoint",
         "at endpoint {endpoint}",
         ("send customers to another endpoint", "check the endpoint's DNS, certificate and load balancer"),
     ),
-    Place("zone", "in zone {zone}", ("shift traffic away from {zone}", "check its power, network and deployments")),
-    Place("operation", "for operation {operation}", ("check what was deployed for this operation",)),
-    Place("service", "", ("check the provider's status page and your recent changes",)),
-    Place(
+    ScopeWording(
+        "zone", "in zone {zone}", ("shift traffic away from {zone}", "check its power, network and deployments")
+    ),
+    ScopeWording("operation", "for operation {operation}", ("check what was deployed for this operation",)),
+    ScopeWording("service", "", ("check the provider's status page and your recent changes",)),
+    ScopeWording(
         "region",
         "across region {region}",
         ("stop deployments, then check what all zones share", "start with DNS, certificates and authentication"),
     ),
-    Place("", "", ("find what the failed requests have in common",)),
+    ScopeWording("", "", ("find what the failed requests have in common",)),
 )
 """Most specific first."""
 
 _SERVERS = {"silent": "unreachable too", "bad": "they show errors too", "ok": "they show no errors"}
 
 
-def place_of(scope: dict[str, str]) -> Place:
+def place_of(scope: dict[str, str]) -> ScopeWording:
     """Return the wording for a scope, with its values filled in."""
     place = next(place for place in PLACES if set(place.keys.split()) <= scope.keys())
-    return Place(place.keys, place.where.format_map(scope), tuple(step.format_map(scope) for step in place.steps))
+    return ScopeWording(
+        place.keys, place.where.format_map(scope), tuple(step.format_map(scope) for step in place.steps)
+    )
 
 
 def services_in(incident: Incident) -> tuple[str, ...]:
@@ -128,7 +132,7 @@ def describe_store(situation: Situation) -> Description:
     )
 
 
-def _how_many_fail(incident: Incident, place: Place) -> str:
+def _how_many_fail(incident: Incident, place: ScopeWording) -> str:
     """Return a text such as ``: 100 % of probes in zone az1``, which is empty if no probes are counted."""
     # ``failed`` is the failing fraction of the probes in the scope, and ``extent`` the scope's fraction of all probes.
     failed, extent = incident.evidence.share, incident.blast_radius.share_of_region

@@ -28,7 +28,7 @@ from cfa.pagerduty.rules import (
     pages_to_ask_about,
     worse_since,
 )
-from cfa.pagerduty.schedule import Schedule
+from cfa.pagerduty.schedule import QuestionSchedule
 from cfa.state.database import EngineDatabase
 
 POLL_SECONDS = 1.0
@@ -48,7 +48,7 @@ class AcknowledgementReader:
         self._monotonic = monotonic
         self._client = PagerDutyClient(settings, monotonic)
         self._key_status = KeyStatus(name)
-        self._schedules: defaultdict[Page, Schedule] = defaultdict(Schedule)
+        self._schedules: defaultdict[Page, QuestionSchedule] = defaultdict(QuestionSchedule)
         self._waits: dict[str, dict[float, float]] = {}
         """When each escalation or reminder began to wait, by its incident and the time at which it was due.
 
@@ -86,7 +86,9 @@ class AcknowledgementReader:
         """Start the questions that are due."""
         now = self._monotonic()
         # Give each new page a schedule, and forget the pages that have been acknowledged or have ended.
-        self._schedules = defaultdict(Schedule, {page: self._schedules[page] for page in self._unacknowledged_pages()})
+        self._schedules = defaultdict(
+            QuestionSchedule, {page: self._schedules[page] for page in self._unacknowledged_pages()}
+        )
         self._waits = {page.incident: self._waits.get(page.incident, {}) for page in self._schedules}
         for page, schedule in self._schedules.items():
             if schedule.is_due(now):
@@ -120,7 +122,7 @@ class AcknowledgementReader:
         else:
             self._key_status.record_answer()
 
-    async def _ask_and_apply(self, page: Page, schedule: Schedule, asked_at: float) -> None:
+    async def _ask_and_apply(self, page: Page, schedule: QuestionSchedule, asked_at: float) -> None:
         deliveries = await self._deliveries(page)
         names = {message.destination for _, message in deliveries}  # a reload may have renamed the destination
         # Nobody can have acknowledged what PagerDuty has yet to accept.

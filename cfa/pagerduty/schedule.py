@@ -10,7 +10,7 @@ ANSWER_SECONDS = 5.0
 
 
 @dataclass(slots=True)
-class Schedule:
+class QuestionSchedule:
     """The questions about one page. ``now`` is the time on the monotonic clock."""
 
     _next_at: float = -math.inf

@@ -40,7 +40,7 @@ logger = logging.getLogger("cfa.api")
 REFRESH_SECONDS = 5.0
 """The ledger's exclusions are read at most this often."""
 COUNTS_REFRESH_SECONDS = 30.0
-"""The ledger's counts are read at most this often, unless requests fail or their ``_Basis`` has changed."""
+"""The ledger's counts are read at most this often, unless requests fail or their ``_ReadingBasis`` has changed."""
 WAIT_SECONDS = 1.0
 """A request waits at most this long for a read. After that it gets the figures of the read before."""
 UNSEALED_SECONDS = 3 * INTERVAL_SECONDS
@@ -52,7 +52,7 @@ Corrections = tuple[LedgerExclusion | IncidentExclusion | RecordedTime, ...]
 """What operators have taken out of the figures or added to them."""
 
 
-class _Basis(NamedTuple):
+class _ReadingBasis(NamedTuple):
     """The conditions under which the ledger's counts were read. If they change, all counts are read again."""
 
     exclusions: list[LedgerExclusion]
@@ -75,7 +75,7 @@ class LiveUptime:
         """The masks whose parts and hosts were read with the counts, each with its service."""
         self._read: list[Span] = []
         """The times whose counts have been read, and will not change."""
-        self._basis: _Basis | None = None
+        self._basis: _ReadingBasis | None = None
         self._read_ended_at = -inf
         self._book_read_at = -inf
         self._looked_back_at = -inf
@@ -217,7 +217,7 @@ class LiveUptime:
         with_counters = {service for table in evaluator.counted_tables if (service := service_of(table))}
         with_counters |= {name for name, service in inventory.services.items() if service.part_labels}
         with_counters |= evaluator.recorder.watched.traffic.keys()
-        basis = _Basis(self._exclusions, has_counted_services=bool(with_counters))
+        basis = _ReadingBasis(self._exclusions, has_counted_services=bool(with_counters))
         # These are the past times whose requests were read afterwards from a log or Prometheus. New ones force a read.
         read_back = deepcopy(evaluator.recorder.watched.read_back)
         is_unchanged = basis == self._basis and self._shares is not None and read_back == self._shares.read_back

@@ -27,7 +27,7 @@ MAX_RESPONSE_BYTES = 64 * 1024 * 1024
 MAX_COPY_BYTES = 1024 * 1024 * 1024
 
 
-class Follower:
+class ReplicationClient:
     """The standby's replication client. A full copy is applied atomically, so a partial one is never used."""
 
     def __init__(

@@ -27,7 +27,7 @@ from cfa.delivery.metrics import ACTIVE
 from cfa.delivery.sending.heartbeat import HeartbeatSender
 from cfa.engine.background import BackgroundTasks
 from cfa.messages.view import incident_view
-from cfa.standby.follower import Follower
+from cfa.standby.follower import ReplicationClient
 from cfa.standby.lease import Lease
 from cfa.standby.pings import relay_ping
 from cfa.state.database import EngineDatabase
@@ -71,7 +71,7 @@ class PairMember(Collector):
             pair_token_file=config.pair.token_file,
             tls=tls,
         )
-        self._follower: Follower | None = None
+        self._follower: ReplicationClient | None = None
         self.is_healthy: Callable[[], bool] = lambda: True
         """Health check of the active engine. While it fails, the lease is not renewed, so the peer takes over."""
         self._background = BackgroundTasks()
@@ -108,7 +108,7 @@ class PairMember(Collector):
 
     async def _follow(self, ready: asyncio.Event | None) -> None:
         """Run as the standby until the lease is acquired."""
-        self._follower = follower = Follower(self._pair, self._database)
+        self._follower = follower = ReplicationClient(self._pair, self._database)
         heartbeat = self._build_heartbeat(follower)
         try:
             async with listening(self._build_standby_app(), self._config.host, self._config.port):
@@ -139,7 +139,7 @@ class PairMember(Collector):
         else:
             TROUBLES.clear(TroubleKind.ENGINE_NAME_TAKEN, "alarm engine")
 
-    async def _may_lead(self, follower: Follower) -> bool:
+    async def _may_lead(self, follower: ReplicationClient) -> bool:
         self._note_namesake(is_taken=self._lease.is_name_taken)
         return follower.ready_to_lead(TAKEOVER_WAIT_LEASES * self._pair.lease_seconds) and await self._lease.acquire()
 
@@ -264,7 +264,7 @@ class PairMember(Collector):
         own, host = URL(self._config.console_url or ""), URL(self._pair.peer).host
         return str(own.with_user(None).with_host(host)) if host and own.host not in (None, host) else None
 
-    def _build_heartbeat(self, follower: Follower) -> HeartbeatSender | None:
+    def _build_heartbeat(self, follower: ReplicationClient) -> HeartbeatSender | None:
         """Build the standby's own heartbeat. It stops when replication stalls, so that an external monitor notices."""
         if self._config.heartbeat is None:
             return None

@@ -15,7 +15,7 @@ from collections.abc import Collection, Mapping
 import msgspec
 
 from cfa.detectors.jobs.state import JobState, read_job_state
-from cfa.incidents.counter_inputs import Cause, TableInputs
+from cfa.incidents.counter_inputs import PossibleCause, TableInputs
 from cfa.incidents.incident import FIRE_DRILL_PREFIX, Incident
 from cfa.incidents.notification import DrillDelivery
 
@@ -111,6 +111,6 @@ class FeatureRows:
         last_tick_row = self._db.execute("SELECT value FROM meta WHERE key = 'tables_at'").fetchone()
         return TableInputs(
             placed=tuple((n, after) for n, after in action_ticks),
-            causes=tuple((tick, msgspec.json.decode(body, type=tuple[Cause, ...])) for tick, body in causes),
+            causes=tuple((tick, msgspec.json.decode(body, type=tuple[PossibleCause, ...])) for tick, body in causes),
             reached=0.0 if last_tick_row is None else float(last_tick_row[0]),
         )

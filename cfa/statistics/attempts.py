@@ -72,7 +72,7 @@ class _StoredRows(TypedDict):
     received: PackedTimestamps
 
 
-class _StoredState(TypedDict):
+class _StoredAttempts(TypedDict):
     """The parts of the state that hold times."""
 
     rows: _StoredRows
@@ -82,7 +82,7 @@ class _StoredState(TypedDict):
 class RecentAttempts:
     """A buffer of attempt rows, oldest first, plus the details of the failures that were reported individually."""
 
-    stored_type = _StoredState
+    stored_type = _StoredAttempts
 
     def __init__(self) -> None:
         self._rows: Rows = np.zeros(4096, ROW)

@@ -74,7 +74,7 @@ _StoredSeries = tuple[str, str, str, str, ServiceName]
 """A :data:`SeriesKey`, whose last value is the table."""
 
 
-class _StoredState(TypedDict):
+class _StoredEvidence(TypedDict):
     """The parts of the state that hold times or names."""
 
     _since: PackedTimestamps
@@ -90,7 +90,7 @@ class SequentialTest:
     failed. ``failing`` maps each series whose latest attempt failed to the time of that failure.
     """
 
-    stored_type = _StoredState
+    stored_type = _StoredEvidence
 
     def __init__(self, clustering: float = CLUSTERING, *, shared: bool = False) -> None:
         """Start empty. ``clustering`` is c; with ``shared``, a failure after *any* host's is part of a burst."""

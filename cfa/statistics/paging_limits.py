@@ -13,7 +13,7 @@ from cfa.statistics.impact import RESPONSE_SECONDS
 from cfa.statistics.shares import Numbers
 
 
-class Window(NamedTuple):
+class PagingWindow(NamedTuple):
     """The last so many ``seconds``, and what it takes to fail in them."""
 
     seconds: int
@@ -24,11 +24,11 @@ class Window(NamedTuple):
 
 
 WINDOWS = (
-    Window(seconds=30, failures=20, least_part_share=0.1),
-    Window(seconds=120, failures=10, least_part_share=0.1),
-    Window(seconds=300, failures=10, least_part_share=0.1),
-    Window(seconds=900, failures=10, least_part_share=0.1),
-    Window(seconds=3_600, failures=100, least_part_share=0.0),
+    PagingWindow(seconds=30, failures=20, least_part_share=0.1),
+    PagingWindow(seconds=120, failures=10, least_part_share=0.1),
+    PagingWindow(seconds=300, failures=10, least_part_share=0.1),
+    PagingWindow(seconds=900, failures=10, least_part_share=0.1),
+    PagingWindow(seconds=3_600, failures=100, least_part_share=0.0),
 )
 SHORTEST, HOUR = 0, len(WINDOWS) - 1
 """The indexes of the first and the last window."""

@@ -59,7 +59,7 @@ def oldest_slot(at: float) -> int:
     return int(at // SLOT_SECONDS) - SLOTS + 1
 
 
-class _StoredState(TypedDict):
+class _StoredVersions(TypedDict):
     """The parts of the state that hold times or names.
 
     Each entry of ``witnesses`` has a service, the three fields of an observer, and the number of that observer's cells.
@@ -76,7 +76,7 @@ class VersionHistory:
     count in the low bits.
     """
 
-    stored_type = _StoredState
+    stored_type = _StoredVersions
 
     def __init__(self) -> None:
         self.services: dict[str | None, dict[VersionObserver, array[int]]] = {}

@@ -12,7 +12,7 @@ from math import ceil
 
 import msgspec
 
-from cfa.incidents.maintenance import Window
+from cfa.incidents.maintenance import MaintenanceWindow
 from fivenines_core.model.outage_id import parse_outage_id
 from fivenines_core.model.renames import Renames
 from fivenines_core.model.subject import owner_of, service_of, with_owner
@@ -58,7 +58,7 @@ class Excuse(msgspec.Struct, frozen=True):
         return not self.scope and self.incident is None
 
 
-def excluded_windows(windows: Iterable[Window], region: str) -> list[Excuse]:
+def excluded_windows(windows: Iterable[MaintenanceWindow], region: str) -> list[Excuse]:
     """Return the maintenance windows that were added with ``--exclude`` and apply to this region."""
     works = []
     pieces = [piece for window in windows for piece in window.pieces()]

@@ -18,7 +18,7 @@ from cfa.uptime.excuses import Excuse
 from cfa.uptime.ledger.estimate import TRAFFIC_SOURCES
 from cfa.uptime.ledger.part_counts import PartCounts
 from cfa.uptime.record import FailingTime, RecordedOutage
-from cfa.uptime.requests.counts import Place, Requests
+from cfa.uptime.requests.counts import PartAtHost, Requests
 from cfa.uptime.requests.rules import NOTHING_SHARED, Shared
 from cfa.uptime.requests.runs import REACH_SECONDS, SURROUNDING_SECONDS
 from cfa.uptime.source_requests import SourceRequests
@@ -108,7 +108,7 @@ class PartBook:
         # While a failure goes on, the balancer may be ahead of the source that knows the parts.
         counted_until = (book.record.parts_counted_until | book.shares.parts_counted_until).get(service, inf)
         self._of_everybody: dict[int, Shared] = {}
-        self._hosts: dict[tuple[int, str], dict[Place, Requests]] = defaultdict(dict)
+        self._hosts: dict[tuple[int, str], dict[PartAtHost, Requests]] = defaultdict(dict)
         for number in filter(self._traffic.knows_parts, self._traffic.sources):
             lost = self._traffic.lost_for(number, self._sources, evidence.masks_of([]), counted_until)
             self._of_everybody[number] = Shared(

@@ -7,7 +7,7 @@ from typing import NamedTuple
 
 from cfa.incidents.silence import lies_inside
 from cfa.uptime.masks import Mask
-from cfa.uptime.requests.counts import Place, Requests
+from cfa.uptime.requests.counts import PartAtHost, Requests
 from cfa.uptime.requests.downtime import Downtime, spans_of
 from cfa.uptime.requests.end_to_end import Subject, downtimes_of
 from cfa.uptime.requests.masking import without_places, without_times
@@ -57,7 +57,7 @@ class SourceRequests:
     """The service's present and former names, by any of which an excuse may name a part."""
     requests: Requests
     readable: Sequence[Span]
-    places: Mapping[Place, Requests]
+    places: Mapping[PartAtHost, Requests]
     """The failures of single parts, zones and hosts, for the times in which an excuse is limited to some."""
     shared: Shared = NOTHING_SHARED
     _results: dict[frozenset[Mask], Charged] = field(default_factory=dict, init=False)

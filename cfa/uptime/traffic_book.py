@@ -7,7 +7,7 @@ from cfa.uptime.ledger.estimate import TRAFFIC_SOURCES, SourceCounts
 from cfa.uptime.masks import Mask
 from cfa.uptime.older_releases import RecordedTraffic
 from cfa.uptime.record import RecordedOutage, WatchedTime
-from cfa.uptime.requests.counts import Place, Requests
+from cfa.uptime.requests.counts import PartAtHost, Requests
 from cfa.uptime.requests.downtime import Downtime
 from cfa.uptime.requests.everybody import lost_downtime
 from cfa.uptime.requests.worst import worst_source
@@ -74,7 +74,7 @@ class TrafficBook:
         compared = clip(self.readable, -inf, until if until == inf else until - until % SLOT_SECONDS)
         return worst_source([lost_downtime(own.charged(masks).requests, servers, compared) for own in balancers])
 
-    def _places(self, number: int) -> dict[Place, Requests]:
+    def _places(self, number: int) -> dict[PartAtHost, Requests]:
         """Return a source's places. A balancer has a tenant's failures too, but only another source knows which."""
         label = self._labels.get(TRAFFIC_SOURCES[number])
         others = [other for other in sorted(self._counted) if self._labels.get(TRAFFIC_SOURCES[other]) != label]
@@ -82,7 +82,7 @@ class TrafficBook:
         for source in (number, *others):
             counts = self._counted[source]
             first_counted_at = counts.watched[0][0] if counts.watched else inf
-            expired = {Place(part): Requests() for part in self.older[source].parts_in((-inf, first_counted_at))}
+            expired = {PartAtHost(part): Requests() for part in self.older[source].parts_in((-inf, first_counted_at))}
             for place, requests in (expired | counts.places).items():
                 if place.host is None and place not in places:
                     places[place] = self.older[source].of_part(place.part, requests, self.readable)

@@ -5,7 +5,7 @@ from math import ceil
 
 from msgspec.structs import replace
 
-from cfa.api.public.situation import Situation, may_be_listed
+from cfa.api.public.situation import StatusSituation, may_be_listed
 from cfa.api.public.summary import page_content
 from cfa.incidents.actions import OperatorAction, RecordedAction
 from cfa.incidents.maintenance import MaintenanceLog
@@ -77,7 +77,9 @@ class StatusStory(Story):
         incidents = self.stored | {incident.id: incident for incident in self.evaluator.incidents()}
         listed = list(filter(may_be_listed, incidents.values()))
         catalogue = ServiceCatalogue(self.config.cfa.services)
-        return Situation(self.evaluator, catalogue, listed, self.book(), maintenance=self.log, part_counts=part_counts)
+        return StatusSituation(
+            self.evaluator, catalogue, listed, self.book(), maintenance=self.log, part_counts=part_counts
+        )
 
     def book(self):
         """Return the engine's record, with the ledger's counts if there are any."""

@@ -14,7 +14,7 @@ from cfa.alerts.checks import from_votes
 from cfa.alerts.checks.location import MIN_LOCATION_SECONDS
 from cfa.alerts.model.alert import Alert, Signal
 from cfa.config.policy import GRACE_SECONDS, SECONDS_PER_YEAR
-from cfa.detectors.checks.failures import Failure
+from cfa.detectors.checks.failures import FailedProbe
 from cfa.detectors.checks.rates import FAILURES_TO_OPEN, KEPT_FAILURES, ChronicTest
 from cfa.detectors.checks.target import Target, TargetKey
 from cfa.detectors.checks.votes import ServiceVotes
@@ -39,7 +39,7 @@ class ChronicRule(msgspec.Struct, array_like=True):
 
     alert: Alert | None = None
     test: ChronicTest = msgspec.field(default_factory=ChronicTest)
-    isolated: Failure | None = None
+    isolated: FailedProbe | None = None
     paged_share: float = 0.0
     """The share of failed probes that the alert's page has reported. It is 0 before the page, and after a recovery."""
 
@@ -57,7 +57,7 @@ class ChronicRule(msgspec.Struct, array_like=True):
             # The test would count these as having come before the failure that is being held.
             self.test.successes_while_held += count
 
-    def record_first_failure(self, votes: ServiceVotes, failure: Failure) -> None:
+    def record_first_failure(self, votes: ServiceVotes, failure: FailedProbe) -> None:
         """Keep a planned probe's failure that follows a success in ``isolated``, unless it is part of a past outage."""
         # The timeouts of an outage still arrive after the successes that ended it.
         last_outage_ended_at = votes.history.recorded_until
@@ -100,7 +100,7 @@ class ChronicRule(msgspec.Struct, array_like=True):
         if severity := votes.environment.burn_severity(votes.service.name):
             self._report(votes, severity, "burn_rate", key)
 
-    def _count(self, votes: ServiceVotes, failure: Failure, target: Target) -> None:
+    def _count(self, votes: ServiceVotes, failure: FailedProbe, target: Target) -> None:
         """Add an isolated failure to the test, and open or raise the alert if the evidence is strong enough."""
         service = votes.service
         allowed_ratio = 1.0 - service.objective
@@ -157,7 +157,7 @@ def _follow_recovery(alert: Alert) -> None:
     alert.recovered_at = counts.last_failure_at if has_recovered else None
 
 
-def _follows_failure(votes: ServiceVotes, failure: Failure) -> bool:
+def _follows_failure(votes: ServiceVotes, failure: FailedProbe) -> bool:
     """Return whether the target's previous planned probe failed too, so that this failure is not isolated.
 
     A failure can seem to follow a success because results arrive out of order. If the probes of 12:00:00 and 12:00:01
@@ -174,7 +174,7 @@ def _follows_failure(votes: ServiceVotes, failure: Failure) -> bool:
     )
 
 
-def _seconds_to_confirm(votes: ServiceVotes, failure: Failure, now: float) -> float:
+def _seconds_to_confirm(votes: ServiceVotes, failure: FailedProbe, now: float) -> float:
     """Return how long to wait for an outage to follow a failure, before the failure counts as isolated."""
     timing = votes.results.timing(failure.target.check)
     target = votes.results.get(failure.target)

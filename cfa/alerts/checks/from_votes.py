@@ -7,7 +7,7 @@ A *target* is one check at one address. Each location that probes it has a *vote
 from collections.abc import Iterable
 
 from cfa.alerts.model.alert import Alert, AlertKind
-from cfa.detectors.checks.failures import Failure
+from cfa.detectors.checks.failures import FailedProbe
 from cfa.detectors.checks.target import TargetKey, locations_needed
 from cfa.detectors.checks.votes import ServiceVotes
 from fivenines_core.model.inventory import UNLISTED_CHECK
@@ -46,7 +46,7 @@ def add_target(votes: ServiceVotes, alert: Alert, key: TargetKey) -> None:
     set_targets(votes, alert, [*alert.targets, key])
 
 
-def sample(votes: ServiceVotes, alert: Alert, failures: Iterable[Failure]) -> None:
+def sample(votes: ServiceVotes, alert: Alert, failures: Iterable[FailedProbe]) -> None:
     """Estimate the downtime of an alert in which only some probes fail, by adding these failures to it.
 
     Each failure stands for the time until the next probe: 60 s for a check that runs once a minute, or 30 s if

@@ -18,7 +18,7 @@ import msgspec
 
 from cfa.alerts.checks import from_votes
 from cfa.alerts.model.alert import Alert, AlertCounts
-from cfa.detectors.checks.failures import Failure
+from cfa.detectors.checks.failures import FailedProbe
 from cfa.detectors.checks.results import ServiceResults
 from cfa.detectors.checks.target import NO_ADDRESS, Target, TargetKey, locations_needed, nth_latest
 from cfa.detectors.checks.vote import Timing, Vote
@@ -42,7 +42,7 @@ NOT_YET = inf
 """The end of a run or an outage that is not known to have ended."""
 
 
-class FailureRun(msgspec.Struct):
+class LocationRun(msgspec.Struct):
     """One location's consecutive failures of a target."""
 
     target: TargetKey
@@ -76,7 +76,7 @@ class LateOutage(NamedTuple):
     started_at: float
     proven_until: float
     ended_at: float
-    runs: tuple[FailureRun, ...]
+    runs: tuple[LocationRun, ...]
     down: tuple[TargetDown, ...]
 
     @property
@@ -153,7 +153,7 @@ def _share(check: str, failed: set[TargetKey], results: ServiceResults) -> float
 class LateResults(msgspec.Struct):
     """The runs of failures of one service that have yet to be compared between locations."""
 
-    runs: list[FailureRun] = []
+    runs: list[LocationRun] = []
     arrived_at: Timestamp = NEVER
     """When the latest late failure arrived."""
     recorded: list[Span] = []
@@ -161,7 +161,7 @@ class LateResults(msgspec.Struct):
 
     # --- Collecting runs ---
 
-    def add_failure(self, failure: Failure, results: ServiceResults, now: float, *, is_late: bool) -> None:
+    def add_failure(self, failure: FailedProbe, results: ServiceResults, now: float, *, is_late: bool) -> None:
         """Add a failure to its location's run. Only a late failure starts a new run.
 
         The caller must have recorded the failure in ``results`` first.
@@ -193,7 +193,7 @@ class LateResults(msgspec.Struct):
             run.up_at = min(second, last_failure_lapses_at)
             run.up_host = host
 
-    def _latest(self, key: TargetKey, location: str) -> FailureRun | None:
+    def _latest(self, key: TargetKey, location: str) -> LocationRun | None:
         return next((run for run in reversed(self.runs) if run.location == location and run.target == key), None)
 
     def retract(self, locations: Container[str], cut_off: CutOff) -> None:
@@ -222,7 +222,7 @@ class LateResults(msgspec.Struct):
 
         An outage that is known already is appended to ``late_downtime`` instead.
         """
-        kept: list[FailureRun] = []
+        kept: list[LocationRun] = []
         for outage in self.outages(votes.results, votes.service.quorum):
             if outage.is_known(votes, open_alert, now):
                 self._complete_downtime(outage, votes, late_downtime, now)
@@ -269,17 +269,17 @@ class LateResults(msgspec.Struct):
         return [outage for outage in merged if any(run.counts.failures for run in outage.runs)]
 
 
-def _new_run(failure: Failure, vote: Vote) -> FailureRun:
+def _new_run(failure: FailedProbe, vote: Vote) -> LocationRun:
     """Return the run that a late failure starts, given its location's vote."""
     at = failure.example.at
     # A timeout is reported after the successes that followed it, so its run may be over already.
     if vote.good_at >= at:
-        return FailureRun(failure.target, failure.location, since=at, until=at, up_at=vote.good_at)
+        return LocationRun(failure.target, failure.location, since=at, until=at, up_at=vote.good_at)
     # Earlier failures of the run may have arrived on time.
-    return FailureRun(failure.target, failure.location, since=min(vote.failing_since, at), until=at)
+    return LocationRun(failure.target, failure.location, since=min(vote.failing_since, at), until=at)
 
 
-def _punctual_runs(key: TargetKey, target: Target, late_runs: Sequence[FailureRun]) -> Iterator[FailureRun]:
+def _punctual_runs(key: TargetKey, target: Target, late_runs: Sequence[LocationRun]) -> Iterator[LocationRun]:
     """Yield the latest run of each location whose results arrived on time."""
     late_locations = {run.location for run in late_runs}
     for location, vote in target.votes.items():
@@ -292,10 +292,10 @@ def _punctual_runs(key: TargetKey, target: Target, late_runs: Sequence[FailureRu
             up_at = vote.up_since
         else:
             up_at = NOT_YET
-        yield FailureRun(key, location, since=vote.failing_since, until=vote.failed_at, up_at=up_at)
+        yield LocationRun(key, location, since=vote.failing_since, until=vote.failed_at, up_at=up_at)
 
 
-def _vote(runs: Sequence[FailureRun], target: Target, quorum: int | None) -> Iterator[LateOutage]:
+def _vote(runs: Sequence[LocationRun], target: Target, quorum: int | None) -> Iterator[LateOutage]:
     """Yield an outage for each moment at which a run began and a quorum of locations were failing.
 
     The quorum is taken among the locations that were probing at that moment.

@@ -27,7 +27,7 @@ import msgspec
 from cfa.alerts.checks import from_votes
 from cfa.alerts.checks.late import LateResults
 from cfa.alerts.model.alert import Alert, Signal
-from cfa.detectors.checks.failures import Failure
+from cfa.detectors.checks.failures import FailedProbe
 from cfa.detectors.checks.rates import SPANS, RecentResults
 from cfa.detectors.checks.target import Target, TargetKey, locations_needed
 from cfa.detectors.checks.votes import ServiceVotes
@@ -114,7 +114,7 @@ class OutageRule(msgspec.Struct, array_like=True):
     # --- A service that fails a part of its probes ---
 
     def check_partial_failure(
-        self, votes: ServiceVotes, failure: Failure, target: Target, now: float, known_share: float
+        self, votes: ServiceVotes, failure: FailedProbe, target: Target, now: float, known_share: float
     ) -> None:
         """Page if enough locations see a part of the probes fail. If it has paged already, add the target.
 
@@ -165,7 +165,7 @@ class OutageRule(msgspec.Struct, array_like=True):
             return None
         return min(starts)
 
-    def _add_partial_failure(self, votes: ServiceVotes, failure: Failure, since: float, now: float) -> None:
+    def _add_partial_failure(self, votes: ServiceVotes, failure: FailedProbe, since: float, now: float) -> None:
         if self.alert is None:
             self.alert = from_votes.new_alert(votes, "outage", since)
         alert = self.alert
@@ -247,7 +247,7 @@ class OutageRule(msgspec.Struct, array_like=True):
         return [alert]
 
 
-def _sample_unless_down(votes: ServiceVotes, alert: Alert, failure: Failure, target: Target, now: float) -> None:
+def _sample_unless_down(votes: ServiceVotes, alert: Alert, failure: FailedProbe, target: Target, now: float) -> None:
     """Add a failure to a partial failure's downtime. A long run of failures is measured from start to end instead."""
     is_down_for_long = target.is_down and _is_long(votes, (target.down_from, target.down_until), now)
     if not is_down_for_long:

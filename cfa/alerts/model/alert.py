@@ -22,7 +22,7 @@ import msgspec
 from cfa.alerts.model.faults import FaultLog
 from cfa.alerts.model.signs import are_new, failing_signs
 from cfa.detectors.checks.downtime import DowntimeMeter
-from cfa.detectors.checks.failures import Failure
+from cfa.detectors.checks.failures import FailedProbe
 from cfa.detectors.checks.target import TargetKey
 from fivenines_core.model.page_after import RECOVERY_SECONDS
 from fivenines_core.model.spans import Stretch, added_up, whole_second
@@ -95,7 +95,7 @@ class AlertCounts(msgspec.Struct):
     endpoints: list[str] = []
     examples: list[FailureExample] = []
 
-    def add_failure(self, failure: Failure, count: int = 1) -> None:
+    def add_failure(self, failure: FailedProbe, count: int = 1) -> None:
         """Count a failed probe, or several that failed alike."""
         example = failure.example
         self.failures += count

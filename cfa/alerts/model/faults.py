@@ -19,7 +19,7 @@ from fivenines_core.wire.traffic import FailedShare, FailingTraffic
 TOGETHER_SECONDS = 30.0
 
 
-class _Entry(msgspec.Struct, omit_defaults=True):
+class _FaultSoFar(msgspec.Struct, omit_defaults=True):
     """A fault so far. Its ``summary`` is that of the checks, or else of the ``worst_share`` of its traffic."""
 
     since: Timestamp
@@ -49,7 +49,7 @@ class _Entry(msgspec.Struct, omit_defaults=True):
 class FaultLog(msgspec.Struct, omit_defaults=True):
     """The faults of one alert, in the order in which they were found."""
 
-    entries: list[_Entry] = []
+    entries: list[_FaultSoFar] = []
 
     def follow_checks(self, since: float, summary: str, now: float, *, pause_seconds: float) -> None:
         """Record that checks fail. A pause of up to ``pause_seconds`` since their last failure was no recovery."""
@@ -82,10 +82,10 @@ class FaultLog(msgspec.Struct, omit_defaults=True):
                 entry.summary = how_requests_fail(_narrowed(description, failing))
                 entry.worst_share = share
 
-    def _entry_for(self, subject: str, since: float, worked_at: float, now: float) -> _Entry:
+    def _entry_for(self, subject: str, since: float, worked_at: float, now: float) -> _FaultSoFar:
         fitting = [each for each in reversed(self.entries) if each.takes_in(subject, since, worked_at)]
         if not fitting and len(self.entries) < MAX_FAULTS:
-            self.entries.append(_Entry(since=since, until=since, found_at=now))
+            self.entries.append(_FaultSoFar(since=since, until=since, found_at=now))
         entry = max(fitting, key=lambda each: subject in each.subjects, default=self.entries[-1])
         entry.subjects.add(subject)
         return entry

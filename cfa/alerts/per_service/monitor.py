@@ -31,7 +31,7 @@ from cfa.alerts.per_service.status import ServiceStatus, status_of
 from cfa.alerts.traffic.joint import JointRule
 from cfa.alerts.traffic.standing import StandingRule
 from cfa.alerts.traffic.stop_ticket import StopTicketRule
-from cfa.detectors.checks.failures import Failure
+from cfa.detectors.checks.failures import FailedProbe
 from cfa.detectors.checks.target import NO_ADDRESS, Target, TargetKey
 from cfa.detectors.checks.votes import ServiceVotes, VotesState
 from cfa.detectors.traffic.model.report import StandingReport, StopReport, TrafficFailure, TrafficReport
@@ -195,7 +195,7 @@ class ServiceMonitor:
         if late_results := self._outage.late:
             late_results.add_success(key, location, host, second, self.results.timing(key.check))
 
-    def record_failure(self, subject: Subject, failure: Failure, now: float) -> None:
+    def record_failure(self, subject: Subject, failure: FailedProbe, now: float) -> None:
         """Apply a failure that arrived at ``now``."""
         votes = self.votes
         outage = self._outage

@@ -5,7 +5,7 @@ from collections.abc import Collection
 import msgspec
 
 from cfa.detectors.traffic.model import thresholds
-from cfa.detectors.traffic.model.count_table import Sums, sum_of
+from cfa.detectors.traffic.model.count_table import RequestSums, sum_of
 from cfa.detectors.traffic.model.report import Level, PageTime, TrafficFailure, TrafficReport
 from cfa.statistics.shares import evidence_of_difference, is_clearly_worse
 from fivenines_core.wire.marks import NEVER, Timestamp
@@ -25,7 +25,7 @@ class KnownShare(msgspec.Struct):
     share: float = 1.0
     requests: float = 0.0
     shown: tuple[Timestamp, Timestamp] = (NEVER, NEVER)
-    by_writer: dict[str, Sums] = {}
+    by_writer: dict[str, RequestSums] = {}
     delivered: set[str] = set()
     """The writers that are known to have delivered all of that time."""
     lowest_of_rest: float = 1.0
@@ -48,7 +48,7 @@ class KnownShare(msgspec.Struct):
         if level.requests and not lost:
             self._follow_improvement(level)
         # If the others have recovered meanwhile, only the lost writer keeps the alert open, and their next fault is news.
-        if not any(self.by_writer.get(name, Sums()).share >= failure.limit for name in lost):
+        if not any(self.by_writer.get(name, RequestSums()).share >= failure.limit for name in lost):
             self.lowest_of_rest = 1.0
         elif level.requests:
             self.lowest_of_rest = min(self.lowest_of_rest, level.at_most)

@@ -5,7 +5,7 @@ from functools import cache
 from http import HTTPStatus
 from typing import Any
 
-from cfa.api.openapi.routes import ROUTES, Route
+from cfa.api.openapi.routes import ROUTES, ApiRoute
 from cfa.api.openapi.schemas import build_schemas
 from cfa.api.openapi.shapes import Error
 
@@ -50,7 +50,7 @@ def describe() -> dict[str, Any]:
     }
 
 
-def _operation(route: Route, schema_of: dict[Any, Any]) -> dict[str, Any]:
+def _operation(route: ApiRoute, schema_of: dict[Any, Any]) -> dict[str, Any]:
     in_path = [
         {"name": name, "in": "path", "required": True, "schema": {"type": "string"}}
         for name in re.findall(r"{(\w+)}", route.request)
@@ -86,7 +86,7 @@ def _content(kind: Any, schema_of: dict[Any, Any]) -> dict[str, Any]:
     return {kind: file, "application/octet-stream": file}
 
 
-def _error_statuses(route: Route) -> set[int]:
+def _error_statuses(route: ApiRoute) -> set[int]:
     """Return the route's own error statuses, and those that follow from its form."""
     statuses = {503, *route.errors}
     if route.query:

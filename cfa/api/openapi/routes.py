@@ -36,7 +36,7 @@ from fivenines_core.wire.recorded_times import RecordBody, RecordedTimes
 
 
 @dataclass(frozen=True)
-class Route:
+class ApiRoute:
     """One route. ``response`` is the type of the JSON that comes with ``statuses``, or else a media type.
 
     ``required`` names a parameter of ``query``. ``errors`` has the statuses beyond those of any such route.
@@ -55,15 +55,15 @@ class Route:
     """The type of the JSON that comes with the status 202, while the response is computed."""
 
 
-def _incident_action(name: str, summary: str) -> Route:
-    return Route(f"POST /v1/incidents/{{id}}/{name}", summary, Incident, body=IncidentActionBody, access="operator")
+def _incident_action(name: str, summary: str) -> ApiRoute:
+    return ApiRoute(f"POST /v1/incidents/{{id}}/{name}", summary, Incident, body=IncidentActionBody, access="operator")
 
 
-def _collection(path: str, noun: str, item: type, body: type) -> tuple[Route, ...]:
+def _collection(path: str, noun: str, item: type, body: type) -> tuple[ApiRoute, ...]:
     return (
-        Route(f"GET {path}", f"List {noun}s", Mutes, {"state": Literal["active", "all"]}),
-        Route(f"POST {path}", f"Add a {noun}", item, body=body, access="operator", statuses=(200, 201)),
-        Route(f"DELETE {path}/{{id}}", f"End a {noun}", item, {"by": str}, required="by", access="operator"),
+        ApiRoute(f"GET {path}", f"List {noun}s", Mutes, {"state": Literal["active", "all"]}),
+        ApiRoute(f"POST {path}", f"Add a {noun}", item, body=body, access="operator", statuses=(200, 201)),
+        ApiRoute(f"DELETE {path}/{{id}}", f"End a {noun}", item, {"by": str}, required="by", access="operator"),
     )
 
 
@@ -84,31 +84,31 @@ _BY_LOCATION = {"service": str, "range": Literal["1h", "1d", "30d"]}
 _GATE = {each.name: each.type for each in fields(GateQuery)} | {"since": Time}
 
 ROUTES = (
-    Route("GET /v1/services", "List services, worst first", Services, _SERVICES),
-    Route("GET /v1/services/{name}", "Show a service with its checks", ServiceDetail, {"limit": Limit}),
-    Route(
+    ApiRoute("GET /v1/services", "List services, worst first", Services, _SERVICES),
+    ApiRoute("GET /v1/services/{name}", "Show a service with its checks", ServiceDetail, {"limit": Limit}),
+    ApiRoute(
         "GET /v1/services/{name}/parts", "List a service's tenants or routes, worst first", Parts, {"q": str, **_PAGE}
     ),
-    Route("GET /v1/services/{name}/part", "Show a tenant or route", PartWithOutages, {"part": str}, required="part"),
-    Route("GET /v1/history", "Graph up to 100 services", History, _HISTORY, required="service", errors=(502,)),
-    Route("GET /v1/locations", "List locations", Fleet),
-    Route("GET /v1/by-location", "Compare locations, worst first", ByLocation, _BY_LOCATION, errors=(404,)),
-    Route("GET /v1/status", "Show probes, availability and delivery", Status),
-    Route(
+    ApiRoute("GET /v1/services/{name}/part", "Show a tenant or route", PartWithOutages, {"part": str}, required="part"),
+    ApiRoute("GET /v1/history", "Graph up to 100 services", History, _HISTORY, required="service", errors=(502,)),
+    ApiRoute("GET /v1/locations", "List locations", Fleet),
+    ApiRoute("GET /v1/by-location", "Compare locations, worst first", ByLocation, _BY_LOCATION, errors=(404,)),
+    ApiRoute("GET /v1/status", "Show probes, availability and delivery", Status),
+    ApiRoute(
         "GET /v1/availability",
         "Show availability by one kind of scope, such as `zone`",
         shapes.AvailabilityList,
         {"scope": str},
     ),
-    Route(
+    ApiRoute(
         "GET /v1/status-page",
         "Show a status page, or up to 100 services' public status",
         public_status.Summary,
         {"page": str, "service": Names, "configured": shapes.OnlyConfigured},
         errors=(404,),
     ),
-    Route("GET /v1/status-pages", "List the status pages", PageList, {"idle_parts": bool}),
-    Route(
+    ApiRoute("GET /v1/status-pages", "List the status pages", PageList, {"idle_parts": bool}),
+    ApiRoute(
         "GET /v1/status-pages/for-update",
         "List the status pages that would show an update",
         UpdatePreview,
@@ -116,13 +116,13 @@ ROUTES = (
         required="incident",
         errors=(404, 422),
     ),
-    Route(
+    ApiRoute(
         "GET /v1/status-pages/for-notice",
         "List the status pages that would show a notice",
         PageList,
         {"service": list[str]},
     ),
-    Route(
+    ApiRoute(
         "GET /v1/status-pages/for-maintenance",
         "List the status pages that announce a window",
         PageList,
@@ -130,19 +130,21 @@ ROUTES = (
         required="id",
         errors=(404,),
     ),
-    Route("GET /v1/tables", "List tables by used budget", AnyObject, {"order": str, "limit": Limit}),
-    Route("GET /v1/tables/{name}", "Show a table", AnyObject),
-    Route("GET /v1/gate", "Evaluate a deployment", GateResponse, _GATE, errors=(404,)),
-    Route("GET /v1/mitigations", "List mitigations", shapes.Mitigations),
+    ApiRoute("GET /v1/tables", "List tables by used budget", AnyObject, {"order": str, "limit": Limit}),
+    ApiRoute("GET /v1/tables/{name}", "Show a table", AnyObject),
+    ApiRoute("GET /v1/gate", "Evaluate a deployment", GateResponse, _GATE, errors=(404,)),
+    ApiRoute("GET /v1/mitigations", "List mitigations", shapes.Mitigations),
     # Incidents and operators
-    Route("GET /v1/incidents", "List or search incidents", Incidents, _INCIDENTS),
-    Route("GET /v1/incidents/{id}", "Show an incident", Incident),
+    ApiRoute("GET /v1/incidents", "List or search incidents", Incidents, _INCIDENTS),
+    ApiRoute("GET /v1/incidents/{id}", "Show an incident", Incident),
     _incident_action("acknowledge", "Acknowledge an incident"),
     _incident_action("note", "Add a private note"),
     _incident_action("resolve", "Resolve an incident"),
-    Route("POST /v1/incidents/{id}/publish", "Add a public update", Incident, body=UpdateBody, access="operator"),
-    Route("POST /v1/incidents/{id}/retract", "Remove a public update", Incident, body=RetractBody, access="operator"),
-    Route(
+    ApiRoute("POST /v1/incidents/{id}/publish", "Add a public update", Incident, body=UpdateBody, access="operator"),
+    ApiRoute(
+        "POST /v1/incidents/{id}/retract", "Remove a public update", Incident, body=RetractBody, access="operator"
+    ),
+    ApiRoute(
         "GET /v1/outages",
         "List the outages of a service or a part",
         Outages,
@@ -150,31 +152,33 @@ ROUTES = (
         required="service",
         errors=(404, 502),
     ),
-    Route("GET /v1/outages/{id}", "Show the downtime in an outage's time", Outages, errors=(502,)),
-    Route("GET /v1/incidents/{id}/exclusions", "List an incident's exclusions", IncidentExclusions),
-    Route(
+    ApiRoute("GET /v1/outages/{id}", "Show the downtime in an outage's time", Outages, errors=(502,)),
+    ApiRoute("GET /v1/incidents/{id}/exclusions", "List an incident's exclusions", IncidentExclusions),
+    ApiRoute(
         "GET /v1/incidents/{id}/exclusions/preview",
         "Show whose figures an exclusion would change",
         Preview,
         {"service": list[str], "undo": bool},
         errors=(409, 422, 502),
     ),
-    Route(
+    ApiRoute(
         "POST /v1/incidents/{id}/exclude",
         "Exclude an incident, or an outage by its id",
         IncidentExclusions,
         body=ExcludeBody,
         access="operator",
     ),
-    Route(
+    ApiRoute(
         "POST /v1/incidents/{id}/include",
         "Undo an exclusion",
         IncidentExclusions,
         body=IncidentActionBody,
         access="operator",
     ),
-    Route("GET /v1/recorded-times", "List the times recorded as downtime or as idle", RecordedTimes, {"service": str}),
-    Route(
+    ApiRoute(
+        "GET /v1/recorded-times", "List the times recorded as downtime or as idle", RecordedTimes, {"service": str}
+    ),
+    ApiRoute(
         "POST /v1/recorded-times",
         "Record a time as downtime or as idle",
         RecordedTimes,
@@ -183,7 +187,7 @@ ROUTES = (
         statuses=(201,),
         errors=(404,),
     ),
-    Route(
+    ApiRoute(
         "GET /v1/recorded-times/preview",
         "Show whose figures recording downtime would change",
         Preview,
@@ -191,7 +195,7 @@ ROUTES = (
         required="service",
         errors=(404, 422, 502),
     ),
-    Route(
+    ApiRoute(
         "DELETE /v1/recorded-times/{id}",
         "Undo a recorded time",
         RecordedTimes,
@@ -199,7 +203,7 @@ ROUTES = (
         required="by",
         access="operator",
     ),
-    Route(
+    ApiRoute(
         "GET /v1/recorded-times/{id}/preview",
         "Show whose figures undoing a recorded time would change",
         Preview,
@@ -209,10 +213,10 @@ ROUTES = (
     *_collection("/v1/silences", "silence", Mute, MuteBody),
     *_collection("/v1/maintenance", "maintenance window", Mute, MuteBody),
     *_collection("/v1/notices", "notice", Notice, NoticeBody),
-    Route("GET /v1/actions", "List operators' actions, newest first", shapes.Actions, {"since": Time}),
-    Route("GET /v1/pages", "List the newest 1,000 pages", Notifications, {"since": Time}),
-    Route("GET /v1/fire-drills", "List fire drills, newest first", shapes.FireDrills),
-    Route(
+    ApiRoute("GET /v1/actions", "List operators' actions, newest first", shapes.Actions, {"since": Time}),
+    ApiRoute("GET /v1/pages", "List the newest 1,000 pages", Notifications, {"since": Time}),
+    ApiRoute("GET /v1/fire-drills", "List fire drills, newest first", shapes.FireDrills),
+    ApiRoute(
         "POST /v1/fire-drills",
         "Start a fire drill",
         IncidentRecord,
@@ -221,13 +225,17 @@ ROUTES = (
         statuses=(201,),
     ),
     # Subscriptions
-    Route("POST /v1/subscriptions/request", "Ask to subscribe", Accepted, body=SubscribeBody, errors=(404, 415, 429)),
-    Route("POST /v1/subscriptions/confirm", "Confirm a subscription", Accepted, body=TokenBody, errors=(404, 415, 429)),
-    Route("POST /v1/subscriptions/cancel", "Unsubscribe", Accepted, body=TokenBody, errors=(404, 415)),
-    Route(
+    ApiRoute(
+        "POST /v1/subscriptions/request", "Ask to subscribe", Accepted, body=SubscribeBody, errors=(404, 415, 429)
+    ),
+    ApiRoute(
+        "POST /v1/subscriptions/confirm", "Confirm a subscription", Accepted, body=TokenBody, errors=(404, 415, 429)
+    ),
+    ApiRoute("POST /v1/subscriptions/cancel", "Unsubscribe", Accepted, body=TokenBody, errors=(404, 415)),
+    ApiRoute(
         "GET /v1/subscribers", "List subscribers", SubscriberList, {"page": str}, access="operator token", errors=(404,)
     ),
-    Route(
+    ApiRoute(
         "POST /v1/subscribers/remove",
         "Remove a subscriber",
         SubscriberList,
@@ -236,8 +244,8 @@ ROUTES = (
         errors=(404,),
     ),
     # People
-    Route("GET /v1/users", "List users", shapes.Users, access="operator token"),
-    Route(
+    ApiRoute("GET /v1/users", "List users", shapes.Users, access="operator token"),
+    ApiRoute(
         "POST /v1/users",
         "Make a sign-in link",
         shapes.Invitation,
@@ -245,11 +253,13 @@ ROUTES = (
         access="operator token",
         statuses=(201,),
     ),
-    Route("DELETE /v1/users/{name}", "Remove a user", shapes.RemovedUser, access="operator token"),
-    Route("POST /v1/sign-in", "Open a sign-in link", SignIn, body=LinkRequest, access="anyone", errors=(404, 410, 429)),
-    Route("GET /v1/session", "Show the session's user", User, access="user"),
-    Route("DELETE /v1/session", "End the session", AnyObject, access="user"),
-    Route(
+    ApiRoute("DELETE /v1/users/{name}", "Remove a user", shapes.RemovedUser, access="operator token"),
+    ApiRoute(
+        "POST /v1/sign-in", "Open a sign-in link", SignIn, body=LinkRequest, access="anyone", errors=(404, 410, 429)
+    ),
+    ApiRoute("GET /v1/session", "Show the session's user", User, access="user"),
+    ApiRoute("DELETE /v1/session", "End the session", AnyObject, access="user"),
+    ApiRoute(
         "POST /v1/acknowledge",
         "Open a page's acknowledgement link",
         LinkedPage,
@@ -258,9 +268,9 @@ ROUTES = (
         errors=(404, 409, 410, 429),
     ),
     # Reports
-    Route("GET /v1/reports", "List reports, newest first", Reports),
-    Route("GET /v1/reports/{period}/{file}", "Download a report's file", "*/*"),
-    Route(
+    ApiRoute("GET /v1/reports", "List reports, newest first", Reports),
+    ApiRoute("GET /v1/reports/{period}/{file}", "Download a report's file", "*/*"),
+    ApiRoute(
         "GET /v1/report",
         "Compute a report",
         AnyObject,
@@ -268,7 +278,7 @@ ROUTES = (
         required="week",
         errors=(502,),
     ),
-    Route(
+    ApiRoute(
         "GET /v1/report/scheduled/{id}",
         "Compute a configured report",
         AnyObject,
@@ -276,29 +286,29 @@ ROUTES = (
         required="week",
         errors=(502,),
     ),
-    Route(
+    ApiRoute(
         "GET /v1/report/this-week",
         "Compute this week's report so far, as HTML",
         "text/html",
         {"team": str},
         errors=(502,),
     ),
-    Route(
+    ApiRoute(
         "GET /v1/report/last-week",
         "Compute last week's report, as HTML",
         "text/html",
         {"team": str},
         errors=(502,),
     ),
-    Route(
+    ApiRoute(
         "GET /v1/report/incidents",
         "List incidents and blips with their `outages`",
         AnyObject,
         {"since": Time, "until": Time},
     ),
-    Route("GET /v1/report/outages", "Internal: the record behind every uptime", AnyObject, {"since": Time}),
+    ApiRoute("GET /v1/report/outages", "Internal: the record behind every uptime", AnyObject, {"since": Time}),
     # Customers
-    Route(
+    ApiRoute(
         "GET /v1/customers",
         "List customers with their credits, worst first",
         CustomerList,
@@ -306,14 +316,14 @@ ROUTES = (
         errors=(502,),
         pending=shapes.Computing,
     ),
-    Route(
+    ApiRoute(
         "GET /v1/customers/export",
         "Download the list of customers",
         "*/*",
         {"period": Period, "format": Literal["csv", "xlsx"]},
         errors=(502,),
     ),
-    Route(
+    ApiRoute(
         "GET /v1/customers/report",
         "Download a customer's draft or sent report, its workbook (`xlsx`) or the rows of its proof (`csv`)",
         "*/*",
@@ -321,7 +331,7 @@ ROUTES = (
         required="customer",
         errors=(404, 501, 502),
     ),
-    Route(
+    ApiRoute(
         "POST /v1/customers/send",
         "Send customers' reports",
         SendResult,
@@ -329,7 +339,7 @@ ROUTES = (
         access="operator",
         errors=(400, 404, 502),
     ),
-    Route(
+    ApiRoute(
         "POST /v1/customers/cancel",
         "Cancel customers' reports that wait for the mail server",
         CancelResult,
@@ -338,7 +348,7 @@ ROUTES = (
         errors=(400, 404),
     ),
     # Programs
-    Route(
+    ApiRoute(
         "POST /v1/ping",
         "Store a job's ping",
         shapes.StoredPing,
@@ -346,7 +356,7 @@ ROUTES = (
         access="anyone",
         errors=(404, 405, 409, 500),
     ),
-    Route(
+    ApiRoute(
         "GET /v1/changes",
         "Internal: the changes that a standby copies",
         "application/msgpack",
@@ -355,13 +365,13 @@ ROUTES = (
         access="standby",
         errors=(404,),
     ),
-    Route(
+    ApiRoute(
         "GET /ready",
         "Say whether the engine is ready",
         shapes.Ready,
         access="anyone",
         statuses=(200, 503),
     ),
-    Route("GET /metrics", "Prometheus metrics", "text/plain"),
-    Route("GET /v1/openapi.json", "Describe this API", AnyObject),
+    ApiRoute("GET /metrics", "Prometheus metrics", "text/plain"),
+    ApiRoute("GET /v1/openapi.json", "Describe this API", AnyObject),
 )

@@ -5,9 +5,9 @@ from collections.abc import Sequence
 from datetime import UTC, datetime
 from math import inf
 
-from cfa.api.public.impact import Failure, Impact
+from cfa.api.public.impact import Impact, ImpactTime
 from cfa.incidents.incident import Incident
-from cfa.incidents.maintenance import Window
+from cfa.incidents.maintenance import MaintenanceWindow
 from cfa.incidents.public_updates import is_on_page, update_times
 from fivenines_core.model.status_page import is_part
 from fivenines_core.wire import public_status as public
@@ -84,7 +84,7 @@ def _state(impacts: Sequence[Impact]) -> public.IncidentState:
     return "closed" if any(impact.is_unconfirmed for impact in impacts) else "resolved"
 
 
-def _outage(failure: Failure, service: str) -> public.Outage:
+def _outage(failure: ImpactTime, service: str) -> public.Outage:
     start, end, downtime = failure
     return public.Outage(
         service=service,
@@ -106,7 +106,7 @@ def notice_entry(notice: Notice, services: Sequence[str], region: str) -> public
     )
 
 
-def maintenance_entry(window: Window, services: Sequence[str], at: float, region: str) -> public.Maintenance:
+def maintenance_entry(window: MaintenanceWindow, services: Sequence[str], at: float, region: str) -> public.Maintenance:
     """Return the entry for a window at the time ``at``."""
     state: public.MaintenanceState
     # Cancelling a window sets its end to the time of the cancellation.

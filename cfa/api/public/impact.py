@@ -12,7 +12,7 @@ from typing import NamedTuple
 
 from cfa.incidents.followers import MAX_LAG_SECONDS
 from cfa.incidents.incident import Incident, outages_in
-from cfa.incidents.maintenance import Window
+from cfa.incidents.maintenance import MaintenanceWindow
 from cfa.incidents.silence import ExpandScope
 from cfa.services.open_incidents import is_note
 from cfa.uptime.book import DOWN_SHARE
@@ -32,7 +32,7 @@ TRAFFIC_MARGIN_SECONDS = LATE_SECONDS
 """An incident begins and ends in the middle of a count of requests, whereas its downtime has the whole count."""
 
 
-class Failure(NamedTuple):
+class ImpactTime(NamedTuple):
     """A time in which a service failed. Its end is infinite while it lasts, and its downtime None without a record."""
 
     start: float
@@ -61,7 +61,7 @@ class Impact:
     is_planned: bool = False
     is_of_traffic: bool = False
     has_exclusion: bool = False
-    unplanned: Sequence[Failure] = ()
+    unplanned: Sequence[ImpactTime] = ()
 
     @property
     def is_ongoing(self) -> bool:
@@ -102,7 +102,7 @@ def impact_without_outage(incident: Incident, name: str, *, is_open: bool) -> Im
 def impact_of(
     incident: Incident,
     timeline: Timeline,
-    windows: Iterable[Window],
+    windows: Iterable[MaintenanceWindow],
     expand_scope: ExpandScope,
     at: float,
     *,
@@ -131,7 +131,7 @@ def impact_of(
     covered = union([*planned_spans(incident, service, during, expand_scope, at), *followed])
     is_of_traffic = bool(affected and affected.traffic)
     margin_seconds = TRAFFIC_MARGIN_SECONDS if is_of_traffic else ROUNDING_SECONDS
-    unplanned: list[Failure] = []
+    unplanned: list[ImpactTime] = []
     rows: list[DowntimeRow] = []
     for outage, surroundings in zip(outages, _with_margins(outages, margin_seconds), strict=True):
         recorded = _recorded_rows(incident, outage, surroundings, timeline, at)
@@ -157,7 +157,7 @@ def impact_of(
 
 
 def planned_spans(
-    incident: Incident, service: str, windows: Iterable[Window], expand_scope: ExpandScope, at: float
+    incident: Incident, service: str, windows: Iterable[MaintenanceWindow], expand_scope: ExpandScope, at: float
 ) -> list[Span]:
     """Return the times in which these windows, which overlap an incident, explain a service's failure in it."""
     affected = incident.affected_service(service)
@@ -173,7 +173,7 @@ def planned_spans(
     return union((start // 1, inf if until > at else ceil(until)) for start, until in widened)
 
 
-def followed_spans(incident: Incident, service: str, window: Window, down: Sequence[Span]) -> list[Span]:
+def followed_spans(incident: Incident, service: str, window: MaintenanceWindow, down: Sequence[Span]) -> list[Span]:
     """Return the times of a service's failure that are explained by maintenance on a service that it needs.
 
     ``down`` holds the times within the ``window`` in which the needed service was down.
@@ -209,19 +209,19 @@ def _failures(
     *,
     planned: Sequence[Span],
     at: float,
-) -> list[Failure]:
+) -> list[ImpactTime]:
     """Return the unplanned failures in one of an incident's outages: as recorded in ``rows``, or else by its times."""
     unplanned = subtract([outage], planned)
     if not rows:
         # The ledger's counts may be late or out of reach, and the incident must show all the same.
         # The pauses between the times in which the service was watched are not known to be downtime.
         pauses = [(before[1], after[0]) for before, after in pairwise(timeline.watched)] if incident.affected else []
-        return [Failure(*span) for span in subtract(unplanned, pauses)]
+        return [ImpactTime(*span) for span in subtract(unplanned, pauses)]
     spans = subtract(failed_times(rows, timeline), planned)
     # The record reaches only to the latest result. If the outage goes on, leave its last failure open.
     if unplanned and unplanned[-1][1] == inf:
         insert(spans, (clip(spans, *unplanned[-1]) or unplanned)[-1][0], inf)
-    return [Failure(since, until, outage_seconds(timeline, since, min(until, at + 1))) for since, until in spans]
+    return [ImpactTime(since, until, outage_seconds(timeline, since, min(until, at + 1))) for since, until in spans]
 
 
 def _recorded_rows(
@@ -273,7 +273,7 @@ def outage_seconds(timeline: Timeline, start: float, end: float) -> float | None
     return round(sum((stretch.seconds for stretch in timeline.outage_stretches(start, end)), 0.0), 3)
 
 
-def _has_muted(window: Window, incident: Incident) -> bool:
+def _has_muted(window: MaintenanceWindow, incident: Incident) -> bool:
     """Return whether the window covered the incident at some time; the incident's scope may have changed since."""
     return any(
         entry.event == "muted" and window.contains(entry.at) and window.mute.id in (entry.note or "").split(", ")
@@ -281,13 +281,13 @@ def _has_muted(window: Window, incident: Incident) -> bool:
     )
 
 
-def _contained_until(window: Window, incident: Incident) -> float:
+def _contained_until(window: MaintenanceWindow, incident: Incident) -> float:
     """Return the time at which a failure spread beyond a window for a part of the service, or else the window's end."""
     escapes = (entry.at for entry in incident.timeline if entry.event in ("paged", "unmuted"))
     return min(filter(window.contains, escapes), default=window.end)
 
 
-def _widened(window: Window, end: float, incident: Incident, service: str, *, is_latest: bool) -> Span:
+def _widened(window: MaintenanceWindow, end: float, incident: Incident, service: str, *, is_latest: bool) -> Span:
     """Return the planned part of a failure, including the edges that are no disruption of their own.
 
     A failure just before the window is a blip if the incident opened only within it. And an outage outlasts the window

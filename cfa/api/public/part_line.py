@@ -16,8 +16,8 @@ from cfa.api.public.days import service_days
 from cfa.api.public.exclusions import exclusion_entries
 from cfa.api.public.impact import (
     MAX_GAP_SECONDS,
-    Failure,
     Impact,
+    ImpactTime,
     affects_customers,
     ended_unconfirmed,
     failed_times,
@@ -28,11 +28,11 @@ from cfa.api.public.impact import (
 )
 from cfa.api.public.recorded_downtime import recorded_on
 from cfa.api.public.service_line import PUBLIC_STATES, Line, first_day_if_recent
-from cfa.api.public.situation import Situation
+from cfa.api.public.situation import StatusSituation
 from cfa.api.public.windows import PageWindows
 from cfa.config.policy import TRAFFIC_WAIT_SECONDS
 from cfa.incidents.incident import Incident
-from cfa.incidents.maintenance import Window
+from cfa.incidents.maintenance import MaintenanceWindow
 from cfa.services.part_state import part_state, uncounted_outages
 from cfa.uptime.rows import DowntimeRow
 from cfa.uptime.timeline import Uptime
@@ -46,7 +46,7 @@ from fivenines_core.wire import public_status as public
 class PartLineBuilder:
     """Builds the line of a part, such as ``api/acme``, whose service is configured."""
 
-    def __init__(self, situation: Situation, windows: PageWindows, name: str) -> None:
+    def __init__(self, situation: StatusSituation, windows: PageWindows, name: str) -> None:
         self._situation = situation
         self._windows = windows
         self._name = name
@@ -116,7 +116,7 @@ class PartLineBuilder:
             return "degraded"
         return PUBLIC_STATES[self._measured]
 
-    def _windows_on_all_of_it(self) -> list[Window]:
+    def _windows_on_all_of_it(self) -> list[MaintenanceWindow]:
         """Return the windows on this part or its service that are not limited to a zone or a check."""
         scope = self._situation.evaluator.triage.expand_scope({"table": self._name})
         return [window for window in self._windows.started[self._name] if window.mute.covers(scope)]
@@ -136,7 +136,7 @@ class PartLineBuilder:
         if is_open:
             insert(failed, outages[-1].ended_at, inf, MAX_GAP_SECONDS)
         unplanned = [
-            Failure(since, until, outage_seconds(self._timeline, since, min(until, at + 1)))
+            ImpactTime(since, until, outage_seconds(self._timeline, since, min(until, at + 1)))
             for since, until in subtract(failed, self._planned_times(incident, outages[0].began_at))
         ]
         affected = incident.affected_service(self._service)

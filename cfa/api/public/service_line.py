@@ -18,7 +18,7 @@ from cfa.api.public.days import CountsByDay, service_days
 from cfa.api.public.exclusions import exclusion_entries
 from cfa.api.public.impact import Impact, impact_of
 from cfa.api.public.recorded_downtime import recorded_on
-from cfa.api.public.situation import Situation
+from cfa.api.public.situation import StatusSituation
 from cfa.api.public.windows import PageWindows
 from cfa.config.policy import BLIND_SECONDS
 from cfa.incidents.incident import Incident
@@ -52,7 +52,7 @@ class Line(NamedTuple):
 
 
 def service_line(
-    situation: Situation, windows: PageWindows, name: str, counts: CountsByDay, target: float | None
+    situation: StatusSituation, windows: PageWindows, name: str, counts: CountsByDay, target: float | None
 ) -> Line:
     """Return the line of a service that is on the board. It is judged by the ``target``, or else by its objective."""
     row = situation.board.row(situation.numbers[name])
@@ -118,11 +118,11 @@ def service_line(
     return Line(service, impacts)
 
 
-def _has_stopped(situation: Situation, name: str) -> bool:
+def _has_stopped(situation: StatusSituation, name: str) -> bool:
     return situation.board.facts_of(situation.numbers[name]).stopped_since is not None
 
 
-def _failures_beside_stop(situation: Situation, incident: Incident, timeline: Timeline) -> list[Span] | None:
+def _failures_beside_stop(situation: StatusSituation, incident: Incident, timeline: Timeline) -> list[Span] | None:
     """Return when checks or requests really failed in an incident, or None if requests never stopped during it."""
     name = timeline.service
     began_at = incident.episodes[0].first_failure_at
@@ -147,7 +147,7 @@ def _failures_beside_stop(situation: Situation, incident: Incident, timeline: Ti
     return union([*times, *((row.began_at, row.ended_at) for row in rows if row.incident == incident.id)])
 
 
-def _state(situation: Situation, row: Service, impacts: Collection[Impact]) -> public.State:
+def _state(situation: StatusSituation, row: Service, impacts: Collection[Impact]) -> public.State:
     """Return a service's state on the board, unless that rests on old data or on failures that were planned."""
     state = PUBLIC_STATES[row.state]
     if state not in ("disrupted", "degraded"):
@@ -162,7 +162,7 @@ def _state(situation: Situation, row: Service, impacts: Collection[Impact]) -> p
     return "no_data" if _has_stopped(situation, row.name) else state
 
 
-def _limited_to(situation: Situation, name: str, impacts: Mapping[str, Impact]) -> public.LimitedTo | None:
+def _limited_to(situation: StatusSituation, name: str, impacts: Mapping[str, Impact]) -> public.LimitedTo | None:
     """Return who is affected if only parts of a service fail now, or None if it fails as a whole."""
     labels = []
     for incident_id, impact in impacts.items():
@@ -177,7 +177,7 @@ def _limited_to(situation: Situation, name: str, impacts: Mapping[str, Impact]) 
     return "some_customers" if any(word in labels[0] for word in CUSTOMER_WORDS) else "some_requests"
 
 
-def _incidents_of_parts(situation: Situation, name: str) -> set[str | None]:
+def _incidents_of_parts(situation: StatusSituation, name: str) -> set[str | None]:
     """Return the incidents in which every failure of a service was limited to parts."""
     evidence = situation.book.evidence(name, ALL_SOURCES)
     general = {outage.incident for outage in evidence.outages}

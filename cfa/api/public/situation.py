@@ -22,7 +22,7 @@ def may_be_listed(incident: Incident) -> bool:
     return affects_customers(incident) or is_published
 
 
-class Situation:
+class StatusSituation:
     """The services, incidents and maintenance at the time of the ``book``. All of it is private.
 
     ``part_counts`` is None if the ledger has not been read, and parts then have no figures. ``counted_at`` and

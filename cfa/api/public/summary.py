@@ -15,7 +15,7 @@ from cfa.api.public.entries import awaited, entry_id, incident_entry, moment, no
 from cfa.api.public.impact import Impact, has_open_alert, impact_without_outage
 from cfa.api.public.part_line import PartLineBuilder
 from cfa.api.public.service_line import Line, service_line
-from cfa.api.public.situation import Situation
+from cfa.api.public.situation import StatusSituation
 from cfa.api.public.windows import PageWindows
 from cfa.incidents.incident import Incident
 from cfa.incidents.public_updates import is_on_page
@@ -39,7 +39,7 @@ class PageContent(NamedTuple):
     open_alerts: frozenset[str]
 
 
-def names_on(page: StatusPage, situation: Situation) -> list[str]:
+def names_on(page: StatusPage, situation: StatusSituation) -> list[str]:
     """Return the services and parts of a page, or the worst :data:`MAX_SERVICES` services if it names none."""
     if page.services:
         return list(page.services)
@@ -47,7 +47,7 @@ def names_on(page: StatusPage, situation: Situation) -> list[str]:
     return sorted(worst, key=lambda name: situation.config.inventory.title_of(name).casefold())
 
 
-def page_content(page: StatusPage, situation: Situation, counts: Mapping[str, CountsByDay]) -> PageContent:
+def page_content(page: StatusPage, situation: StatusSituation, counts: Mapping[str, CountsByDay]) -> PageContent:
     """Return a page's content. ``counts`` holds the days of each service whose history could be read."""
     names = names_on(page, situation)
     windows = PageWindows(situation, page.name, names)
@@ -84,7 +84,9 @@ def page_content(page: StatusPage, situation: Situation, counts: Mapping[str, Co
     return PageContent(summary, frozenset(open_alerts))
 
 
-def _line(situation: Situation, windows: PageWindows, name: str, counts: CountsByDay, target: float | None) -> Line:
+def _line(
+    situation: StatusSituation, windows: PageWindows, name: str, counts: CountsByDay, target: float | None
+) -> Line:
     """Return the line of a known service, or of a part of one. Any other name gets a line without data."""
     inventory = situation.config.inventory
     service = owner_of(name)
@@ -109,7 +111,9 @@ def _services(lines: Sequence[Line], notices: Sequence[public.Notice]) -> Iterat
         yield replace(service, title=title, has_notice=service.name in with_notice)
 
 
-def _impacts_by_incident(page: StatusPage, situation: Situation, lines: Sequence[Line]) -> dict[str, list[Impact]]:
+def _impacts_by_incident(
+    page: StatusPage, situation: StatusSituation, lines: Sequence[Line]
+) -> dict[str, list[Impact]]:
     by_incident: dict[str, list[Impact]] = {}
     for line in lines:
         name = line.service.name
@@ -128,7 +132,7 @@ def _has_update_for(incident: Incident, page: StatusPage, name: str) -> bool:
     return any(not update.services or is_concerned(name, update.services) for update in updates)
 
 
-def _notices(page: StatusPage, situation: Situation) -> Iterator[public.Notice]:
+def _notices(page: StatusPage, situation: StatusSituation) -> Iterator[public.Notice]:
     """Yield the current and recent notices, the newest first, except those that are only about others."""
     for notice in reversed(situation.notices):
         names = page.concerned_by(notice.services)

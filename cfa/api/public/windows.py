@@ -11,10 +11,10 @@ from functools import cached_property
 
 from cfa.api.public.entries import maintenance_entry
 from cfa.api.public.impact import followed_spans
-from cfa.api.public.situation import Situation
+from cfa.api.public.situation import StatusSituation
 from cfa.incidents.followers import needs_under
 from cfa.incidents.incident import Incident
-from cfa.incidents.maintenance import Window
+from cfa.incidents.maintenance import MaintenanceWindow
 from cfa.incidents.silence import Mute, matches
 from fivenines_core.model.spans import Span
 from fivenines_core.model.status_page import MAIN_PAGE, is_part
@@ -27,7 +27,7 @@ MAX_PAST_WINDOWS = 20
 class PageWindows:
     """The maintenance of the page that has this name, and shows the services and parts in ``names``."""
 
-    def __init__(self, situation: Situation, page: str, names: Sequence[str]) -> None:
+    def __init__(self, situation: StatusSituation, page: str, names: Sequence[str]) -> None:
         self._situation = situation
         self._config = situation.config
         self._page = page
@@ -37,9 +37,9 @@ class PageWindows:
         """The services that failed because they need one under a window, by the window's number and start."""
 
     @cached_property
-    def started(self) -> dict[str, list[Window]]:
+    def started(self) -> dict[str, list[MaintenanceWindow]]:
         """The pieces of windows that have started, for each name whose failures they may explain."""
-        started: dict[str, list[Window]] = defaultdict(list)
+        started: dict[str, list[MaintenanceWindow]] = defaultdict(list)
         for piece in self._situation.window_pieces:
             if piece.has_started(self._situation.at):
                 for name in self._names_in(piece):
@@ -53,7 +53,7 @@ class PageWindows:
             windows = [window for window in windows if _includes_all_of(window.mute, name)]
         return [(window.start, min(window.end, self._situation.at)) for window in windows]
 
-    def _names_in(self, window: Window) -> list[str]:
+    def _names_in(self, window: MaintenanceWindow) -> list[str]:
         """Return :meth:`_names_under` the window's mute, computed only once for all its repetitions."""
         key = (window.number, window.mute.revision)
         if key not in self._names_by_mute:
@@ -132,7 +132,7 @@ class PageWindows:
                 past[window.number] = entry
         return (*filter(None, current), *past.values())
 
-    def _entry(self, window: Window) -> public.Maintenance | None:
+    def _entry(self, window: MaintenanceWindow) -> public.Maintenance | None:
         at = self._situation.at
         # A team's window names the present services while it lasts, and afterwards all that it has covered.
         pieces = window.pieces() if window.is_over(at) else window.pieces()[-1:]

@@ -23,7 +23,7 @@ PAUSE_SECONDS = 0.02
 POLL_SECONDS = 0.5
 
 
-class Sender:
+class SubscriptionSender:
     """The background task that sends the mails.
 
     ``is_current`` says whether a status page's queue reflects the operators' latest action. Until it does, that queue

@@ -9,7 +9,7 @@ from prometheus_client.registry import Collector
 from cfa.api.status_page import StatusPageApi
 from cfa.customers.subscriptions.book import SubscriptionBook
 from cfa.customers.subscriptions.routes import SubscriptionsApi
-from cfa.customers.subscriptions.sender import Sender
+from cfa.customers.subscriptions.sender import SubscriptionSender
 from cfa.customers.subscriptions.watcher import PageWatcher
 from cfa.delivery.customer_mail.account import MailAccount
 from cfa.engine.engine import Engine
@@ -31,10 +31,10 @@ class Subscriptions(Collector):
         self.book = SubscriptionBook(database, config.status_pages)
         self.api = SubscriptionsApi(config, self.book, engine.real_time)
         self._watcher = PageWatcher(engine, pages, self.book)
-        self._sender: Sender | None = None
+        self._sender: SubscriptionSender | None = None
         if config.has_subscriptions and account is not None:
             is_current = self._watcher.is_current
-            self._sender = Sender(config, self.book, account, clock=engine.now, is_current=is_current)
+            self._sender = SubscriptionSender(config, self.book, account, clock=engine.now, is_current=is_current)
 
     async def run(self) -> None:
         """Run until cancelled."""

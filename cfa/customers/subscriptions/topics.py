@@ -14,7 +14,7 @@ import msgspec
 
 from cfa.api.public.entries import maintenance_entry
 from cfa.api.public.summary import PageContent
-from cfa.incidents.maintenance import Window
+from cfa.incidents.maintenance import MaintenanceWindow
 from fivenines_core.model.formatting import join_names
 from fivenines_core.wire import public_status as public
 
@@ -68,7 +68,7 @@ class Series(NamedTuple):
     announced_at: float
 
 
-def series_of(summary: public.Summary, windows: Sequence[Window], region: str) -> dict[str, Series]:
+def series_of(summary: public.Summary, windows: Sequence[MaintenanceWindow], region: str) -> dict[str, Series]:
     """Return the series of each window on a page, by its public id. The page does not say which belong together."""
     starts = {entry.starts_at.timestamp() for entry in summary.maintenance}
     by_number: dict[int, Series] = {}

@@ -7,7 +7,7 @@ from collections.abc import AsyncIterator, Callable
 from email.message import EmailMessage
 
 from cfa.config import CfaConfig
-from cfa.delivery.customer_mail.connection import Failure, MailConnection
+from cfa.delivery.customer_mail.connection import MailConnection, MailFailure
 from cfa.delivery.customer_mail.pace import Pace
 from cfa.delivery.customer_mail.rate_file import RateFile
 from fivenines_core.io.troubles import TROUBLES
@@ -63,7 +63,7 @@ class MailAccount:
             finally:
                 self._free.append(connection)
 
-    async def send(self, connection: MailConnection, mail: EmailMessage, address: str) -> Failure | None:
+    async def send(self, connection: MailConnection, mail: EmailMessage, address: str) -> MailFailure | None:
         """Send one mail, and return None if the server has accepted it."""
         self._was_used = True
         self._pace.record_attempt(self._clock())
@@ -76,7 +76,7 @@ class MailAccount:
             self._record_failure(failure)
         return failure
 
-    def _record_failure(self, failure: Failure) -> None:
+    def _record_failure(self, failure: MailFailure) -> None:
         self._problem = failure.problem
         if self._failing_since is None:
             self._failing_since = self._clock()

@@ -24,7 +24,7 @@ _FORBIDDEN_BY_POLICY = re.compile(r"^[45]\.7\.|relay(ing)? (access|denied|not)",
 
 
 @dataclass(frozen=True, slots=True)
-class Failure:
+class MailFailure:
     """A failed attempt to send a mail.
 
     If it ``is_about_mailbox``, there is nothing for an operator to repair. If it ``stops_all``, the server takes no
@@ -47,7 +47,7 @@ class MailConnection:
         self._client: aiosmtplib.SMTP | None = None
         self._mails_in_session = 0
 
-    async def send(self, mail: EmailMessage, address: str) -> Failure | None:
+    async def send(self, mail: EmailMessage, address: str) -> MailFailure | None:
         """Send one mail, and return None if the server has accepted it."""
         if self._mails_in_session >= MAX_MAILS_PER_SESSION:
             await self.quit()
@@ -59,13 +59,13 @@ class MailConnection:
             failure = await self._attempt(mail, address)
         return failure
 
-    def _may_be_due_to_old_session(self, failure: Failure) -> bool:
+    def _may_be_due_to_old_session(self, failure: MailFailure) -> bool:
         if failure.stops_all:  # some servers take only a few mails in one session
             return True
         # The token may have expired since the login, and no standard says with which code a server refuses mail then.
         return self._server.oauth2 is not None and failure.is_permanent
 
-    async def _attempt(self, mail: EmailMessage, address: str) -> Failure | None:
+    async def _attempt(self, mail: EmailMessage, address: str) -> MailFailure | None:
         try:
             if self._client is None:
                 self._client = await open_session(self._server, await access_token(self._server))
@@ -78,18 +78,18 @@ class MailConnection:
             return failure
         return None
 
-    def _classify(self, error: Exception, address: str) -> Failure:
+    def _classify(self, error: Exception, address: str) -> MailFailure:
         if isinstance(error, aiosmtplib.SMTPRecipientsRefused):
             return _refusal(error.recipients[0])
         if isinstance(error, aiosmtplib.SMTPResponseException):
             return _refusal(error)
         if self._client is None:  # the server has not been told any address
-            return Failure(str(error) or type(error).__name__, stops_all=True)
+            return MailFailure(str(error) or type(error).__name__, stops_all=True)
         if isinstance(error, aiosmtplib.SMTPNotSupported) and not address.isascii():
-            return Failure("the mail server takes only ASCII addresses", is_permanent=True, is_about_mailbox=True)
+            return MailFailure("the mail server takes only ASCII addresses", is_permanent=True, is_about_mailbox=True)
         if isinstance(error, ValueError) and not isinstance(error, OSError):  # a certificate's error is both
-            return Failure(f"the mail cannot be encoded ({type(error).__name__})", is_permanent=True)
-        return Failure(f"the connection failed ({type(error).__name__})", stops_all=True)
+            return MailFailure(f"the mail cannot be encoded ({type(error).__name__})", is_permanent=True)
+        return MailFailure(f"the connection failed ({type(error).__name__})", stops_all=True)
 
     async def quit(self) -> None:
         """End the session, if there is one."""
@@ -106,20 +106,22 @@ class MailConnection:
         self._mails_in_session = 0
 
 
-def _refusal(reply: aiosmtplib.SMTPResponseException) -> Failure:
+def _refusal(reply: aiosmtplib.SMTPResponseException) -> MailFailure:
     """Classify a reply by its code (RFC 5321 §4.2.1), its enhanced code (RFC 3463) and its words."""
     codes = f"SMTP {reply.code}"
     if enhanced := _ENHANCED_CODE.match(reply.message):
         codes += f" {enhanced[0]}"
     if is_about_quota(reply.message):
-        return Failure(f"the account has reached a quota or rate limit ({codes})", stops_all=True, is_about_quota=True)
+        return MailFailure(
+            f"the account has reached a quota or rate limit ({codes})", stops_all=True, is_about_quota=True
+        )
     is_permanent = is_final(reply.code)
     if reply.code not in (_CLOSING, *LOGIN_CODES):
         if isinstance(reply, aiosmtplib.SMTPRecipientRefused):
             is_about_mailbox = _FORBIDDEN_BY_POLICY.search(reply.message) is None
-            return Failure(f"the recipient was refused ({codes})", is_permanent, is_about_mailbox)
+            return MailFailure(f"the recipient was refused ({codes})", is_permanent, is_about_mailbox)
         if isinstance(reply, aiosmtplib.SMTPDataError):
-            return Failure(f"the mail was refused ({codes})", is_permanent)
+            return MailFailure(f"the mail was refused ({codes})", is_permanent)
     # A wrong password or an expired token must not cost anybody a mail, so even a 5xx is retried.
     problem = f"the session, login or sender was refused ({codes})"
-    return Failure(problem, stops_all=True, is_about_login=isinstance(reply, aiosmtplib.SMTPAuthenticationError))
+    return MailFailure(problem, stops_all=True, is_about_login=isinstance(reply, aiosmtplib.SMTPAuthenticationError))

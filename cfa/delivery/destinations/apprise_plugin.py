@@ -9,7 +9,7 @@ ways to send:
 
 A pager knows an alert by a key, which consists of the configured ``dedup_prefix``, the incident's id, and a suffix that
 tells the incident's page from its ticket. A notification's ``events`` say which of those alerts to open ("trigger"),
-update or resolve. An ``Entry`` is a notification with its text, and a *tone* is Apprise's message type.
+update or resolve. An ``WordedNotification`` is a notification with its text, and a *tone* is Apprise's message type.
 """
 
 import logging
@@ -24,9 +24,9 @@ from urllib.parse import quote
 from cfa.delivery.destinations.apprise_failure import failure_from_log, logged_status
 from cfa.delivery.destinations.apprise_receivers import for_each_target, receiver_name
 from cfa.delivery.destinations.chat_markup import CONVERTED_MARKDOWN, PLAIN, WHATSAPP
-from cfa.delivery.destinations.chat_text import DIALECTS, Dialect, Post, build_posts, build_single_post
+from cfa.delivery.destinations.chat_text import DIALECTS, ChatRequest, Dialect, build_posts, build_single_post
 from cfa.delivery.destinations.http import RESPONSE_SECONDS, SecretSource, read_secret
-from cfa.delivery.destinations.layout import Entry, Tone
+from cfa.delivery.destinations.layout import Tone, WordedNotification
 from cfa.delivery.destinations.opsgenie_alert import TICKET_PRIORITY, alert_requests
 from cfa.delivery.destinations.port import DeliveryFailed
 from cfa.incidents.notification import TICKET_SUFFIX
@@ -44,7 +44,7 @@ MIN_INTERVAL_SECONDS = 0.25
 """The least time between two messages to a chat. Teams accepts four a second."""
 
 
-class Step(NamedTuple):
+class PluginCall(NamedTuple):
     """One call to the service. ``run`` raises ``DeliveryFailed`` if the service does not accept it.
 
     ``completes`` has the keys of the notifications that are fully delivered once ``run`` has returned.
@@ -86,23 +86,25 @@ class Plugin:
         if "rto=" not in url:
             plugin.socket_read_timeout = RESPONSE_SECONDS
 
-    def steps(self, entries: Sequence[Entry]) -> list[Step]:
+    def steps(self, entries: Sequence[WordedNotification]) -> list[PluginCall]:
         """Return the calls that deliver the notifications.
 
         A chat may get several notifications in one post. A pager gets each separately, because each of its alerts must
         be closed separately.
         """
         if self._scheme in ALERT_APIS:
-            return [Step(partial(self._send_alert, entry), (entry.notification.key,)) for entry in entries]
+            return [PluginCall(partial(self._send_alert, entry), (entry.notification.key,)) for entry in entries]
         attribute = next((name for name in ALERT_KEY_ATTRIBUTES if hasattr(self._plugin, name)), None)
         if attribute and _is_pager(self._plugin):
-            return [Step(partial(self._send_event, entry, attribute), (entry.notification.key,)) for entry in entries]
+            return [
+                PluginCall(partial(self._send_event, entry, attribute), (entry.notification.key,)) for entry in entries
+            ]
         dialect = self._dialect()
         if len(entries) == 1 and self._truncates:
             posts = [build_single_post(entries[0], dialect)]
         else:
             posts = build_posts(entries, dialect)
-        return [Step(partial(self._send_post, post, dialect), post.completes) for post in posts]
+        return [PluginCall(partial(self._send_post, post, dialect), post.completes) for post in posts]
 
     def _dialect(self) -> Dialect:
         """Return the service's markup and length limit: from our own table, or else from what the plugin declares."""
@@ -117,7 +119,7 @@ class Plugin:
             return replace(dialect, markup=CONVERTED_MARKDOWN)
         return dialect
 
-    def _send_event(self, entry: Entry, key_attribute: str) -> None:
+    def _send_event(self, entry: WordedNotification, key_attribute: str) -> None:
         """Open, update or close the incident's own alert in a pager.
 
         The alert's key is set explicitly, in the plugin's ``key_attribute``. By default, some plugins use the title as
@@ -145,7 +147,7 @@ class Plugin:
             for post in posts:
                 self._send_post(replace(post, tone=tone), dialect)
 
-    def _send_post(self, post: Post, dialect: Dialect, *, harmless_status: int | None = None) -> None:
+    def _send_post(self, post: ChatRequest, dialect: Dialect, *, harmless_status: int | None = None) -> None:
         if self._scheme == "ntfys" and not self._has_own_click:
             self._plugin.click = post.url
         client = self._library.Apprise()
@@ -154,7 +156,7 @@ class Plugin:
         send = partial(client.notify, post.body, post.title, notify_type=post.tone, body_format=body_format)
         self._call(send, harmless_status=harmless_status)
 
-    def _send_alert(self, entry: Entry) -> None:
+    def _send_alert(self, entry: WordedNotification) -> None:
         """Send a notification to Opsgenie's Alert API, where an alert's key is called its alias.
 
         The plugin creates alerts, but later changes are requested directly, by alias. The plugin's own way to close an

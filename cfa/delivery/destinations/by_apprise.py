@@ -18,7 +18,7 @@ from cfa.delivery.destinations.apprise_failure import combined
 from cfa.delivery.destinations.apprise_plugin import Plugin, read_receivers
 from cfa.delivery.destinations.apprise_receivers import is_owed
 from cfa.delivery.destinations.http import SecretSource, SecretText
-from cfa.delivery.destinations.layout import Entry, digest_entries
+from cfa.delivery.destinations.layout import WordedNotification, digest_entries
 from cfa.delivery.destinations.mail_greeting import correct_smtplib_greeting
 from cfa.delivery.destinations.port import DeliveryFailed
 from cfa.incidents.notification import Notification
@@ -95,7 +95,7 @@ class AppriseDestination:
         }
         raise combined(failures, receivers_left, count=len(names))  # one DeliveryFailed for all receivers
 
-    async def _send_to(self, plugin: Plugin, owed: dict[str, Entry]) -> DeliveryFailed | None:
+    async def _send_to(self, plugin: Plugin, owed: dict[str, WordedNotification]) -> DeliveryFailed | None:
         """Send one receiver its notifications, remove from ``owed`` those that it accepts, and return any failure."""
         if not owed:
             return None

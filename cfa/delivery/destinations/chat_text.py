@@ -3,7 +3,7 @@
 The Apprise library sends the result. By itself, it would send a text of any length, and let a service read markup and
 mentions in that text.
 
-An ``Entry`` is a notification with its message. A message has a first line, a *lead* that says since when and how badly
+An ``WordedNotification`` is a notification with its message. A message has a first line, a *lead* that says since when and how badly
 something fails, and then details and links. A *digest* combines several messages in short form.
 """
 
@@ -13,7 +13,7 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, replace
 
 from cfa.delivery.destinations.chat_markup import DISCORD, GOOGLE_CHAT, MARKDOWN, PLAIN, ZULIP, Markup, without_mentions
-from cfa.delivery.destinations.layout import SYMBOLS, Entry, Tone, digest_headline
+from cfa.delivery.destinations.layout import SYMBOLS, Tone, WordedNotification, digest_headline
 from cfa.messages.message import Link
 
 
@@ -64,7 +64,7 @@ Teams (``workflow``) accepts 28 kB including the card around the text, and needs
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Post:
+class ChatRequest:
     """One request to a service.
 
     ``tone`` is the message's colour, and ``url`` is the link to its incident. ``completes`` holds the keys of the
@@ -79,12 +79,12 @@ class Post:
     completes: tuple[str, ...]
 
 
-def build_posts(entries: Sequence[Entry], dialect: Dialect) -> list[Post]:
+def build_posts(entries: Sequence[WordedNotification], dialect: Dialect) -> list[ChatRequest]:
     """Lay out a single message in full, or several as a digest with the first line, lead and link of each."""
     if len(entries) == 1:
         return _posts(entries, _message_lines(entries[0], dialect), dialect)
     # A long digest is split between entries, so that retrying a failed post repeats no entry that was delivered.
-    groups: list[list[Entry]] = [[]]
+    groups: list[list[WordedNotification]] = [[]]
     for entry in entries:
         text_with_entry = dialect.newline.join(_digest_lines([*groups[-1], entry], dialect))
         if groups[-1] and not dialect.fits(text_with_entry):
@@ -93,7 +93,7 @@ def build_posts(entries: Sequence[Entry], dialect: Dialect) -> list[Post]:
     return [post for group in groups for post in _posts(group, _digest_lines(group, dialect), dialect)]
 
 
-def build_single_post(entry: Entry, dialect: Dialect) -> Post:
+def build_single_post(entry: WordedNotification, dialect: Dialect) -> ChatRequest:
     """Fit a message with its link into one post, by leaving out its last facts. Failing that, return its start."""
     facts = list(entry.message.facts)
     in_full = build_posts([entry], dialect)
@@ -107,12 +107,12 @@ def build_single_post(entry: Entry, dialect: Dialect) -> Post:
     return replace(in_full[0], completes=(entry.notification.key,))
 
 
-def _first_line(entry: Entry, dialect: Dialect) -> str:
+def _first_line(entry: WordedNotification, dialect: Dialect) -> str:
     line = entry.message.first_line
     return f"{SYMBOLS[entry.tone]} {line}" if dialect.has_symbols else line
 
 
-def _message_lines(entry: Entry, dialect: Dialect) -> Iterator[str]:
+def _message_lines(entry: WordedNotification, dialect: Dialect) -> Iterator[str]:
     message = entry.message
     if not dialect.has_title:
         yield from _cut(_first_line(entry, dialect), dialect.markup.bold, dialect)
@@ -125,7 +125,7 @@ def _message_lines(entry: Entry, dialect: Dialect) -> Iterator[str]:
     yield _link_line([message.link, *entry.shorter_links], dialect)
 
 
-def _digest_lines(entries: Sequence[Entry], dialect: Dialect) -> Iterator[str]:
+def _digest_lines(entries: Sequence[WordedNotification], dialect: Dialect) -> Iterator[str]:
     for number, entry in enumerate(entries):
         # An empty line sets the entries apart, unless the service has one after every line.
         if number > 0 and dialect.newline == "\n":
@@ -172,7 +172,7 @@ def _longest_fitting_start(line: str, render: Callable[[str], str], dialect: Dia
     return max(1, largest_size)
 
 
-def _posts(entries: Sequence[Entry], lines: Iterator[str], dialect: Dialect) -> list[Post]:
+def _posts(entries: Sequence[WordedNotification], lines: Iterator[str], dialect: Dialect) -> list[ChatRequest]:
     """Pack the lines about some notifications into as few posts as possible."""
     bodies = [next(lines)]  # every message has at least one line
     for line in lines:
@@ -183,7 +183,7 @@ def _posts(entries: Sequence[Entry], lines: Iterator[str], dialect: Dialect) -> 
             bodies.append(line)
     headline = digest_headline(entries)  # the most urgent entry, which gives every post its title, tone and link
     return [
-        Post(
+        ChatRequest(
             title=without_mentions(_first_line(headline, dialect)) if dialect.has_title else "",
             body=body,
             tone=headline.tone,

@@ -24,7 +24,7 @@ _URGENCY = {"trigger": 0, "resolve": 1, "update": 2, "ticket": 3}
 
 
 @dataclass(frozen=True, slots=True)
-class Entry:
+class WordedNotification:
     """A notification with its message.
 
     ``shorter_links`` can stand in for the message's link where that is too long. The best comes first.
@@ -42,19 +42,19 @@ class Entry:
         return _TONES[self.notification.notify]
 
 
-def digest_entries(notifications: Sequence[Notification], context: MessageContext) -> list[Entry]:
+def digest_entries(notifications: Sequence[Notification], context: MessageContext) -> list[WordedNotification]:
     """Return the entries of a digest: the most urgent incident first, and within an incident in the given order."""
     groups = sorted(_by_incident(notifications), key=lambda group: _urgency(_most_urgent_current(group)))
     return [_entry(notification, context) for group in groups for notification in group]
 
 
-def digest_headline(entries: Sequence[Entry]) -> Entry:
+def digest_headline(entries: Sequence[WordedNotification]) -> WordedNotification:
     """Return the most urgent entry as the headline of a digest, with a count such as "(+2 more)" in its heading."""
     groups = _by_incident([entry.notification for entry in entries])
     first = min(map(_most_urgent_current, groups), key=_urgency)
     message = next(entry.message for entry in entries if entry.notification is first)
     others = f" (+{len(entries) - 1} more)" if len(entries) > 1 else ""
-    return Entry(first, replace(message, heading=message.heading + others))
+    return WordedNotification(first, replace(message, heading=message.heading + others))
 
 
 def shorten_before_links(text: str, links: Sequence[Link], max_chars: int) -> str:
@@ -69,11 +69,11 @@ def shorten_before_links(text: str, links: Sequence[Link], max_chars: int) -> st
     return shorten(words, max_chars - len(ending)) + ending
 
 
-def _entry(notification: Notification, context: MessageContext) -> Entry:
+def _entry(notification: Notification, context: MessageContext) -> WordedNotification:
     incident_id = notification.incident.folded_into or notification.incident.id
     to_own_services = context.link("Details", incident_id, notification.services)
     to_whole_incident = context.link("Details", incident_id)
-    return Entry(notification, compose(notification, context), (to_own_services, to_whole_incident))
+    return WordedNotification(notification, compose(notification, context), (to_own_services, to_whole_incident))
 
 
 def _by_incident(notifications: Sequence[Notification]) -> list[list[Notification]]:

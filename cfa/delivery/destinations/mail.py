@@ -28,7 +28,7 @@ import aiosmtplib
 from cfa.config import CfaConfig
 from cfa.config.destinations import Destination, SmtpConfig
 from cfa.delivery.destinations.http import read_secret
-from cfa.delivery.destinations.layout import Entry, digest_entries, digest_headline
+from cfa.delivery.destinations.layout import WordedNotification, digest_entries, digest_headline
 from cfa.delivery.destinations.mail_greeting import greeting, machine_name
 from cfa.delivery.destinations.mail_headers import LiteralMessage
 from cfa.delivery.destinations.mail_html import mail_html
@@ -291,7 +291,7 @@ def build_mail(
     is_page = notification.notify == "trigger"
     if is_page:
         message["Importance"] = "high"
-    _set_body(message, [Entry(notification, content)])
+    _set_body(message, [WordedNotification(notification, content)])
     return message
 
 
@@ -325,7 +325,7 @@ def _subject(content: Message, region: str) -> str:
     return replace(content, heading=prefix + content.heading).first_line
 
 
-def _set_body(message: EmailMessage, entries: Sequence[Entry]) -> None:
+def _set_body(message: EmailMessage, entries: Sequence[WordedNotification]) -> None:
     """Add the text and the HTML. Quoted-printable passes through servers that accept only ASCII and short lines."""
     message.set_content("\n\n\n".join(entry.message.text for entry in entries), cte="quoted-printable")
     message.add_alternative(mail_html(entries), subtype="html", cte="quoted-printable")

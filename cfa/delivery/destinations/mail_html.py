@@ -8,7 +8,7 @@ phone's first screen however many services fail.
 from collections.abc import Sequence
 from html import escape
 
-from cfa.delivery.destinations.layout import Entry, Tone
+from cfa.delivery.destinations.layout import Tone, WordedNotification
 from cfa.messages.message import Fact, Link, Message
 from fivenines_core.model.plain_text import shorten
 from fivenines_core.model.unbroken import with_unbroken_values
@@ -23,7 +23,7 @@ _WRAP = "word-break:break-word;overflow-wrap:anywhere"
 _TABLE = 'table role="presentation" cellpadding="0" cellspacing="0" border="0"'
 
 
-def mail_html(entries: Sequence[Entry]) -> str:
+def mail_html(entries: Sequence[WordedNotification]) -> str:
     """Return an HTML document with one or several messages."""
     messages = f'\n<hr style="border:0;border-top:1px solid {_GREY};margin:24px 0">\n'.join(map(message_html, entries))
     return (
@@ -34,7 +34,7 @@ def mail_html(entries: Sequence[Entry]) -> str:
     )
 
 
-def message_html(entry: Entry) -> str:
+def message_html(entry: WordedNotification) -> str:
     """Return the HTML of one message."""
     message = entry.message
     colour = _COLOURS[entry.tone]

@@ -12,7 +12,7 @@ import html
 from collections.abc import Sequence
 from typing import Literal, NamedTuple
 
-from cfa.delivery.destinations.layout import Entry, shorten_before_links
+from cfa.delivery.destinations.layout import WordedNotification, shorten_before_links
 from cfa.incidents.notification import TICKET_SUFFIX
 from cfa.messages.message import Link
 
@@ -36,7 +36,7 @@ class AlertRequest(NamedTuple):
     is_urgent: bool = False
 
 
-def alert_requests(entry: Entry, dedup_prefix: str) -> list[AlertRequest]:
+def alert_requests(entry: WordedNotification, dedup_prefix: str) -> list[AlertRequest]:
     """Return the requests for one notification.
 
     The notification's ``events`` each say whether to open ("trigger"), update or resolve an alert, and give the suffix

@@ -5,7 +5,7 @@ from collections.abc import Sequence
 from cfa.config import CfaConfig
 from cfa.config.destinations import NO_CREDENTIALS, Access, Destination
 from cfa.delivery.destinations.http import JsonPoster, SecretSource, SecretText
-from cfa.delivery.destinations.layout import Entry, digest_entries
+from cfa.delivery.destinations.layout import WordedNotification, digest_entries
 from cfa.delivery.destinations.port import DeliveryFailed
 from cfa.delivery.destinations.slack_message import MAX_DIGEST_ENTRIES, build_digest, build_message
 from cfa.incidents.notification import Notification
@@ -26,7 +26,7 @@ class SlackDestination:
 
     async def send(self, notification: Notification, now: float) -> None:  # noqa: ARG002 -- part of the interface
         """Post one message. Raises ``DeliveryFailed``."""
-        await self._poster.post(build_message(Entry(notification, compose(notification, self._context))))
+        await self._poster.post(build_message(WordedNotification(notification, compose(notification, self._context))))
 
     async def send_together(self, notifications: Sequence[Notification], now: float) -> None:  # noqa: ARG002
         """Post several notifications in as few messages as Slack allows. Raises ``DeliveryFailed``."""

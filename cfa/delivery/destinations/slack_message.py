@@ -1,7 +1,7 @@
 """Lay out messages as Slack blocks (pure).
 
 A message has a first line, a *lead* that says since when and how badly something fails, a row for each service, *facts*
-(labelled lines, some of which quote what a service sent) and links. An ``Entry`` is a notification with its message.
+(labelled lines, some of which quote what a service sent) and links. An ``WordedNotification`` is a notification with its message.
 
 Slack's ``mrkdwn`` has no way to escape ``*``, ``_`` or a backtick, so text from users and services goes only into
 ``plain_text`` and ``rich_text`` elements, which Slack does not parse. Slack rejects a message in which any text is
@@ -13,7 +13,7 @@ from collections.abc import Iterator, Sequence
 from itertools import groupby
 from typing import Any
 
-from cfa.delivery.destinations.layout import SYMBOLS, Entry, digest_headline
+from cfa.delivery.destinations.layout import SYMBOLS, WordedNotification, digest_headline
 from cfa.messages.message import Fact, Link
 from fivenines_core.model.plain_text import shorten
 
@@ -34,7 +34,7 @@ _SAFE_LABEL = re.compile(r"[^\W_](?:[^\W_]|[ -]){0,99}(?<! )")
 Block = dict[str, Any]
 
 
-def build_message(entry: Entry) -> dict[str, Any]:
+def build_message(entry: WordedNotification) -> dict[str, Any]:
     """Build the message of one notification: header, lead, services, facts and links."""
     message = entry.message
     blocks = [_header(entry)]
@@ -51,7 +51,7 @@ def build_message(entry: Entry) -> dict[str, Any]:
     return _payload(message.first_line, blocks)
 
 
-def build_digest(entries: Sequence[Entry]) -> dict[str, Any]:
+def build_digest(entries: Sequence[WordedNotification]) -> dict[str, Any]:
     """Build one message for several notifications: each one's first line as a link to its incident, and its lead."""
     blocks: list[Block] = []
     for entry in entries:
@@ -80,7 +80,7 @@ def _plain(text: str, max_chars: int) -> Block:
     return {"type": "plain_text", "text": shorten(text, max_chars) or "-", "emoji": False}
 
 
-def _header(entry: Entry) -> Block:
+def _header(entry: WordedNotification) -> Block:
     """Return the first line, after a symbol for the message's tone, such as failure or success."""
     text = f"{SYMBOLS[entry.tone]} {entry.message.first_line}"
     return {"type": "header", "text": {"type": "plain_text", "text": text, "emoji": False}}

@@ -30,7 +30,7 @@ from cfa.deployments.mitigation.decision import (
     track_recovery,
 )
 from cfa.deployments.mitigation.hooks import HookFailed, Verb
-from cfa.engine.views import Overview
+from cfa.engine.views import StatusOverview
 from cfa.incidents.incident import Incident
 from fivenines_core.io.durable_files import replacing
 
@@ -89,7 +89,7 @@ class Mitigator:
         journal: Journal,
         *,
         incidents: Callable[[], Sequence[Incident]],
-        status: Callable[[], Overview],
+        status: Callable[[], StatusOverview],
         note: Note,
         leads: Callable[[], bool] = lambda: True,
         clock: Callable[[], float] = time.time,

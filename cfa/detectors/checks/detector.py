@@ -9,7 +9,7 @@ from collections.abc import Callable, Sequence
 import msgspec
 
 from cfa.config import CfaConfig
-from cfa.detectors.checks.failures import Failure, failures_in
+from cfa.detectors.checks.failures import FailedProbe, failures_in
 from cfa.detectors.checks.journey_runs import JourneyRuns
 from cfa.detectors.checks.votes import Environment, ServiceVotes, VotesState
 from cfa.statistics.objective import Objective
@@ -31,7 +31,7 @@ class CheckFinding(msgspec.Struct, frozen=True, kw_only=True, gc=False):
     is_planned: bool
     """True for probes on the check's regular schedule, as opposed to retries after a failure."""
     successes: int
-    failures: Sequence[Failure]
+    failures: Sequence[FailedProbe]
 
 
 class CheckDetector:

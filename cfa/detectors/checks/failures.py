@@ -15,7 +15,7 @@ from fivenines_core.wire.series import Reading
 from fivenines_core.wire.steps import decode_steps
 
 
-class Failure(msgspec.Struct, frozen=True):
+class FailedProbe(msgspec.Struct, frozen=True):
     """One failed probe, which took ``seconds``. ``is_planned`` is true for a scheduled probe, false for a retry."""
 
     target: TargetKey
@@ -27,7 +27,7 @@ class Failure(msgspec.Struct, frozen=True):
     seconds: float = 0.0
 
 
-def failures_in(reading: Reading, subject: Subject, host: str, now: float) -> list[Failure]:
+def failures_in(reading: Reading, subject: Subject, host: str, now: float) -> list[FailedProbe]:
     """Return the failures in a reading that arrived at ``now``, in the order of their probes.
 
     ``subject`` names the check, address and location that the reading is about, and ``host`` is the canary's host.
@@ -64,7 +64,7 @@ def _without_details(reading: Reading) -> list[Observation]:
     ]
 
 
-def _to_failure(observation: Observation, subject: Subject, host: str, now: float, *, is_planned: bool) -> Failure:
+def _to_failure(observation: Observation, subject: Subject, host: str, now: float, *, is_planned: bool) -> FailedProbe:
     attributes = observation.attributes or {}
     # The canary's clock may be ahead, but a probe cannot have started or ended after its result arrived.
     started_at = min(float(observation.at), now)
@@ -85,7 +85,7 @@ def _to_failure(observation: Observation, subject: Subject, host: str, now: floa
         redirected_to=attributes.get(REDIRECTED_TO),
         steps=decode_steps(attributes.get(STEPS, "")) or None,
     )
-    return Failure(
+    return FailedProbe(
         target=TargetKey.of(subject),
         location=subject.location,
         is_planned=is_planned,

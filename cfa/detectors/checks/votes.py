@@ -13,7 +13,7 @@ import msgspec
 
 from cfa.config.policy import BACKFILL_SECONDS, GRACE_SECONDS
 from cfa.detectors.checks.attendance import Attendance
-from cfa.detectors.checks.failures import Failure
+from cfa.detectors.checks.failures import FailedProbe
 from cfa.detectors.checks.history import OutageHistory
 from cfa.detectors.checks.rates import SPANS
 from cfa.detectors.checks.results import CheckResults, FailureEffect, ServiceResults
@@ -65,7 +65,7 @@ class VotesState(msgspec.Struct, array_like=True):
     checks: dict[str, CheckResults] = {}
     history: OutageHistory = msgspec.field(default_factory=OutageHistory)
     suspects: list[TargetKey] = []
-    recent_failures: list[Failure] = []
+    recent_failures: list[FailedProbe] = []
 
 
 class ServiceVotes:
@@ -102,7 +102,7 @@ class ServiceVotes:
         interval = min((check.interval_seconds for check in self.service.checks.values()), default=1.0)
         return max(1.0, self.page_after(at), interval)
 
-    def record_failure(self, subject: Subject, failure: Failure) -> FailureEffect:
+    def record_failure(self, subject: Subject, failure: FailedProbe) -> FailureEffect:
         """Record a failure, and return what it did to its location's vote."""
         probe = failure.example
         effect = self.results.record_failure(subject, probe.host, probe.at, self.environment.attendance.is_host_living)
@@ -111,7 +111,7 @@ class ServiceVotes:
         self._remember(failure)
         return effect
 
-    def _remember(self, failure: Failure) -> None:
+    def _remember(self, failure: FailedProbe) -> None:
         """Add a failure to ``recent_failures``, and drop those that no alert will need."""
         failures = [*self.recent_failures, failure]
         earlier = failures[:-KEPT_RECENT_FAILURES]

@@ -7,7 +7,7 @@ long as the cause explains it.
 
 from collections.abc import Iterable
 
-from cfa.incidents.counter_inputs import Cause
+from cfa.incidents.counter_inputs import PossibleCause
 from cfa.incidents.incident import Incident
 from cfa.incidents.source import DetectorKind
 
@@ -18,7 +18,7 @@ A table incident closes later than its cause, because it needs two ten-second ev
 """
 
 
-def causes_of(incidents: Iterable[Incident], at: float) -> tuple[Cause, ...]:
+def causes_of(incidents: Iterable[Incident], at: float) -> tuple[PossibleCause, ...]:
     """Return the ``incidents`` that count as causes at ``at`` (UTC seconds), sorted by id."""
     causes = (
         _to_cause(incident, table)
@@ -29,7 +29,7 @@ def causes_of(incidents: Iterable[Incident], at: float) -> tuple[Cause, ...]:
     return tuple(sorted(causes, key=lambda cause: cause.id))
 
 
-def as_cause(incident: Incident) -> Cause:
+def as_cause(incident: Incident) -> PossibleCause:
     """Return the cause that an incident of probes would be if it paged."""
     (table,) = _tables_of(incident)
     return _to_cause(incident, table)
@@ -51,7 +51,7 @@ def _tables_of(incident: Incident) -> tuple[str | None, ...]:
     return (incident.scope.get("table") or incident.scope.get("service"),)
 
 
-def _to_cause(incident: Incident, table: str | None) -> Cause:
+def _to_cause(incident: Incident, table: str | None) -> PossibleCause:
     radius = incident.blast_radius
     extent = radius.share_of_operations or radius.share_of_region  # older stored incidents have only the latter
     # A failing storage node may lead all partitions of a small table, and so get all of that table's requests.
@@ -59,7 +59,7 @@ def _to_cause(incident: Incident, table: str | None) -> Cause:
         extent = 1.0
     # Take the upper confidence bound, or a table would page whenever the probes happen to fail less than their share.
     failure_ratio = incident.evidence.share_high * extent
-    return Cause(
+    return PossibleCause(
         id=incident.id,
         began_at=incident.first_failure_at,
         operations=incident.operations,

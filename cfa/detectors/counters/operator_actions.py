@@ -19,7 +19,7 @@ from cfa.detectors.counters.causes import causes_of
 from cfa.detectors.counters.counter_set import CounterSet
 from cfa.detectors.counters.incidents import TableIncidents
 from cfa.incidents.actions import RecordedAction
-from cfa.incidents.counter_inputs import Cause, CausesAtTick, TableInputs
+from cfa.incidents.counter_inputs import CausesAtTick, PossibleCause, TableInputs
 from cfa.incidents.evidence import Evidence
 from cfa.incidents.incident import Incident, IncidentEvent, alerts_of
 from cfa.incidents.silence import expand_scope
@@ -36,7 +36,7 @@ class CounterTriage:
         self.triage = Triage(
             Evidence(self._expand_scope, self._explaining_ids, lambda incident, *_: not incidents.is_quiet(incident))
         )
-        self.causes: tuple[Cause, ...] = ()
+        self.causes: tuple[PossibleCause, ...] = ()
         """The incidents from other detectors that had paged as of the last tick."""
         self._actions_to_replay: deque[tuple[RecordedAction, float]] = deque()
         self._causes_to_replay: deque[CausesAtTick] = deque()

@@ -33,7 +33,7 @@ from cfa.detectors.counters.rings import BAD, EXCLUDED, GOOD
 from cfa.detectors.counters.table_index import VANTAGES
 from cfa.detectors.counters.tracker import AlertTracker, StoredAlerts
 from cfa.detectors.counters.views import slow_to_detect_tables
-from cfa.incidents.counter_inputs import Cause
+from cfa.incidents.counter_inputs import PossibleCause
 from cfa.incidents.incident import Incident, IncidentEvent
 from cfa.incidents.lifecycle import with_details
 from cfa.incidents.triage import Triage
@@ -329,7 +329,7 @@ class RequestFailureDetector:
             alert.spell_at = alert.failed_at  # a later cause need only explain later failures
         return [cause.id for cause in causes]
 
-    def _causes(self, alert: CounterAlert, incident: Incident, at: float) -> list[Cause]:
+    def _causes(self, alert: CounterAlert, incident: Incident, at: float) -> list[PossibleCause]:
         """Return the paged incidents that explain the alert's current run of failures, and were not over by ``at``.
 
         Failures from before a pause are not considered, because they may have had another cause.

@@ -71,7 +71,7 @@ class SlowSpell(msgspec.Struct):
         return warning_example(self.since, "slow", self.endpoint or self.table, detail)
 
 
-class _StoredState(StoredCounters):
+class _StoredSlowness(StoredCounters):
     spells: list[SlowSpell]
     slow_services: StoredAlerts
     places: list[PlaceCounts]
@@ -83,7 +83,7 @@ class SlowResponseDetector(RequestFailureDetector):
     Failed requests are not counted.
     """
 
-    stored_type = _StoredState
+    stored_type = _StoredSlowness
 
     def __init__(
         self,

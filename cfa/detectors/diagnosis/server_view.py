@@ -60,7 +60,7 @@ class ScrapedCounts:
     version: str | None = None
 
 
-class _StoredState(TypedDict):
+class _StoredServerView(TypedDict):
     targets: list[ScrapeState]
     counted: list[ScrapedCounts]
     heard_at: dict[str, Timestamp]
@@ -69,7 +69,7 @@ class _StoredState(TypedDict):
 class ServersView:
     """The state of each scrape target, and the request counts that servers reported in the last minute."""
 
-    stored_type = _StoredState
+    stored_type = _StoredServerView
 
     def __init__(self) -> None:
         self.targets: dict[str, ScrapeState] = {}

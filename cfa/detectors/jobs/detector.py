@@ -40,7 +40,7 @@ NEXT_RUN_SECONDS = 3_600.0
 _SUMMARIES = {FAILED: "the job reported a failure", UNFINISHED: "the job started and did not finish"}
 
 
-class _StoredState(msgspec.Struct):
+class _StoredJobDetector(msgspec.Struct):
     jobs: dict[ServiceName, Any] = {}
     """Each job's ``JobState``. The job moves its own times when the clock is set, because some follow the calendar."""
     open: dict[ServiceName, Incident] = {}
@@ -51,7 +51,7 @@ class _StoredState(msgspec.Struct):
 class JobDetector:
     """The jobs by service, and each one's ``open`` or latest ``closed`` incident."""
 
-    stored_type = _StoredState
+    stored_type = _StoredJobDetector
 
     def __init__(self, inventory: Inventory, triage: Triage) -> None:
         self._inventory, self._triage = inventory, triage
@@ -241,14 +241,16 @@ class JobDetector:
         """Return the open incidents, and each job's last closed one."""
         return [*self.open.values(), *self.closed.values()]
 
-    def state(self) -> _StoredState:
+    def state(self) -> _StoredJobDetector:
         """Return the state to store in a snapshot."""
         closed = {name: incident for name, incident in self.closed.items() if name in self._schedules}
-        return _StoredState({name: job.state for name, job in self.jobs.items()}, self.open, closed, self.listening_at)
+        return _StoredJobDetector(
+            {name: job.state for name, job in self.jobs.items()}, self.open, closed, self.listening_at
+        )
 
     def load(self, state: Any) -> None:
         """Restore a decoded :meth:`state`."""
-        stored = msgspec.convert(state, _StoredState)
+        stored = msgspec.convert(state, _StoredJobDetector)
         self.jobs, self.open, self.closed, self.listening_at = {}, stored.open, stored.closed, stored.listening_at
         self.load_newer({name: read_job_state(job) for name, job in stored.jobs.items()})
 

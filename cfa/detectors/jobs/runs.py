@@ -28,7 +28,7 @@ class JobFailure(msgspec.Struct, frozen=True, kw_only=True):
     note: str | None = None
 
 
-class Run(msgspec.Struct, kw_only=True):
+class JobRun(msgspec.Struct, kw_only=True):
     """A run that has started. ``output`` is the latest that it has logged, and ``note`` goes into its page."""
 
     started_at: float
@@ -36,7 +36,7 @@ class Run(msgspec.Struct, kw_only=True):
     note: str | None = None
 
 
-class Runs(msgspec.Struct, kw_only=True):
+class RunsById(msgspec.Struct, kw_only=True):
     """A job's runs by their id, oldest first, and at most :data:`MAX_RUNS` of each kind.
 
     * ``open``: runs that have started, and have neither ended nor timed out.
@@ -49,7 +49,7 @@ class Runs(msgspec.Struct, kw_only=True):
       the pings that ended them may have been lost with everything else since the backup.
     """
 
-    open: dict[str, Run] = {}
+    open: dict[str, JobRun] = {}
     hung: dict[str, JobFailure] = {}
     logged: dict[str, str] = {}
     ended_at: dict[str, float] = {}
@@ -71,7 +71,7 @@ class Runs(msgspec.Struct, kw_only=True):
         self.logged.pop(NO_ID, None)
         has_just_ended = run_id in self.ended_at and at - self.ended_at[run_id] <= LATE_START_SECONDS
         if is_new := run_id not in self.open and not has_just_ended:
-            self.open[run_id] = Run(started_at=at, output=self.logged.pop(run_id, ""))
+            self.open[run_id] = JobRun(started_at=at, output=self.logged.pop(run_id, ""))
         return is_new
 
     def log(self, ping: Ping) -> None:

@@ -19,8 +19,8 @@ from cfa.detectors.jobs.runs import (
     NEVER_PINGED,
     TOO_MANY_RUNS,
     JobFailure,
-    Run,
-    Runs,
+    JobRun,
+    RunsById,
 )
 from cfa.uptime.run_tally import HALF_DAY_SECONDS, RunTally
 from fivenines_core.model.inventory import BUDGET_SECONDS
@@ -66,7 +66,7 @@ class JobState(msgspec.Struct, kw_only=True):
     last_end_at: float | None = None
     last_success_at: float | None = None
     last_run_seconds: float | None = None
-    runs: Runs = msgspec.field(default_factory=Runs)
+    runs: RunsById = msgspec.field(default_factory=RunsById)
     failure: JobFailure | None = None
     is_confirmed: bool = False
     catch_up_until: float = 0.0
@@ -83,7 +83,7 @@ def read_job_state(stored: dict[str, Any]) -> JobState:
     if "runs" not in stored:
         state.last_end_at, state.is_reported = state.last_success_at, state.counted_from == state.last_success_at
         if started_at := stored.get("started_at"):
-            state.runs.open[stored["run_id"] or NO_ID] = Run(started_at=started_at, output=stored["output"])
+            state.runs.open[stored["run_id"] or NO_ID] = JobRun(started_at=started_at, output=stored["output"])
         elif output := stored.get("output"):
             state.runs.logged[NO_ID] = output
     return state

@@ -4,7 +4,7 @@ from collections import Counter, defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from typing import NamedTuple
 
-from cfa.detectors.leads.counts import Counts, evidence, summed
+from cfa.detectors.leads.counts import GroupCounts, evidence, summed
 from fivenines_core.model.addresses_of_failures import few_addresses
 from fivenines_core.model.spans import Span
 from fivenines_core.wire.leads import ABSENT, METHOD, RARE, ROUTE, FieldCounts, FieldTally, Lead, Leads, ValueCounts
@@ -26,15 +26,15 @@ LISTED_VALUES = 5
 REQUEST_IDS_MAX = 3
 
 
-class _Group(NamedTuple):
+class _RequestGroup(NamedTuple):
     """The requests that agree in all fields."""
 
     values: Mapping[str, str]
-    counts: Counts
+    counts: GroupCounts
     request_ids: list[str]
 
 
-class _Candidate(NamedTuple):
+class _PossibleLead(NamedTuple):
     lead: Lead
     evidence: float
     values_of_field: int
@@ -66,35 +66,35 @@ def compare(tallies: Sequence[FieldTally], time: Span) -> Leads:
     )
 
 
-def _groups(tallies: Sequence[FieldTally]) -> list[_Group]:
+def _groups(tallies: Sequence[FieldTally]) -> list[_RequestGroup]:
     rows = defaultdict(list)
     for tally in tallies:
         for row in tally.rows:
             rows[tally.fields, row.values].append(row)
     return [
-        _Group(
+        _RequestGroup(
             values={field: value for field, value in zip(fields, values, strict=True) if value != ABSENT},
-            counts=Counts(sum(row.good for row in own), sum(row.failed for row in own)),
+            counts=GroupCounts(sum(row.good for row in own), sum(row.failed for row in own)),
             request_ids=[row.request_id for row in own if row.request_id],
         )
         for (fields, values), own in rows.items()
     ]
 
 
-def _by_field(groups: Sequence[_Group]) -> dict[str, dict[str, Counts]]:
+def _by_field(groups: Sequence[_RequestGroup]) -> dict[str, dict[str, GroupCounts]]:
     """Sum by field and value. Requests that lack a field, as cached ones lack an upstream, say nothing about it."""
-    pieces: dict[str, dict[str, list[Counts]]] = defaultdict(lambda: defaultdict(list))
+    pieces: dict[str, dict[str, list[GroupCounts]]] = defaultdict(lambda: defaultdict(list))
     for group in groups:
         for field, value in group.values.items():
             pieces[field][value].append(group.counts)
     return {field: {value: summed(own) for value, own in by_value.items()} for field, by_value in pieces.items()}
 
 
-def _has(group: _Group, lead: Lead) -> bool:
+def _has(group: _RequestGroup, lead: Lead) -> bool:
     return group.values.get(lead.field) in lead.values
 
 
-def _best_explanation(groups: Sequence[_Group], whole: Counts) -> list[Lead]:
+def _best_explanation(groups: Sequence[_RequestGroup], whole: GroupCounts) -> list[Lead]:
     """Return the one or two leads that together best tell failed from good requests. Of equals, the broadest.
 
     By itself, the best lead for two causes may be a list of routes that each of them touches.
@@ -110,16 +110,16 @@ def _best_explanation(groups: Sequence[_Group], whole: Counts) -> list[Lead]:
     return [candidate.lead for candidate in min(equals, key=_narrowness)]
 
 
-def _evidence_of(explanation: Sequence[_Candidate]) -> float:
+def _evidence_of(explanation: Sequence[_PossibleLead]) -> float:
     return sum(each.evidence for each in explanation)
 
 
-def _narrowness(explanation: Sequence[_Candidate]) -> tuple[int, int, int]:
+def _narrowness(explanation: Sequence[_PossibleLead]) -> tuple[int, int, int]:
     values = sum(len(each.lead.values) for each in explanation)
     return values, len(explanation), explanation[0].values_of_field
 
 
-def _best_candidates(groups: Sequence[_Group], all_failures: int) -> list[_Candidate]:
+def _best_candidates(groups: Sequence[_RequestGroup], all_failures: int) -> list[_PossibleLead]:
     judged = summed(group.counts for group in groups)
     by_field = _by_field(groups)
     candidates = [each for field in by_field for each in _candidates(field, by_field[field], judged, all_failures)]
@@ -127,14 +127,16 @@ def _best_candidates(groups: Sequence[_Group], all_failures: int) -> list[_Candi
     return sorted(candidates, key=lambda each: -each.evidence)[:TRIED_CANDIDATES]
 
 
-def _is_method_of_one_route(lead: Lead, candidates: Sequence[_Candidate]) -> bool:
+def _is_method_of_one_route(lead: Lead, candidates: Sequence[_PossibleLead]) -> bool:
     """Return whether one route has a method's failures. If only ``POST /cart`` fails, other POST requests work."""
     routes = [each.lead for each in candidates if each.lead.field == ROUTE and len(each.lead.values) == 1]
     least_share = SAME_FAILURES * lead.share_of_failures
     return lead.field == METHOD and any(route.share_of_failures >= least_share for route in routes)
 
 
-def _candidates(field: str, by_value: Mapping[str, Counts], judged: Counts, all_failures: int) -> Iterator[_Candidate]:
+def _candidates(
+    field: str, by_value: Mapping[str, GroupCounts], judged: GroupCounts, all_failures: int
+) -> Iterator[_PossibleLead]:
     """Yield a field's worst value, its worst two and its worst three, as far as they are leads."""
     notable = [value for value, own in by_value.items() if value != RARE and own.failed >= VALUE_SHARE * all_failures]
     notable.sort(key=lambda value: (-by_value[value].share, value))
@@ -150,10 +152,10 @@ def _candidates(field: str, by_value: Mapping[str, Counts], judged: Counts, all_
                 failed_share=own.share,
                 others_failed_share=others.share,
             )
-            yield _Candidate(lead, evidence([own, judged.without(own)]), len(by_value))
+            yield _PossibleLead(lead, evidence([own, judged.without(own)]), len(by_value))
 
 
-def _are_alike(by_value: Mapping[str, Counts]) -> bool:
+def _are_alike(by_value: Mapping[str, GroupCounts]) -> bool:
     whole = summed(by_value.values())
     if whole.failed < ALIKE_FAILURES:
         return False
@@ -163,7 +165,7 @@ def _are_alike(by_value: Mapping[str, Counts]) -> bool:
     return is_chance or max(shares) < ALIKE_FACTOR * min(shares)
 
 
-def _listed(field: str, by_value: Mapping[str, Counts]) -> FieldCounts:
+def _listed(field: str, by_value: Mapping[str, GroupCounts]) -> FieldCounts:
     named = sorted(by_value.keys() - {RARE}, key=lambda value: (-by_value[value].failed, -by_value[value].good, value))
     listed = {value: by_value[value] for value in named[:LISTED_VALUES]}
     if len(listed) < len(by_value):
@@ -171,7 +173,7 @@ def _listed(field: str, by_value: Mapping[str, Counts]) -> FieldCounts:
     return FieldCounts(field, tuple(ValueCounts(value, own.failed, own.requests) for value, own in listed.items()))
 
 
-def _request_ids(groups: Sequence[_Group]) -> tuple[str, ...]:
+def _request_ids(groups: Sequence[_RequestGroup]) -> tuple[str, ...]:
     worst_first = sorted(groups, key=lambda group: -group.counts.failed)
     return tuple(dict.fromkeys(each for group in worst_first for each in group.request_ids))[:REQUEST_IDS_MAX]
 

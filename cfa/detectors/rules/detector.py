@@ -32,7 +32,7 @@ class _StoredCertificates(TypedDict):
     by_location: dict[str, dict[str, CertificateWarning]]
 
 
-class _StoredState(TypedDict):
+class _StoredRules(TypedDict):
     """The parts of the state that hold times or names."""
 
     others: StoredIncidents
@@ -45,7 +45,7 @@ class _StoredState(TypedDict):
 class RuleDetector:
     """Evaluates the rules in order, and keeps their ``tickets``. A rule that raises does not stop the others."""
 
-    stored_type = _StoredState
+    stored_type = _StoredRules
 
     def __init__(self, config: CfaConfig, faults: FaultBarrier) -> None:
         self._run = faults.run

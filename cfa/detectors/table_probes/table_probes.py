@@ -47,7 +47,7 @@ SUSPECT_SECONDS = 5.0
 _PROGRESS = ("evaluated_at", "looked_at_sequence", "failed_at", "episode_at")
 
 
-class _StoredState(TypedDict):
+class _StoredTableProbes(TypedDict):
     """The parts of the state that hold times or names."""
 
     open: list[ProbeAlert]
@@ -62,7 +62,7 @@ class _StoredState(TypedDict):
 class TableProbeDetector:
     """Opens incidents from the evaluator's statistics. ``retract_host`` takes a host's recent probes out of them."""
 
-    stored_type: ClassVar[Any] = _StoredState
+    stored_type: ClassVar[Any] = _StoredTableProbes
 
     config: CfaConfig
     statistics: CanaryStatistics

@@ -33,7 +33,7 @@ class ReadTime(NamedTuple):
     """True if the detector has moved late or misdated counts to this time. The ledger has them at their writer's."""
 
 
-class Sender(NamedTuple):
+class CountingWriter(NamedTuple):
     """The writer that has counted some requests, and the ``way`` by which they have come."""
 
     service: str
@@ -48,7 +48,9 @@ class Sender(NamedTuple):
     """The pod or host of a replica that pushes metrics."""
 
 
-def count_batch(traffic: ServiceTraffic, sender: Sender, batch: list[PartReadings], at: float) -> list[ReadTime]:
+def count_batch(
+    traffic: ServiceTraffic, sender: CountingWriter, batch: list[PartReadings], at: float
+) -> list[ReadTime]:
     """Take in one writer's counts. If they were late or had to be moved, return the times at which they now stand."""
     source = traffic.source(sender.source)
     writer = source.writers.named(sender.writer, at)
@@ -104,7 +106,7 @@ def _note_backlog(writers: Writers, writer: Writer, own_times: list[Span], at: f
         writers.backlog_at = at
 
 
-def _date_batch(writer: Writer, sender: Sender, own_times: list[Span], at: float) -> list[Span | None]:
+def _date_batch(writer: Writer, sender: CountingWriter, own_times: list[Span], at: float) -> list[Span | None]:
     """Return the time that each count stands for, or None if it is too old to page."""
     if sender.way == "scrape":
         return [(since, until) if at - until <= FRESH_SECONDS else None for since, until in own_times]
@@ -123,7 +125,7 @@ def _with_timeouts_apart(
     return [piece for piece in counts.split_off_failures(logged) if piece.requests or piece.refusals]
 
 
-def _real_counts(traffic: ServiceTraffic, sender: Sender, parts: PartReadings, covered: Span) -> SampleCounts:
+def _real_counts(traffic: ServiceTraffic, sender: CountingWriter, parts: PartReadings, covered: Span) -> SampleCounts:
     """Return a sample without our own probes."""
     counts = SampleCounts.of(parts, covered)
     if sender.source == "servers":
@@ -132,7 +134,7 @@ def _real_counts(traffic: ServiceTraffic, sender: Sender, parts: PartReadings, c
     return counts
 
 
-def _origin_of(sender: Sender, parts: PartReadings, counts: SampleCounts) -> Origin:
+def _origin_of(sender: CountingWriter, parts: PartReadings, counts: SampleCounts) -> Origin:
     if sender.source == "servers":
         return Origin(sender.writer, parts.series.zone, parts.series.software_version or "")
     # If most of its failed requests have reached the service, the client is not to blame.
@@ -140,7 +142,7 @@ def _origin_of(sender: Sender, parts: PartReadings, counts: SampleCounts) -> Ori
     return Origin(sender.writer, client=sender.client, was_answered=was_answered)
 
 
-def _answered_failures(sender: Sender, parts: PartReadings) -> int:
+def _answered_failures(sender: CountingWriter, parts: PartReadings) -> int:
     """Return the failed requests that are known to have reached the service: those with a 5xx status, or in its log."""
     if sender.way == "scrape":
         return sum(sum(by_part.values()) for status, by_part in parts.statuses.items() if status.startswith("HTTP 5"))

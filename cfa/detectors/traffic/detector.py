@@ -13,7 +13,7 @@ from typing import Any
 import msgspec
 
 from cfa.config import CfaConfig
-from cfa.detectors.traffic.counting import ReadTime, Sender, count_batch, count_missed, covered_by
+from cfa.detectors.traffic.counting import CountingWriter, ReadTime, count_batch, count_missed, covered_by
 from cfa.detectors.traffic.counts.history import Count, CountHistory
 from cfa.detectors.traffic.counts.writers import Writers
 from cfa.detectors.traffic.failures.paging_rule import Policy
@@ -49,7 +49,7 @@ STOPPING_SECONDS = 100.0
 _SOURCE_OF_ROLE: dict[str, TrafficSource] = {"server": "servers", "client": "clients"}
 
 
-class _StoredState(msgspec.Struct):
+class _StoredTraffic(msgspec.Struct):
     services: dict[ServiceName, ServiceTraffic] = {}
     ticked_at: Timestamp = NEVER
 
@@ -57,13 +57,13 @@ class _StoredState(msgspec.Struct):
 class TrafficDetector:
     """The traffic of all services. Its findings are a report for each service's alert."""
 
-    stored_type = _StoredState
+    stored_type = _StoredTraffic
 
     def __init__(self, config: CfaConfig, faults: FaultBarrier) -> None:
         self._inventory = config.inventory
         self._false_pages_per_year = config.false_pages_each
         self._faults = faults
-        self._state = _StoredState()
+        self._state = _StoredTraffic()
 
     @property
     def services(self) -> list[str]:
@@ -91,7 +91,7 @@ class TrafficDetector:
                 self._record_probes(reading)
             elif service := service_of(reading.series.table, reading.series.operation):
                 by_part.append(_as_single_part(service, reading))
-        batches: dict[Sender, list[PartReadings]] = defaultdict(list)
+        batches: dict[CountingWriter, list[PartReadings]] = defaultdict(list)
         for parts in entry.only_for_alerts:  # the ledger lacks these counts, so their time has not been read
             if self._inventory.has_traffic_alert(parts.series.table):
                 batches[self._sender_of(parts, entry)].append(parts)
@@ -112,16 +112,18 @@ class TrafficDetector:
         if traffic and times.missed:
             self._faults.run(f"service {times.service}", count_missed, traffic.source(times.source), times.missed, at)
 
-    def _sender_of(self, parts: PartReadings, entry: FeedEntry) -> Sender:
+    def _sender_of(self, parts: PartReadings, entry: FeedEntry) -> CountingWriter:
         service = parts.series.table
         name = self._host_name(parts.series.host, service)
         if entry.host != COLLECTOR:
-            return Sender(service, _source_of(parts), parts.writer or name, "push", name, process=parts.instance)
+            return CountingWriter(
+                service, _source_of(parts), parts.writer or name, "push", name, process=parts.instance
+            )
         if parts.writer:
-            return Sender(service, _source_of(parts), parts.writer, "log", client=parts.writer)
+            return CountingWriter(service, _source_of(parts), parts.writer, "log", client=parts.writer)
         if parts.instance:
-            return Sender(service, _source_of(parts), parts.instance, "scrape", client=name, is_instance=True)
-        return Sender(service, _source_of(parts), name, "scrape", client=name)
+            return CountingWriter(service, _source_of(parts), parts.instance, "scrape", client=name, is_instance=True)
+        return CountingWriter(service, _source_of(parts), name, "scrape", client=name)
 
     def _has_late_failures(self, service: str, parts: PartReadings) -> bool:
         if parts.covered_seconds <= GAP_SECONDS or not any(outcome.is_bad for outcome in parts.counts):
@@ -301,13 +303,13 @@ class TrafficDetector:
 
     # --- Snapshots ---
 
-    def state(self) -> _StoredState:
+    def state(self) -> _StoredTraffic:
         """Return the state to store in a snapshot."""
         return self._state
 
     def load(self, state: Any) -> None:
         """Restore a decoded :meth:`state`."""
-        self._state = msgspec.convert(state, _StoredState)
+        self._state = msgspec.convert(state, _StoredTraffic)
 
 
 def _source_of(parts: PartReadings) -> TrafficSource:

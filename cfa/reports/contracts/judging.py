@@ -16,7 +16,7 @@ from cfa.reports.figures.retention import late_parts, missing_records
 from cfa.reports.model.incidents import ReportedIncident
 from cfa.reports.model.period import SEALED_SECONDS
 from cfa.reports.model.public_fields import PLACEHOLDERS
-from cfa.reports.model.report import ContractTerms, Downtime, Report, ServiceUptime, TotalLine
+from cfa.reports.model.report import ContractTerms, Report, ReportedDowntime, ServiceUptime, TotalLine
 from cfa.reports.model.sla import verdict_from_counts
 from cfa.uptime.rows import DowntimeRow
 from cfa.uptime.timeline import MIN_WATCHED, ExclusionRow
@@ -172,7 +172,7 @@ def _downtime_rows(
     contract: ContractPeriod,
     incidents: Mapping[str, ReportedIncident],
     now: float,
-) -> list[Downtime]:
+) -> list[ReportedDowntime]:
     """Return the outages that count, and then one row for all scattered failures. They add up to the line's downtime."""
     outages = figure.outages()
     with_updates = [incident for incident in incidents.values() if incident.updates_for(line.service)]
@@ -186,7 +186,7 @@ def _downtime_rows(
         estimated_seconds = line.estimated_downtime_seconds - sum(row.estimated_downtime_seconds for row in rows)
         failed_requests = (line.failed_requests or 0) - sum(outage.row.failed_requests for outage in outages)
         rows.append(
-            Downtime(
+            ReportedDowntime(
                 service=line.service,
                 kind="counted",
                 began_at=contract.start,

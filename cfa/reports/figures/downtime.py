@@ -13,7 +13,7 @@ from math import inf
 
 from cfa.reports.figures.sources import source_histories
 from cfa.reports.model.incidents import Outage, ReportedIncident
-from cfa.reports.model.report import Downtime, Report, ServiceUptime
+from cfa.reports.model.report import Report, ReportedDowntime, ServiceUptime
 from cfa.uptime.book import UptimeBook
 from cfa.uptime.rows import DowntimeRow
 from cfa.uptime.service_gaps import decisive_gaps, unwatched_seconds
@@ -139,11 +139,11 @@ class _Join:
         # ``watched`` lists (start, end) pairs. If the last one has ended, no results arrive any more.
         return not watched or watched[-1][1] < book.at
 
-    def rows(self, service: str) -> Iterator[Downtime]:
+    def rows(self, service: str) -> Iterator[ReportedDowntime]:
         rows = self._timeline(service).rows(*self._span)
         recorded = {incident.id for row in rows if (incident := self._incident_of(row))}
         for row in rows:
-            own = Downtime(**asdict(row))
+            own = ReportedDowntime(**asdict(row))
             incident = self._incident_of(row) if own.is_recorded else self._page_during(row)
             # A "counted" row has the failed requests outside recorded outages. It belongs to a page only if that page
             # has no recorded outage at all, as under older releases, which recorded none for real traffic.
@@ -188,7 +188,7 @@ class _Join:
         uptime = self._timeline(service).uptime(start, end, objective=1.0)
         return (uptime.downtime_seconds or 0.0) + uptime.planned_downtime_seconds + uptime.excluded_downtime_seconds
 
-    def charge(self, outages: Sequence[Outage], rows: Sequence[Downtime]) -> Iterator[Outage]:
+    def charge(self, outages: Sequence[Outage], rows: Sequence[ReportedDowntime]) -> Iterator[Outage]:
         """Divide a service's downtime in one incident among its outages."""
         inside = sorted(
             (n for n, one in enumerate(outages) if one.overlaps(*self._span)), key=lambda n: outages[n].began_at

@@ -12,7 +12,7 @@ from cfa.reports.figures.downtime import least_budget_first
 from cfa.reports.figures.retention import late_parts, missing_records
 from cfa.reports.model.incidents import ReportedIncident
 from cfa.reports.model.period import SEALED_SECONDS
-from cfa.reports.model.report import Downtime, Report, ServiceUptime
+from cfa.reports.model.report import Report, ReportedDowntime, ServiceUptime
 from cfa.uptime.book import UptimeBook
 from cfa.uptime.ledger.part_counts import PartCounts
 from cfa.uptime.part_book import PartBook
@@ -70,7 +70,9 @@ def add_named_parts(
     )
 
 
-def own_rows(name: str, rows: Sequence[DowntimeRow], incidents: Mapping[str, ReportedIncident]) -> Iterator[Downtime]:
+def own_rows(
+    name: str, rows: Sequence[DowntimeRow], incidents: Mapping[str, ReportedIncident]
+) -> Iterator[ReportedDowntime]:
     """Yield the rows of a service or part, with nothing of their incidents but the updates that were addressed to it."""
     for row in rows:
         yield own_row(name, row, [row.incident] if row.incident else [], incidents)
@@ -78,12 +80,12 @@ def own_rows(name: str, rows: Sequence[DowntimeRow], incidents: Mapping[str, Rep
 
 def own_row(
     name: str, row: DowntimeRow, incident_ids: Sequence[str], incidents: Mapping[str, ReportedIncident]
-) -> Downtime:
+) -> ReportedDowntime:
     """Return one such row, with the updates of all the incidents that it belongs to."""
     own = [incidents[each] for each in incident_ids if each in incidents]
     unfolded = {each.id: each for each in (incidents.get(one.folded_into or "", one) for one in own)}
     updates = tuple(update for incident in unfolded.values() for update in incident.updates_for(name))
-    return replace(Downtime(**asdict(row)), service=name, incident=None, parts=(), updates=updates)
+    return replace(ReportedDowntime(**asdict(row)), service=name, incident=None, parts=(), updates=updates)
 
 
 def part_title(name: str, report: Report, inventory: Inventory) -> str:

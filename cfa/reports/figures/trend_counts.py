@@ -22,7 +22,7 @@ GOOD, BAD = range(2)
 NO_ROW = -1
 
 
-class _Candidate(NamedTuple):
+class _CandidateSource(NamedTuple):
     """A source of a service's counts. The greatest is preferred."""
 
     last_week: int
@@ -124,10 +124,12 @@ class TrendCounts:
 
     def preferred_rows(self) -> dict[str | None, tuple[str, int]]:
         """Return the source and row of each service with requests: its best source in the last week that has any."""
-        candidates: dict[str | None, list[_Candidate]] = {}
+        candidates: dict[str | None, list[_CandidateSource]] = {}
         for (service, source), row in self._rows.items():
             if len(weeks := np.flatnonzero(self.by_week(row).any(axis=0))):
-                candidates.setdefault(service, []).append(_Candidate(int(weeks[-1]), -source_rank(source), row, source))
+                candidates.setdefault(service, []).append(
+                    _CandidateSource(int(weeks[-1]), -source_rank(source), row, source)
+                )
         best = {service: max(found) for service, found in sorted(candidates.items(), key=lambda item: min(item[1]))}
         return {service: (each.source, each.row) for service, each in best.items()}
 

@@ -10,7 +10,7 @@ from math import inf
 from statistics import median
 
 from cfa.reports.model.incidents import Outage, ReportedIncident
-from cfa.reports.model.trend_model import BlipCost, Durations, PageAfterAdvice, ResponseTimes
+from cfa.reports.model.trend_model import BlipCost, DurationSummary, PageAfterAdvice, ResponseTimes
 from fivenines_core.model.inventory import BUDGET_SECONDS, MonitoredService
 from fivenines_core.model.page_after import DOWNTIME_WINDOW_SECONDS, SHORT_OUTAGE_SECONDS, page_after
 
@@ -125,5 +125,5 @@ def _peak_downtime(run: Sequence[Outage]) -> float:
     return peak
 
 
-def _summarise(seconds: Sequence[float]) -> Durations | None:
-    return Durations(len(seconds), median(seconds), max(seconds)) if seconds else None
+def _summarise(seconds: Sequence[float]) -> DurationSummary | None:
+    return DurationSummary(len(seconds), median(seconds), max(seconds)) if seconds else None

@@ -6,7 +6,7 @@ The uptime and the downtime stay as they are. Only the mention of the downtime t
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
-from cfa.reports.model.report import Downtime, Report
+from cfa.reports.model.report import Report, ReportedDowntime
 from cfa.uptime.book import UptimeBook
 from cfa.uptime.rows import DowntimeRow
 
@@ -14,7 +14,7 @@ from cfa.uptime.rows import DowntimeRow
 def without_work_on_parts(report: Report, book: UptimeBook) -> Report:
     """Return a report of whole services with only the excused downtime that all their customers may know of."""
     lines = []
-    rows: list[Downtime] = []
+    rows: list[ReportedDowntime] = []
     for line in report.uptime:
         own_rows = [row for row in report.downtime if row.service == line.service]
         common = book.common_timeline(line.service)
@@ -34,7 +34,9 @@ def without_work_on_parts(report: Report, book: UptimeBook) -> Report:
     return replace(report, uptime=tuple(lines), downtime=tuple(rows))
 
 
-def _with_excused_downtime_of(common: Sequence[DowntimeRow], rows: Sequence[Downtime]) -> Iterator[Downtime]:
+def _with_excused_downtime_of(
+    common: Sequence[DowntimeRow], rows: Sequence[ReportedDowntime]
+) -> Iterator[ReportedDowntime]:
     """Yield the rows with no more excused downtime than the ``common`` ones have then. Empty rows are left out."""
     excused = [row for row in common if row.planned_downtime_seconds or row.excluded_downtime_seconds]
     for row in rows:

@@ -10,7 +10,7 @@ from dataclasses import asdict, replace
 from cfa.reports.figures.failing_parts import with_failing_parts
 from cfa.reports.figures.named_parts import own_rows
 from cfa.reports.figures.summary import ReportBins, TimeBins
-from cfa.reports.model.report import Downtime, Report, ReportedPart, ServiceUptime
+from cfa.reports.model.report import Report, ReportedDowntime, ReportedPart, ServiceUptime
 from cfa.services.chunks import chunk_seconds, split
 from cfa.services.ledgers import LedgerSource
 from cfa.services.part_reading import read_part_counts
@@ -67,7 +67,7 @@ def _with_gaps_of_parts(
     return replace(line, gaps=tuple(gaps), unwatched_gap_seconds=unwatched_seconds(timeline, gaps))
 
 
-def _recorded_for_parts(book: UptimeBook, counts: PartCounts, period: Span) -> Iterator[Downtime]:
+def _recorded_for_parts(book: UptimeBook, counts: PartCounts, period: Span) -> Iterator[ReportedDowntime]:
     """Yield the downtime that was recorded for single parts, which is in no row of their service."""
     recorded = (each for each in book.record.recorded_times if clip([(each.start, each.end)], *period))
     names = sorted({book.inventory.renames.name(each.service) for each in recorded if is_part(each.service)})

@@ -338,7 +338,7 @@ class ContractTerms:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Downtime(DowntimeRow):
+class ReportedDowntime(DowntimeRow):
     """A part of a service's downtime, with the needed services that were down, and its incident's public updates."""
 
     caused_by: tuple[str, ...] = ()
@@ -463,7 +463,7 @@ class Report:
     trends: Trends | None = None
     locations: tuple[LocationLine, ...] = ()
     uptime: tuple[ServiceUptime, ...] = ()
-    downtime: tuple[Downtime, ...] = ()
+    downtime: tuple[ReportedDowntime, ...] = ()
     runs: tuple[JobRuns, ...] = ()
     title: str = ""
     public: bool = False

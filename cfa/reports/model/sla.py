@@ -53,7 +53,7 @@ class SlaCounts:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Uptime:
+class SlaUptime:
     """The SLA uptime: a mean over ``intervals``, of which ``empty`` had no requests (100 %) and ``failing`` had errors.
 
     ``excluded`` intervals are not among them. ``lost`` is the sum of the intervals' error ratios; 0.864 is one month's
@@ -79,11 +79,11 @@ class Uptime:
         return float(self.lost * INTERVAL_SECONDS)
 
 
-def compute_uptime(requests: Ints, errors: Ints, is_excluded: NDArray[np.bool_]) -> Uptime:
+def compute_uptime(requests: Ints, errors: Ints, is_excluded: NDArray[np.bool_]) -> SlaUptime:
     """Compute the uptime from the processed requests and the errors of each interval."""
     requests, errors = requests[~is_excluded], errors[~is_excluded]
     failing = np.flatnonzero(errors)
-    return Uptime(
+    return SlaUptime(
         intervals=len(requests),
         empty=int((requests == 0).sum()),
         failing=len(failing),

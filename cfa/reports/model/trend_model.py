@@ -82,7 +82,7 @@ class BudgetForecast:
 
 
 @dataclass(frozen=True, slots=True)
-class Durations:
+class DurationSummary:
     """The number, the median and the maximum of some durations."""
 
     count: int
@@ -95,8 +95,8 @@ class ResponseTimes:
     """The pages of all weeks, the times from page to acknowledgement, and the durations of the outages that paged."""
 
     pages: int
-    acknowledge: Durations | None
-    recover: Durations | None
+    acknowledge: DurationSummary | None
+    recover: DurationSummary | None
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

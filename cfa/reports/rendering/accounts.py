@@ -7,7 +7,7 @@ from math import floor
 from typing import NamedTuple
 
 from cfa.reports.model.incidents import Outage, ReportedIncident
-from cfa.reports.model.report import Downtime, Report, ServiceUptime
+from cfa.reports.model.report import Report, ReportedDowntime, ServiceUptime
 from cfa.reports.model.sources import SourceHistory
 from cfa.reports.rendering import wording
 from cfa.reports.rendering.gaps import doubt_about
@@ -140,17 +140,17 @@ def _tone(line: ServiceUptime, doubt: str) -> Tone:
     return "ok" if line.uptime_verdict == "met" and not doubt else "not_enough_evidence"
 
 
-def is_partial(row: Downtime) -> bool:
+def is_partial(row: ReportedDowntime) -> bool:
     """Return whether an outage lasted clearly longer than the downtime that it counts for."""
     return row.is_recorded and row.ended_at - row.began_at > 1.1 * row.downtime_seconds + 1
 
 
-def is_scattered(row: Downtime) -> bool:
+def is_scattered(row: ReportedDowntime) -> bool:
     """Return whether a row has failed requests that belong to no outage."""
     return row.kind == "counted" and not row.incident and not row.updates
 
 
-def public_notes(row: Downtime) -> tuple[str, ...]:
+def public_notes(row: ReportedDowntime) -> tuple[str, ...]:
     """Return what operators have written about a row for customers."""
     return (row.public_reason,) if row.public_reason else row.updates
 
@@ -163,7 +163,7 @@ def whole_seconds(pieces: Sequence[float], total: int) -> list[int]:
     return whole
 
 
-def _row(row: Downtime, seconds: int, report: Report, incidents: Mapping[str, ReportedIncident]) -> Row:
+def _row(row: ReportedDowntime, seconds: int, report: Report, incidents: Mapping[str, ReportedIncident]) -> Row:
     cause = row.summary or _WITHOUT_RECORD.get(row.kind, "outage")
     if row.caused_by and row.kind != "recorded":  # the operator has given the cause
         cause = f"{join_names(map(report.title_of, row.caused_by))} {'were' if row.caused_by[1:] else 'was'} down"

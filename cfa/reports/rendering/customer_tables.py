@@ -29,7 +29,7 @@ Standing = Literal["missed", "at_risk", "came_close"]
 _HEADINGS: dict[Standing, str] = {"missed": "Target missed", "at_risk": "At risk", "came_close": "Came close"}
 
 
-class Entry(NamedTuple):
+class CustomerEntry(NamedTuple):
     """One of a customer's services in one period of their contract."""
 
     customer: CustomerRow
@@ -63,7 +63,7 @@ def missed_customer_lines(report: Report) -> Iterator[tuple[str, str]]:
 
 def credit_lines(report: Report) -> Iterator[tuple[str, str]]:
     """Yield the summary's lines on the credits that are owed, one for each period of the contracts."""
-    by_period: dict[str, dict[str, list[Entry]]] = defaultdict(lambda: defaultdict(list))
+    by_period: dict[str, dict[str, list[CustomerEntry]]] = defaultdict(lambda: defaultdict(list))
     for entry in _entries(report, "missed"):
         if entry.line.credit:
             unit = "the fee" if entry.line.credit_days is None else "service"
@@ -74,7 +74,7 @@ def credit_lines(report: Report) -> Iterator[tuple[str, str]]:
         yield "Credits owed to customers", "none so far."
 
 
-def _credits(by_credit: Mapping[str, Sequence[Entry]]) -> Iterator[str]:
+def _credits(by_credit: Mapping[str, Sequence[CustomerEntry]]) -> Iterator[str]:
     """Yield who gets each of the first credits. Under a multiple of the downtime, each customer may have another."""
     groups = list(by_credit.items())
     named = len(groups) if len(groups) <= wording.MAX_PHRASES + 1 else wording.MAX_PHRASES
@@ -98,15 +98,15 @@ def customer_doubt_lines(report: Report) -> Iterator[tuple[str, str]]:
         yield "Estimated", f"some of the downtime of {_count(estimated)} below."
 
 
-def _entries(report: Report, standing: Standing) -> list[Entry]:
-    entries = (Entry(customer, line) for customer in report.customers_at_risk for line in customer.lines)
+def _entries(report: Report, standing: Standing) -> list[CustomerEntry]:
+    entries = (CustomerEntry(customer, line) for customer in report.customers_at_risk for line in customer.lines)
     chosen = [entry for entry in entries if _standing(entry, report) == standing]
     if standing == "missed":  # the customers are in the order of their credits already
         return chosen
     return sorted(chosen, key=lambda entry: -used_fraction(entry.line))
 
 
-def _standing(entry: Entry, report: Report) -> Standing | None:
+def _standing(entry: CustomerEntry, report: Report) -> Standing | None:
     if entry.line.uptime_verdict == "missed":
         return "missed"
     if used_fraction(entry.line) < AT_RISK:
@@ -114,16 +114,16 @@ def _standing(entry: Entry, report: Report) -> Standing | None:
     return "at_risk" if report.until < entry.customer.end else "came_close"
 
 
-def _count(entries: Iterable[Entry]) -> str:
+def _count(entries: Iterable[CustomerEntry]) -> str:
     return wording.counted(len({entry.customer.name for entry in entries}), "customer")
 
 
-def _periods(entries: Iterable[Entry]) -> str:
+def _periods(entries: Iterable[CustomerEntry]) -> str:
     by_end = sorted(entries, key=lambda entry: entry.customer.end)
     return join_names(dict.fromkeys(entry.period for entry in by_end))
 
 
-def _table(standing: Standing, entries: Sequence[Entry], report: Report) -> Table:
+def _table(standing: Standing, entries: Sequence[CustomerEntry], report: Report) -> Table:
     has_missed = standing == "missed"
     has_several_periods = len({entry.customer.period for entry in entries}) > 1
     rows = []
@@ -144,7 +144,7 @@ def _table(standing: Standing, entries: Sequence[Entry], report: Report) -> Tabl
     )
 
 
-def _remarks(entry: Entry, report: Report) -> Iterator[str]:
+def _remarks(entry: CustomerEntry, report: Report) -> Iterator[str]:
     line = entry.line
     service = owner_of(line.service)
     title = report.title_of(service)

@@ -5,7 +5,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from typing import NamedTuple
 
-from cfa.reports.model.report import Downtime, Report
+from cfa.reports.model.report import Report, ReportedDowntime
 from cfa.reports.rendering import trend_wording, wording
 from cfa.reports.rendering.heartbeats import job_lines
 from cfa.reports.rendering.part_lines import named_parts_lines, some_parts
@@ -75,7 +75,7 @@ def _outlook(report: Report) -> Iterator[tuple[str, str]]:
 def _recorded_for_parts(report: Report) -> Iterator[tuple[str, str]]:
     """Yield a line for each record that no service's own rows have. The parts that it cost the same share one."""
     with_own_rows = {line.service for line in report.uptime}
-    parts: dict[Downtime, list[str]] = defaultdict(list)
+    parts: dict[ReportedDowntime, list[str]] = defaultdict(list)
     for row in report.downtime:
         if row.service not in with_own_rows and row.downtime_seconds:
             parts[replace(row, service=owner_of(row.service), failed_requests=None)].append(part_of(row.service))
@@ -95,7 +95,7 @@ def _exclusion(row: ExclusionRow, report: Report) -> tuple[str, str]:
     return _labelled(row, text, report)
 
 
-def _labelled(row: Downtime | ExclusionRow, text: str, report: Report) -> tuple[str, str]:
+def _labelled(row: ReportedDowntime | ExclusionRow, text: str, report: Report) -> tuple[str, str]:
     if row.public_reason:
         text += f" (customers read “{row.public_reason}”)"
     return f"{report.title_of(row.service)}, {report.span.format_time(row.began_at)}", text

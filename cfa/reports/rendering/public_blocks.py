@@ -7,7 +7,7 @@ from cfa.reports.model.report import Report, ServiceUptime, TotalLine
 from cfa.reports.rendering import wording
 from cfa.reports.rendering.gaps import gap_note
 from cfa.reports.rendering.public_days import Picture, picture_of
-from cfa.reports.rendering.public_durations import Durations
+from cfa.reports.rendering.public_durations import DurationFormat
 from cfa.reports.rendering.public_events import Event, counted_events, uncounted_events, why_counts_differ
 from fivenines_core.model.subject import part_of
 
@@ -47,7 +47,7 @@ class Block(NamedTuple):
     why_counts_differ: str = ""
 
 
-def uptime_block(report: Report, line: ServiceUptime, durations: Durations, most: int) -> Block:
+def uptime_block(report: Report, line: ServiceUptime, durations: DurationFormat, most: int) -> Block:
     """Return the block of a service that is judged by its downtime. Lists are cut short after ``most`` events."""
     tone = _TONES.get(line.uptime_verdict, "open")
     verdict = _verdict(report, tone)
@@ -94,7 +94,7 @@ def _verdict(report: Report, tone: Tone) -> str:
     return f"{verdict} so far" if tone == "met" and is_running(report) else verdict
 
 
-def _figures(report: Report, line: ServiceUptime, durations: Durations) -> Iterator[Figure]:
+def _figures(report: Report, line: ServiceUptime, durations: DurationFormat) -> Iterator[Figure]:
     mark = " (estimated)" if line.uptime_estimated else ""
     uptime = NO_DATA if line.uptime is None else wording.uptime(line, *durations.limits(line))
     downtime = NO_DATA if line.downtime_seconds is None else durations.downtime(line.downtime_seconds)
@@ -109,7 +109,7 @@ def _figures(report: Report, line: ServiceUptime, durations: Durations) -> Itera
         yield Figure("Credit", "None")
 
 
-def _notes(report: Report, line: ServiceUptime, durations: Durations) -> Iterator[str]:
+def _notes(report: Report, line: ServiceUptime, durations: DurationFormat) -> Iterator[str]:
     if line.uptime_from == ("checks",):
         yield "These figures come from our own tests of the service."
     elif line.has_requests is not None:
@@ -166,7 +166,7 @@ def _unwatched_time_is_up(report: Report, line: ServiceUptime) -> Iterator[str]:
         yield f"Of the time that counts, {wording.exact(seconds)} {cause}, and counts as available."
 
 
-def _only_watched_time_counts(line: ServiceUptime, durations: Durations) -> Iterator[str]:
+def _only_watched_time_counts(line: ServiceUptime, durations: DurationFormat) -> Iterator[str]:
     assert line.uptime is not None
     assert line.downtime_seconds is not None
     # Uptime is a share of the watched time, while the time allowed is a share of the whole period. So the uptime can be

@@ -7,7 +7,7 @@ from cfa.reports.model.report import Report, ServiceUptime
 from cfa.reports.rendering import layout, wording
 from cfa.reports.rendering.heartbeats import job_lines
 from cfa.reports.rendering.public_blocks import Block, is_running, requests_block, uptime_block
-from cfa.reports.rendering.public_durations import Durations
+from cfa.reports.rendering.public_durations import DurationFormat
 from cfa.reports.rendering.public_opening import opening
 from fivenines_core.model.contracts import CreditTier, are_in_days
 from fivenines_core.model.formatting import sample_note
@@ -48,7 +48,7 @@ class Document(NamedTuple):
 
 def build_document(report: Report, most: int) -> Document:
     """Return the document, with at most ``most`` items in each list. The services that missed come first."""
-    durations = Durations(report)
+    durations = DurationFormat(report)
     blocks = [uptime_block(report, line, durations, most) for line in report.uptime]
     blocks += [requests_block(report, total) for total in layout.ranked_totals(report, "service")]
     blocks.sort(key=lambda block: block.tone != "missed")
@@ -140,7 +140,7 @@ def _stated(line: CustomerLine | ServiceUptime) -> tuple[float | None, ...]:
     return line.downtime_seconds, line.credit_percent, line.credit_days
 
 
-def _tiers(report: Report, durations: Durations) -> Iterator[Labelled]:
+def _tiers(report: Report, durations: DurationFormat) -> Iterator[Labelled]:
     contract = report.contract
     if contract is None or not durations.period_seconds:
         return

@@ -9,7 +9,7 @@ from cfa.reports.rendering.wording import exact
 from fivenines_core.model.contracts import allowed_seconds
 
 
-class Durations:
+class DurationFormat:
     """Uses whole seconds, or milliseconds if any downtime is within a second of a limit."""
 
     def __init__(self, report: Report) -> None:

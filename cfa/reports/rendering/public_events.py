@@ -5,10 +5,10 @@ from typing import NamedTuple
 
 from cfa.contracts.interval_outages import MAX_OUTAGES
 from cfa.reports.model.period import Period
-from cfa.reports.model.report import Downtime, Report, ServiceUptime
+from cfa.reports.model.report import Report, ReportedDowntime, ServiceUptime
 from cfa.reports.rendering import wording
 from cfa.reports.rendering.accounts import is_scattered
-from cfa.reports.rendering.public_durations import Durations
+from cfa.reports.rendering.public_durations import DurationFormat
 from fivenines_core.model import uptime_wording
 from fivenines_core.model.contracts import Counting
 
@@ -27,7 +27,7 @@ class Event(NamedTuple):
     basis: str = ""
 
 
-def counted_events(report: Report, line: ServiceUptime, durations: Durations, most: int) -> list[Event]:
+def counted_events(report: Report, line: ServiceUptime, durations: DurationFormat, most: int) -> list[Event]:
     """Return rows that add up to the downtime: the ``most`` longest outages, the others, and the scattered failures."""
     rows = [row for row in report.downtime if row.service == line.service and row.downtime_seconds]
     by_length = sorted((row for row in rows if not is_scattered(row)), key=lambda row: -row.downtime_seconds)
@@ -72,7 +72,7 @@ def _name_of_the_rest(report: Report, outage_count: int) -> str:
     return "Occasional errors"
 
 
-def _outage(row: Downtime, report: Report) -> Event:
+def _outage(row: ReportedDowntime, report: Report) -> Event:
     what = {"recorded": "Outage, entered by hand", "counted": "Failed requests"}.get(row.kind, "Outage")
     when = _times(row.began_at, row.ended_at, report.span)
     if row.is_ongoing:
@@ -81,7 +81,7 @@ def _outage(row: Downtime, report: Report) -> Event:
     return Event(what, when, _lasted(row.began_at, row.ended_at), notes=notes, basis=_basis([row]))
 
 
-def _basis(rows: Sequence[Downtime]) -> str:
+def _basis(rows: Sequence[ReportedDowntime]) -> str:
     remarks = uptime_wording.basis(
         failed=sum(row.failed_requests or 0 for row in rows),
         estimated_seconds=sum(row.estimated_downtime_seconds for row in rows),
@@ -90,7 +90,7 @@ def _basis(rows: Sequence[Downtime]) -> str:
     return ", ".join(remarks)
 
 
-def uncounted_events(report: Report, line: ServiceUptime, durations: Durations, most: int) -> list[Event]:
+def uncounted_events(report: Report, line: ServiceUptime, durations: DurationFormat, most: int) -> list[Event]:
     """Return the exclusions with the downtime that they take out, and then the planned work with all of its own."""
     events = []
     for row in report.exclusions:

@@ -7,7 +7,7 @@ from typing import NamedTuple
 from cfa.reports.model.report import Report, ServiceUptime
 from cfa.reports.rendering import wording
 from cfa.reports.rendering.gaps import gaps_outcome
-from cfa.reports.rendering.public_durations import Durations
+from cfa.reports.rendering.public_durations import DurationFormat
 from fivenines_core.model.customer_wording import NOTHING
 from fivenines_core.model.formatting import join_names
 from fivenines_core.model.gap_wording import MAX_NAMED, time_range
@@ -31,7 +31,7 @@ class TenantRow(NamedTuple):
 
 def tenant_rows(report: Report, most: int) -> list[TenantRow]:
     """Return the cells of the report's first lines."""
-    durations = Durations(report)
+    durations = DurationFormat(report)
     return [
         TenantRow(
             name=part_of(line.service),
@@ -53,7 +53,7 @@ def tenants_outcome(report: Report) -> str:
         f"{count:,} with {verdict}" if verdict == NO_VERDICT else f"{count:,} {verdict}"
         for verdict, count in verdicts.items()
     ]
-    allowed = Durations(report).allowed(report.objective)
+    allowed = DurationFormat(report).allowed(report.objective)
     outcome = f"Target {wording.percent(report.objective)}, which allows {allowed}: {', '.join(counts)}"
     if owed := sum(bool(line.credit) for line in lines):
         outcome += f"; {wording.counted(owed, 'credit')} due"
@@ -83,7 +83,7 @@ def _verdict(line: ServiceUptime, report: Report) -> str:
     return "missed" if line.uptime_verdict == "missed" else NO_VERDICT
 
 
-def _downtime(line: ServiceUptime, durations: Durations) -> str:
+def _downtime(line: ServiceUptime, durations: DurationFormat) -> str:
     if line.downtime_seconds is None:
         return NOTHING
     downtime = durations.downtime(line.downtime_seconds)

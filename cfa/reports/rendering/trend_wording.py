@@ -7,7 +7,7 @@ from math import ceil
 from zoneinfo import ZoneInfo
 
 from cfa.reports.figures.trend_counts import DAY_SECONDS
-from cfa.reports.model.trend_model import WEEKDAYS, BlipCost, Durations, ResponseTimes, ServiceTrend, Trends
+from cfa.reports.model.trend_model import WEEKDAYS, BlipCost, DurationSummary, ResponseTimes, ServiceTrend, Trends
 from cfa.reports.rendering.wording import against, budget, counted
 from fivenines_core.model import uptime_wording
 from fivenines_core.model.formatting import budget_percent, downtime_left, duration, join_names, percent
@@ -188,7 +188,7 @@ def _recovery(times: ResponseTimes) -> str:
     return f"{_durations(times.recover)} ({pages})."
 
 
-def _durations(durations: Durations) -> str:
+def _durations(durations: DurationSummary) -> str:
     if durations.count == 1:
         return duration(durations.max_seconds)
     return f"Median {duration(durations.median_seconds)}, longest {duration(durations.max_seconds)}"

@@ -8,8 +8,8 @@ from typing import Any
 from cfa.reports.model.report import Report
 from cfa.reports.rendering.public_blocks import Block, uptime_block
 from cfa.reports.rendering.public_document import build_document
-from cfa.reports.rendering.public_durations import Durations
-from cfa.reports.rendering.workbook_cells import HEADER_ROWS, Cell, Column, Entry, Formula, Table
+from cfa.reports.rendering.public_durations import DurationFormat
+from cfa.reports.rendering.workbook_cells import HEADER_ROWS, Cell, Column, ColumnSheet, Formula, SummaryRow
 from cfa.reports.rendering.workbook_file import StyledColumn, WorkbookFile, write_text
 from cfa.reports.rendering.workbook_rows import line_sheets
 from cfa.reports.rendering.workbook_summary import line_entries, term_entries
@@ -32,7 +32,7 @@ def workbook_bytes(report: Report) -> bytes:
     if contract is None or not report.proof:
         raise ValueError("this report has no workbook: only one under a contract has the rows for it")
     document = build_document(report, most=0)
-    durations = Durations(report)
+    durations = DurationFormat(report)
     proofs = {proof.service: proof for proof in report.proof}
     file = WorkbookFile()
     summary = _Sheet(file, SUMMARY, SUMMARY_WIDTHS)
@@ -71,7 +71,7 @@ def _as_reported(block: Block) -> str:
     return " ".join((f"The report says: {block.verdict}.", *figures, *block.notes))
 
 
-def _write_table(file: WorkbookFile, title: str, table: Table) -> None:
+def _write_table(file: WorkbookFile, title: str, table: ColumnSheet) -> None:
     sheet = _Sheet(file, table.name, [column.width for column in table.columns.values()])
     sheet.title(title)
     sheet.paragraph(table.explanation)
@@ -109,7 +109,7 @@ class _Sheet:
         write_text(self._sheet, self._row, 0, text, style)
         self._row += 1
 
-    def entries(self, entries: Iterable[Entry]) -> None:
+    def entries(self, entries: Iterable[SummaryRow]) -> None:
         for entry in entries:
             write_text(self._sheet, self._row, 0, entry.label)
             self._cell(1, entry.cell, num_format=entry.number_format, align="right")
@@ -117,7 +117,7 @@ class _Sheet:
             self._file.book.define_name(entry.name, f"={SUMMARY}!$B${self._row + 1}")
             self._row += 1
 
-    def table(self, table: Table) -> None:
+    def table(self, table: ColumnSheet) -> None:
         self._sheet.set_landscape()
         self._sheet.freeze_panes(HEADER_ROWS, 0)
         self._sheet.repeat_rows(self._row)

@@ -25,7 +25,7 @@ class Formula(NamedTuple):
 Cell = Formula | float | str | dt.datetime | None
 
 
-class Entry(NamedTuple):
+class SummaryRow(NamedTuple):
     """A row of the summary. Formulas refer to its cell by its ``name``."""
 
     label: str
@@ -35,11 +35,13 @@ class Entry(NamedTuple):
     remark: str = ""
 
 
-def in_minutes(label: str, name: str, seconds: Formula | float, remark: str = "") -> Entry:
+def in_minutes(label: str, name: str, seconds: Formula | float, remark: str = "") -> SummaryRow:
     """Return a row of the summary that shows some seconds as minutes."""
     if isinstance(seconds, Formula):
-        return Entry(f"{label} (min)", name, Formula(f"{seconds.text}/60", float(seconds.value) / 60), MINUTES, remark)
-    return Entry(f"{label} (min)", name, seconds / 60, MINUTES, remark)
+        return SummaryRow(
+            f"{label} (min)", name, Formula(f"{seconds.text}/60", float(seconds.value) / 60), MINUTES, remark
+        )
+    return SummaryRow(f"{label} (min)", name, seconds / 60, MINUTES, remark)
 
 
 class Column(NamedTuple):
@@ -51,7 +53,7 @@ class Column(NamedTuple):
     width: int = 12
 
 
-class Table(NamedTuple):
+class ColumnSheet(NamedTuple):
     """A sheet of columns.
 
     In its formulas, ``{key}`` is the same row's cell in that column. ``{key_above}`` and ``{key_below}`` are next to it.

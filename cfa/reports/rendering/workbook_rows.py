@@ -12,15 +12,15 @@ from typing import NamedTuple
 import numpy as np
 
 from cfa.contracts.costs import SHARE_DIGITS, downtime_seconds, failed_seconds, series_of
-from cfa.contracts.intervals import Counts, Grid
+from cfa.contracts.intervals import Grid, RowCounts
 from cfa.contracts.proof import Proof
 from cfa.reports.model.period import Period
 from cfa.reports.rendering.workbook_cells import (
     SECONDS,
     Column,
-    Entry,
+    ColumnSheet,
     Formula,
-    Table,
+    SummaryRow,
     calculated,
     in_minutes,
     local_times,
@@ -36,9 +36,9 @@ SHEET_NAME_CHARACTERS = 31
 class LineSheets(NamedTuple):
     """The sheets of one service or part, and the ``totals`` that their formulas need on the summary sheet."""
 
-    rows: Table
-    slots: Table | None = None
-    totals: Sequence[Entry] = ()
+    rows: ColumnSheet
+    slots: ColumnSheet | None = None
+    totals: Sequence[SummaryRow] = ()
 
 
 class _Rule(NamedTuple):
@@ -70,7 +70,7 @@ def _sheet_name(text: str) -> str:
     return shortened_in_utf16(words, SHEET_NAME_CHARACTERS).strip()
 
 
-def _table(name: str, proof: Proof, period: Period, rule: _Rule) -> Table:
+def _table(name: str, proof: Proof, period: Period, rule: _Rule) -> ColumnSheet:
     in_utc = [dt.datetime.fromtimestamp(at, dt.UTC) for at in proof.start]
     columns = {
         "local": local_times(proof.start, period),
@@ -87,7 +87,7 @@ def _table(name: str, proof: Proof, period: Period, rule: _Rule) -> Table:
     columns["excuse"] = Column("Not counted because", proof.excuse, width=36)
     if proof.recorded:
         columns["recorded"] = Column("Recorded by the operator", proof.recorded, width=48)
-    return Table(name, rule.explanation, columns)
+    return ColumnSheet(name, rule.explanation, columns)
 
 
 def _by_worst_source(sources: Sources) -> _Rule:
@@ -102,7 +102,7 @@ def _by_interval(proof: Proof, counting: Counting) -> _Rule:
     share = "{checks}/{length}"
     explanation = f"Each row is an interval with {cause_of_rows(proof)}."
     if proof.requests:
-        counts = Counts(np.array([count or 0 for count in proof.requests]), _unexcused(proof))
+        counts = RowCounts(np.array([count or 0 for count in proof.requests]), _unexcused(proof))
         failed = np.maximum(failed, failed_seconds(grid, counts, counting))
         has_enough = "AND({requests}>0,{requests}>=Min_requests*{length}/(60*Interval_minutes))"
         share = "MAX(IF(" + has_enough + ",({failed}-{excused})/{requests},0)," + share + ")"
@@ -167,13 +167,13 @@ def _seconds_of_period(proof: Proof, counting: Counting) -> list[float]:
     return [failed * seconds_each for failed in _unexcused(proof).tolist()]
 
 
-def _period_totals(number: int, proof: Proof, of_requests: Sequence[float], rows: Table) -> list[Entry]:
+def _period_totals(number: int, proof: Proof, of_requests: Sequence[float], rows: ColumnSheet) -> list[SummaryRow]:
     def total(key: str, seconds: Sequence[float]) -> Formula:
         text = f"SUMIF({rows.whole_column('counts')},1,{rows.whole_column(key)})"
         return Formula(text, float(np.dot(seconds, proof.is_counted)))
 
     return [
-        Entry("Requests in the time that counts", f"Requests_{number}", proof.period_requests or 0, "#,##0"),
+        SummaryRow("Requests in the time that counts", f"Requests_{number}", proof.period_requests or 0, "#,##0"),
         in_minutes("Time that they stand for", f"Elapsed_{number}", proof.elapsed_seconds or 0.0),
         in_minutes("Down by requests", f"By_requests_{number}", total("by_requests", of_requests)),
         in_minutes(_for_everybody(proof), f"For_everybody_{number}", total("checks", proof.checks_seconds)),

@@ -11,7 +11,7 @@ from typing import NamedTuple
 
 from cfa.contracts.proof import Proof
 from cfa.reports.model.period import Period
-from cfa.reports.rendering.workbook_cells import SECONDS, Cell, Column, Formula, Table, local_times
+from cfa.reports.rendering.workbook_cells import SECONDS, Cell, Column, ColumnSheet, Formula, local_times
 from cfa.uptime.requests.rules import MIN_REQUESTS
 from fivenines_core.wire.interval import interval_of
 from fivenines_core.wire.slots import SLOT_SECONDS
@@ -86,7 +86,7 @@ def _slots_of(proof: Proof) -> Iterator[_Slot]:
             yield _Slot(number, slots.source, *values)
 
 
-def _slots_table(name: str, slots: list[_Slot], period: Period) -> Table:
+def _slots_table(name: str, slots: list[_Slot], period: Period) -> ColumnSheet:
     explanation = (
         "Each row is a slot of ten seconds. Its downtime is a formula where it is the slot's own failed share. Elsewhere "
         "it also depends on the slots around it, or on an outage that hit everybody: see “How this was counted”."
@@ -100,7 +100,7 @@ def _slots_table(name: str, slots: list[_Slot], period: Period) -> Table:
         "failed": Column("Failed and counted", [slot.failed for slot in slots]),
         "cost": Column("Downtime (s)", list(map(_cost_of, slots)), SECONDS),
     }
-    return Table(name, explanation, columns)
+    return ColumnSheet(name, explanation, columns)
 
 
 def _cost_of(slot: _Slot) -> Cell:
@@ -108,7 +108,7 @@ def _cost_of(slot: _Slot) -> Cell:
     return _explained(slot.seconds, [Formula(f"{{failed}}/MAX({{requests}},1)*{SLOT_SECONDS}", seconds)])
 
 
-def _sums_by_interval(slots: list[_Slot], table: Table) -> dict[tuple[str, int], list[Formula]]:
+def _sums_by_interval(slots: list[_Slot], table: ColumnSheet) -> dict[tuple[str, int], list[Formula]]:
     """Return the sums of the slots, by source and start of their five minutes."""
     sums = defaultdict(list)
     first = 0

@@ -4,7 +4,7 @@ from collections.abc import Iterator
 
 from cfa.reports.model.report import ContractTerms, ServiceUptime
 from cfa.reports.rendering.public_blocks import NO_DATA
-from cfa.reports.rendering.workbook_cells import MINUTES, SHARE, Entry, Formula, in_minutes
+from cfa.reports.rendering.workbook_cells import MINUTES, SHARE, Formula, SummaryRow, in_minutes
 from cfa.reports.rendering.workbook_rows import LineSheets
 from cfa.uptime.timeline import MIN_WATCHED
 from fivenines_core.model.contracts import CREDIT_DIGITS, Counting, are_in_days
@@ -12,48 +12,50 @@ from fivenines_core.model.contracts import CREDIT_DIGITS, Counting, are_in_days
 NO_VERDICT = "no verdict"
 
 
-def term_entries(contract: ContractTerms, counted_seconds: float) -> Iterator[Entry]:
+def term_entries(contract: ContractTerms, counted_seconds: float) -> Iterator[SummaryRow]:
     """Yield the terms that the formulas use."""
-    yield Entry("Target", "Target", contract.target, SHARE)
+    yield SummaryRow("Target", "Target", contract.target, SHARE)
     yield in_minutes("Time that counts", "Counted_minutes", counted_seconds)
     if contract.counting.interval:
         yield from _interval_terms(contract.counting)
     unit = _credit_unit(contract)
     for number, tier in enumerate(contract.credits, 1):
-        yield Entry(f"Tier {number}: uptime below", f"Tier_{number}_below", tier.below, SHARE)
+        yield SummaryRow(f"Tier {number}: uptime below", f"Tier_{number}_below", tier.below, SHARE)
         if tier.multiple:
             remark = "times the downtime's percentage, rounded to two decimals"
-            yield Entry(f"Tier {number}: credit", f"Tier_{number}_credit", tier.multiple, remark=remark)
+            yield SummaryRow(f"Tier {number}: credit", f"Tier_{number}_credit", tier.multiple, remark=remark)
         else:
-            yield Entry(f"Tier {number}: credit ({unit})", f"Tier_{number}_credit", tier.days or tier.percent)
+            yield SummaryRow(f"Tier {number}: credit ({unit})", f"Tier_{number}_credit", tier.days or tier.percent)
     if contract.max_credit is not None:
-        yield Entry(f"Highest credit ({unit})", "Max_credit", contract.max_credit)
+        yield SummaryRow(f"Highest credit ({unit})", "Max_credit", contract.max_credit)
 
 
-def _interval_terms(counting: Counting) -> Iterator[Entry]:
+def _interval_terms(counting: Counting) -> Iterator[SummaryRow]:
     if counting.interval != "period":
         yield in_minutes("Length of an interval", "Interval_minutes", counting.row_seconds)
-    yield Entry("Fewest requests that count", "Min_requests", counting.min_requests)
+    yield SummaryRow("Fewest requests that count", "Min_requests", counting.min_requests)
     if threshold := counting.down_at:
         comparison = "more than" if threshold.must_exceed else "at least"
-        yield Entry(f"Down at a failed share of {comparison}", "Down_at", threshold.share, SHARE)
+        yield SummaryRow(f"Down at a failed share of {comparison}", "Down_at", threshold.share, SHARE)
         if counting.min_outage_seconds:
             yield in_minutes("Shortest series that counts", "Min_outage", counting.min_outage_seconds)
 
 
-def line_entries(number: int, line: ServiceUptime, sheets: LineSheets, contract: ContractTerms) -> Iterator[Entry]:
+def line_entries(number: int, line: ServiceUptime, sheets: LineSheets, contract: ContractTerms) -> Iterator[SummaryRow]:
     """Yield the figures of the report's line with this ``number``. The names of their cells end in it."""
     yield from sheets.totals
     yield in_minutes("Monitored time", f"Watched_{number}", line.watched_seconds)
     allowed = Formula(_allowed_by("Target"), (line.downtime_allowed_seconds or 0.0) / 60)
-    yield Entry("Allowed downtime (min)", f"Allowed_{number}", allowed, MINUTES, "(1 − target) × time that counts")
+    yield SummaryRow("Allowed downtime (min)", f"Allowed_{number}", allowed, MINUTES, "(1 − target) × time that counts")
 
     minutes = None if line.downtime_seconds is None else line.downtime_seconds / 60
     downtime = _if_watched(number, f"ROUND(SUM({sheets.rows.whole_column('cost')}),3)/60", minutes)
-    yield Entry("Downtime (min)", f"Downtime_{number}", downtime, MINUTES, f"the sum of the sheet “{sheets.rows.name}”")
+    yield SummaryRow(
+        "Downtime (min)", f"Downtime_{number}", downtime, MINUTES, f"the sum of the sheet “{sheets.rows.name}”"
+    )
     if line.has_only_failures:
-        yield Entry("Uptime", f"Uptime_{number}", 0.0, SHARE, "no request succeeded in the whole period")
-        yield Entry("Verdict", f"Verdict_{number}", "missed", remark="whatever the downtime")
+        yield SummaryRow("Uptime", f"Uptime_{number}", 0.0, SHARE, "no request succeeded in the whole period")
+        yield SummaryRow("Verdict", f"Verdict_{number}", "missed", remark="whatever the downtime")
     else:
         yield _uptime(number, line, contract.counting)
         yield _verdict(number, line)
@@ -62,21 +64,21 @@ def line_entries(number: int, line: ServiceUptime, sheets: LineSheets, contract:
         remark = "that of the best tier whose allowed downtime is exceeded"
         if line.credit_is_minimum:
             remark = "at least, since not all downtime of the period is known"
-        yield Entry(f"Credit ({_credit_unit(contract)})", f"Credit_{number}", formula, remark=remark)
+        yield SummaryRow(f"Credit ({_credit_unit(contract)})", f"Credit_{number}", formula, remark=remark)
 
 
-def _uptime(number: int, line: ServiceUptime, counting: Counting) -> Entry:
+def _uptime(number: int, line: ServiceUptime, counting: Counting) -> SummaryRow:
     whole = "Counted_minutes" if counting.interval else f"Watched_{number}"
     in_words = "time that counts" if counting.interval else "monitored time"
     formula = _if_watched(number, f"MAX(0,1-Downtime_{number}/{whole})", line.uptime)
-    return Entry("Uptime", f"Uptime_{number}", formula, SHARE, f"1 − downtime ÷ {in_words}")
+    return SummaryRow("Uptime", f"Uptime_{number}", formula, SHARE, f"1 − downtime ÷ {in_words}")
 
 
-def _verdict(number: int, line: ServiceUptime) -> Entry:
+def _verdict(number: int, line: ServiceUptime) -> SummaryRow:
     if_within = f'IF(Watched_{number}/Counted_minutes>={MIN_WATCHED},"met","{NO_VERDICT}")'
     text = f'IF(Watched_{number}=0,"{NO_VERDICT}",IF(Downtime_{number}>Allowed_{number},"missed",{if_within}))'
     stated = str(line.uptime_verdict) if line.uptime_verdict in ("met", "missed") else NO_VERDICT
-    return Entry(
+    return SummaryRow(
         "Verdict", f"Verdict_{number}", Formula(text, stated), remark="missed if the downtime exceeds what is allowed"
     )
 

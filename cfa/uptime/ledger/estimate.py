@@ -26,7 +26,7 @@ from cfa.uptime.ledger.activity import Activity
 from cfa.uptime.ledger.count_grid import count_grids, shares_at_quorum
 from cfa.uptime.ledger.interval_shares import NO_FAILURES, START, Failures, are_inside, worst_shares
 from cfa.uptime.ledger.request_rows import Counted, request_rows, successful_intervals
-from cfa.uptime.requests.counts import Place, Requests
+from cfa.uptime.requests.counts import PartAtHost, Requests
 from cfa.uptime.requests.downtime import spans_of
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.spans import Span, Stretch, clip, insert
@@ -72,7 +72,7 @@ class SourceCounts:
     watched: list[Span] = field(default_factory=list)
     chunks: list[Failures] = field(default_factory=lambda: [NO_FAILURES])
     request_chunks: list[Requests] = field(default_factory=list)
-    places: dict[Place, Requests] = field(default_factory=dict)
+    places: dict[PartAtHost, Requests] = field(default_factory=dict)
     """The failures of single parts and hosts, for the times in which an excuse is limited to some."""
     has_parts: bool = False
     activity: Activity = field(default_factory=Activity)
@@ -84,7 +84,7 @@ class SourceCounts:
             self.request_chunks = [Requests.joined(self.request_chunks)]
         return self.request_chunks[0] if self.request_chunks else Requests()
 
-    def add_place(self, place: Place, requests: Requests) -> None:
+    def add_place(self, place: PartAtHost, requests: Requests) -> None:
         """Add some failures of a part or host."""
         self.places[place] = Requests.joined([self.places[place], requests]) if place in self.places else requests
 
@@ -275,12 +275,12 @@ class LedgerShares:
 
     def add_places(self, service: str, counted: Counted) -> None:
         """Add the failures of a service's parts. Totals of the kind ``hosts`` give them for each host."""
-        lines: dict[tuple[_Series, Place], int] = {}
+        lines: dict[tuple[_Series, PartAtHost], int] = {}
         line_of = {}
         for key, series in self._traffic_keys([counted.totals, counted.slots]).items():
             part = part_of(key.table or "")
             if series.service == service and part:
-                place = Place(part, key.zone or "", key.host) if isinstance(key.host, str) else Place(part)
+                place = PartAtHost(part, key.zone or "", key.host) if isinstance(key.host, str) else PartAtHost(part)
                 line_of[key] = lines.setdefault((series, place), len(lines))
         rows = request_rows(counted, line_of, line_of)
         for (series, place), line in lines.items():

@@ -17,7 +17,7 @@ from cfa.uptime.ledger.edge_walk import Summed
 from cfa.uptime.ledger.estimate import TRAFFIC_SOURCES
 from cfa.uptime.ledger.part_successes import ALWAYS, PartSuccesses
 from cfa.uptime.ledger.request_rows import UNUSED, Counted, request_rows, rows_by_line, successful_intervals
-from cfa.uptime.requests.counts import NO_SLOTS, Requests, Slots, Sums, in_order
+from cfa.uptime.requests.counts import NO_SLOTS, IntervalSums, Requests, Slots, in_order
 from cfa.uptime.requests.downtime import Array, spans_of
 from cfa.uptime.requests.runs import LASTING_UNITS, failed_slots
 from fivenines_core.model.part_detail import small_parts_of
@@ -110,7 +110,7 @@ class PartCounts:
     def requests_of_line(self, line: int) -> Requests:
         """Return a line's failing intervals."""
         rows = np.frombuffer(self._failing[line], _PACKED_SUMS)
-        sums = Sums(*(rows[name].astype(float) for name in Sums._fields))
+        sums = IntervalSums(*(rows[name].astype(float) for name in IntervalSums._fields))
         slots = NO_SLOTS
         if self._slots[line]:
             rows = np.frombuffer(b"".join(map(zlib.decompress, self._slots[line])), _PACKED_SLOTS)

@@ -10,7 +10,7 @@ from typing import NamedTuple
 import numpy as np
 
 from cfa.statistics.counting import good_and_bad
-from cfa.uptime.requests.counts import Requests, Slots, Sums, rows_of
+from cfa.uptime.requests.counts import IntervalSums, Requests, Slots, rows_of
 from cfa.uptime.requests.downtime import Array
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 from fivenines_core.wire.slots import (
@@ -46,7 +46,7 @@ class Counted(NamedTuple):
 class RequestRows(NamedTuple):
     """The intervals of many lines, in the order of line and time. Two arrays give the line of each row."""
 
-    sums: Sums
+    sums: IntervalSums
     line_of_sums: Array
     slots: Slots
     line_of_slots: Array
@@ -101,7 +101,7 @@ def request_rows(counted: Counted, line_of: LineOf, line_of_slots: LineOf) -> Re
     )
     is_kept = (cells >= 0) & (failed > 0)
     is_kept[slotted] |= good[slotted] > 0
-    return RequestRows(rows_of(Sums(starts, good, failed), is_kept), lines[is_kept], slots, lines[slotted])
+    return RequestRows(rows_of(IntervalSums(starts, good, failed), is_kept), lines[is_kept], slots, lines[slotted])
 
 
 def _sums_by_cell(totals: Totals, cell_of_rows: Array, cell_count: int) -> Array:

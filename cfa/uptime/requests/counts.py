@@ -12,7 +12,7 @@ from fivenines_core.wire.interval import BAD_MINUTE_PERCENT, INTERVAL_SECONDS
 from fivenines_core.wire.slots import SLOT_SECONDS, SLOTS_PER_INTERVAL
 
 
-class Place(NamedTuple):
+class PartAtHost(NamedTuple):
     """A part of a service, or that part as one host counts it."""
 
     part: str
@@ -20,7 +20,7 @@ class Place(NamedTuple):
     host: str | None = None
 
 
-class Sums(NamedTuple):
+class IntervalSums(NamedTuple):
     """Requests without slots. Each array has an entry for each interval, in order."""
 
     starts: Array
@@ -38,9 +38,9 @@ class Slots(NamedTuple):
     """True if some of most failures come from a sample of over 70 seconds."""
 
 
-_Table = TypeVar("_Table", Sums, Slots)
+_Table = TypeVar("_Table", IntervalSums, Slots)
 _NO_ROWS = np.zeros((0, SLOTS_PER_INTERVAL))
-NO_SUMS = Sums(np.zeros(0), np.zeros(0), np.zeros(0))
+NO_SUMS = IntervalSums(np.zeros(0), np.zeros(0), np.zeros(0))
 NO_SLOTS = Slots(np.zeros(0), _NO_ROWS, _NO_ROWS, np.zeros(0, bool))
 
 
@@ -75,7 +75,7 @@ def divided(amounts: Array, by: Array) -> Array:
 class Requests:
     """The counts of the intervals that have failures. An interval's requests are its ``sums`` plus its ``slots``."""
 
-    sums: Sums = NO_SUMS
+    sums: IntervalSums = NO_SUMS
     slots: Slots = NO_SLOTS
     worked: Sequence[Span] = ()
     """The intervals in which it may have had a success. Nothing else is kept of the healthy ones."""

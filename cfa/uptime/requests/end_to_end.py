@@ -11,13 +11,13 @@ from typing import NamedTuple, TypeVar
 
 import numpy as np
 
-from cfa.uptime.requests.counts import Requests, Slots, Sums
+from cfa.uptime.requests.counts import IntervalSums, Requests, Slots
 from cfa.uptime.requests.downtime import Array, Downtime
 from cfa.uptime.requests.rules import Shared, downtime_of
 from cfa.uptime.requests.runs import DAY_SECONDS
 from fivenines_core.model.spans import Span, clip
 
-_Table = TypeVar("_Table", Sums, Slots)
+_Table = TypeVar("_Table", IntervalSums, Slots)
 
 
 class Subject(NamedTuple):

@@ -9,7 +9,7 @@ from math import ceil
 
 import numpy as np
 
-from cfa.uptime.requests.counts import Requests, Slots, Sums, are_among, common_rows, divided, rows_of
+from cfa.uptime.requests.counts import IntervalSums, Requests, Slots, are_among, common_rows, divided, rows_of
 from cfa.uptime.requests.downtime import Array, overlap_seconds, slot_times
 from cfa.uptime.requests.rules import intervals_of
 from fivenines_core.model.late_counts import GAP_SECONDS
@@ -80,7 +80,7 @@ def _less(requests: Requests, slots: Slots, excused: Array) -> Requests:
     is_changed = excused.any(axis=1) & slots.failed.any(axis=1)
     has_slots = are_among(slots.starts, requests.slots.starts)
     by_slot = Slots(slots.starts, *_moved(slots.good, slots.failed, excused), slots.is_late)
-    sums = Sums(slots.starts, *_moved(slots.good.sum(axis=1), slots.failed.sum(axis=1), excused.sum(axis=1)))
+    sums = IntervalSums(slots.starts, *_moved(slots.good.sum(axis=1), slots.failed.sum(axis=1), excused.sum(axis=1)))
     return requests.replaced_by(
         Requests(rows_of(sums, is_changed & ~has_slots), rows_of(by_slot, is_changed & has_slots))
     )

@@ -7,7 +7,7 @@ import pytest
 from aiohttp import web
 
 from cfa.config.destinations import Pair
-from cfa.standby.follower import Follower
+from cfa.standby.follower import ReplicationClient
 from cfa.state.database import EngineDatabase
 from cfa.state.replica_rows import Changes, ReplicaPosition
 from tests.promises.support import serving
@@ -33,7 +33,7 @@ async def test_nothing_is_applied_if_the_peers_database_is_replaced_between_batc
         copy.track_changes()
         copy.apply_changes([], position, full_copy=False)
         async with serving(respond) as url:
-            follower = Follower(Pair(name="b", peer=url, token_file=token_file), copy)
+            follower = ReplicationClient(Pair(name="b", peer=url, token_file=token_file), copy)
             with pytest.raises(ValueError, match="was replaced"):
                 await follower.sync()
             await follower.close()

@@ -7,7 +7,7 @@ import pytest
 
 from cfa.uptime.older_releases import RecordedTraffic
 from cfa.uptime.record import FailedRequests, RecordedOutage
-from cfa.uptime.requests.counts import Requests, Sums
+from cfa.uptime.requests.counts import IntervalSums, Requests
 from cfa.uptime.requests.rules import downtime_of
 from fivenines_core.model.spans import Stretch, seconds_between
 from fivenines_core.wire.slots import SLOTS_PER_INTERVAL, whole_slots
@@ -37,7 +37,7 @@ def test_a_recorded_outage_keeps_its_seconds(requests: int, notes_failures: bool
         if requests < SLOTS_PER_INTERVAL:  # a piece of a slot would have less than one request
             readable = [whole_slots(*readable[0])]
         failed = np.ceil([seconds_between(stretches, start, start + 300) / 300 * requests for start in INTERVALS])
-        sums = Sums(INTERVALS[failed > 0], requests - failed[failed > 0], failed[failed > 0])
+        sums = IntervalSums(INTERVALS[failed > 0], requests - failed[failed > 0], failed[failed > 0])
         noted = tuple(map(FailedRequests, sums.starts, sums.starts + 300, sums.failed)) if notes_failures else ()
         outage = RecordedOutage(
             id="1", service="api", source="servers", started_at=stretches[0].start, stretches=stretches, failed=noted
@@ -57,7 +57,7 @@ def test_the_failures_that_an_open_outage_had_yet_to_record_continue_it() -> Non
     outage = RecordedOutage(
         id="1", service="api", source="servers", started_at=100, stretches=(Stretch(100, 145),), failed=noted
     )
-    before = Sums(starts=np.array([0.0]), good=np.array([1000.0]), failed=np.array([600.0]))
+    before = IntervalSums(starts=np.array([0.0]), good=np.array([1000.0]), failed=np.array([600.0]))
     after = Requests.of_samples(np.array([160.0]), np.array([200.0]), good=np.array([0.0]), failed=np.array([400.0]))
     readable = [(0.0, 200.0)]
 

@@ -10,7 +10,7 @@ from cfa.statistics.paging_limits import DEAD_FAILURES
 from fivenines_core.wire.marks import NEVER, Timestamp
 
 
-class Run(msgspec.Struct, array_like=True, gc=False):
+class RunOfFailures(msgspec.Struct, array_like=True, gc=False):
     """Failed requests without a success, the latest of them ``at`` a time."""
 
     at: Timestamp
@@ -29,7 +29,7 @@ class Run(msgspec.Struct, array_like=True, gc=False):
 class FailedRuns(msgspec.Struct):
     """The runs of the parts whose latest tick with requests had no success."""
 
-    by_part: dict[str, Run] = {}
+    by_part: dict[str, RunOfFailures] = {}
 
     def add(self, arrived: CountTable, history: CountHistory) -> None:
         """Take in the counts of a tick."""
@@ -40,7 +40,7 @@ class FailedRuns(msgspec.Struct):
         self.by_part = {part: run for part, run in self.by_part.items() if not has_succeeded[history.columns[part]]}
         since = float(arrived.since.min())
         for part in history.parts_in((failed > 0) & ~has_succeeded):
-            run = self.by_part.setdefault(part, Run(history.until, since=since))
+            run = self.by_part.setdefault(part, RunOfFailures(history.until, since=since))
             run.at = history.until
             run.count += int(failed[history.columns[part]])
 

@@ -10,10 +10,10 @@ import numpy as np
 
 from cfa.config.policy import MAX_QUIET_SECONDS
 from cfa.detectors.traffic.counts.writers import Writer, share_of_lost
-from cfa.detectors.traffic.failures.failure import Failure
+from cfa.detectors.traffic.failures.failure import OpenFailure
 from cfa.detectors.traffic.failures.tick import Tick
 from cfa.detectors.traffic.model import thresholds
-from cfa.detectors.traffic.model.count_table import CountTable, Sums, writer_of
+from cfa.detectors.traffic.model.count_table import CountTable, RequestSums, writer_of
 from cfa.statistics.count_policy import TICK_SECONDS
 from cfa.statistics.count_recovery import clear_ratio, rules_out
 from cfa.statistics.objective import jeffreys_interval
@@ -21,7 +21,7 @@ from cfa.statistics.shares import evidence_against
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 
 
-def follow(failure: Failure, counts: CountTable, tick: Tick) -> None:
+def follow(failure: OpenFailure, counts: CountTable, tick: Tick) -> None:
     """Bring a failure up to date with its subject's counts."""
     counts = counts.rows((counts.until >= failure.began_by) & (counts.requests > 0))
     _advance(failure, counts, tick)
@@ -46,7 +46,7 @@ def _first_of_latest(counts: CountTable, failures: int) -> int:
     return int(np.searchsorted(counts.until, counts.since[row], side="right"))
 
 
-def _advance(failure: Failure, counts: CountTable, tick: Tick) -> None:
+def _advance(failure: OpenFailure, counts: CountTable, tick: Tick) -> None:
     """Move the latest failing count on, for as long as more than the healthy share of requests fail.
 
     ``quiet`` sums the counts after the latest failing one, and ``surplus`` is their failed requests beyond that share.
@@ -54,11 +54,11 @@ def _advance(failure: Failure, counts: CountTable, tick: Tick) -> None:
     later = counts.rows(counts.until > failure.failed_by)
     healthy_share = failure.healthy_share
     surplus = 0.0
-    quiet = Sums()
+    quiet = RequestSums()
     for row, (requests, failed) in enumerate(zip(later.requests.tolist(), later.failed.tolist(), strict=True)):
         # Minutes of good requests, as while a failing writer is silent, must not hide that it fails again.
         surplus = max(-thresholds.TELLING_FAILURES, surplus + failed - healthy_share * requests)
-        quiet = Sums(quiet.requests + requests, quiet.failed + failed)
+        quiet = RequestSums(quiet.requests + requests, quiet.failed + failed)
         expected = _expected_failures(failure, quiet.requests - quiet.failed)
         are_strays = quiet.failed <= min(thresholds.MAX_STRAY_FAILURES, thresholds.STRAY_FRACTION * expected)
         if surplus > 0 and failed > healthy_share * requests and not are_strays:
@@ -66,16 +66,16 @@ def _advance(failure: Failure, counts: CountTable, tick: Tick) -> None:
             if failure.failed_by >= tick.new_until:
                 failure.failed_at = tick.at
             surplus = 0.0
-            quiet = Sums()
+            quiet = RequestSums()
 
 
-def _expected_failures(failure: Failure, good: float) -> float:
+def _expected_failures(failure: OpenFailure, good: float) -> float:
     """Return the failures that some good requests would have come with. A success weighs more if nearly all had failed."""
     # 100 good requests give about 1 at a share of 1 %, 69 at 50 %, and 300 at 95 % or more.
     return -log(1 - min(failure.recent_share, thresholds.MAX_ASSUMED_SHARE)) * good
 
 
-def _failing_writers(failure: Failure, during: CountTable, tick: Tick) -> dict[str, float]:
+def _failing_writers(failure: OpenFailure, during: CountTable, tick: Tick) -> dict[str, float]:
     """Return the writers that failed in their own latest minute of the failure, or in its last ten failed requests.
 
     Each comes with the start of its latest count that failed at half of the writer's share or more.
@@ -99,13 +99,13 @@ def _failing_writers(failure: Failure, during: CountTable, tick: Tick) -> dict[s
     return failing
 
 
-def _healthy_share_of_writer(failure: Failure) -> float:
+def _healthy_share_of_writer(failure: OpenFailure) -> float:
     """Return the share up to which a writer has no part in a failure. One with half of its latest share always has."""
     healthy_share = min(failure.healthy_share, failure.recent_share / 2)
     return max(healthy_share, thresholds.STRAY_FRACTION * failure.recent_share)
 
 
-def _shown_until(name: str, writer: Writer, failure: Failure, counts: CountTable) -> float:
+def _shown_until(name: str, writer: Writer, failure: OpenFailure, counts: CountTable) -> float:
     """Return up to when a writer's counts can be judged together with the others'.
 
     A late writer that still fails may show a time in which all failed. The others' later successes must not dilute it.
@@ -113,7 +113,7 @@ def _shown_until(name: str, writer: Writer, failure: Failure, counts: CountTable
     if not writer.shift:
         return writer.known_until
     latest = (writer.counted_until - max(thresholds.QUIET_SECONDS, writer.sample_seconds), inf)
-    own = counts.sums_by(writer_of, latest).get(name, Sums())
+    own = counts.sums_by(writer_of, latest).get(name, RequestSums())
     still_fails = own.failed > thresholds.MAX_STRAY_FAILURES and own.share > _healthy_share_of_writer(failure)
     return writer.known_until - min(writer.shift, thresholds.MAX_LATE_SECONDS) if still_fails else writer.known_until
 
@@ -121,7 +121,7 @@ def _shown_until(name: str, writer: Writer, failure: Failure, counts: CountTable
 class Quiet:
     """A failure's quiet time. ``sums`` has its failed and its good requests. One with a 4xx is neither."""
 
-    def __init__(self, failure: Failure, counts: CountTable, tick: Tick) -> None:
+    def __init__(self, failure: OpenFailure, counts: CountTable, tick: Tick) -> None:
         self._failure = failure
         writers = tick.writers
         awaited = {name: writers.by_name[name] for name in failure.writers if not writers.is_given_up(name, tick.at)}
@@ -134,7 +134,7 @@ class Quiet:
         self.seconds = self.until - failure.failed_by
         later = counts.rows(counts.until > failure.failed_by)
         failed = later.between(-inf, self.until).failed
-        self.sums = Sums(failed + float(later.good_between(-inf, self.until)), failed)
+        self.sums = RequestSums(failed + float(later.good_between(-inf, self.until)), failed)
 
     @property
     def seems_well(self) -> bool:

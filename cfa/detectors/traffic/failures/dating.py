@@ -6,10 +6,10 @@ This is asked of the writers that fail. The counts of a healthy replica in betwe
 import numpy as np
 from msgspec.structs import replace
 
-from cfa.detectors.traffic.failures.failure import Failure
+from cfa.detectors.traffic.failures.failure import OpenFailure
 from cfa.detectors.traffic.failures.tick import Tick
 from cfa.detectors.traffic.model import thresholds
-from cfa.detectors.traffic.model.count_table import Array, CountTable, Sums, writer_of
+from cfa.detectors.traffic.model.count_table import Array, CountTable, RequestSums, writer_of
 from cfa.statistics.change_point import change_point
 from cfa.statistics.impact import IGNORED_BURST_SECONDS
 from cfa.statistics.paging_limits import DOWN_SHARE
@@ -21,7 +21,7 @@ _MAX_BACKGROUND = 0.99
 """A failure must be able to exceed the normal share, even if all requests of the other parts fail."""
 
 
-def date(failure: Failure, counts: CountTable, earliest: float, of_others: float = 0.0) -> bool:
+def date(failure: OpenFailure, counts: CountTable, earliest: float, of_others: float = 0.0) -> bool:
     """Set a failure's first and latest count, from its subject's counts after ``earliest``. Return whether it has any.
 
     ``of_others`` is the failed share of the service's other tenants or routes.
@@ -45,7 +45,7 @@ def date(failure: Failure, counts: CountTable, earliest: float, of_others: float
     return bool(failure.counted.failed)
 
 
-def date_by_late_counts(failure: Failure, counts: CountTable, late_since: float) -> None:
+def date_by_late_counts(failure: OpenFailure, counts: CountTable, late_since: float) -> None:
     """Move a failure's start back over the failing counts that have arrived too late to be judged."""
     boundary = max(failure.healthy_share, thresholds.STRAY_FRACTION * failure.counted.share)
     step = thresholds.QUIET_SECONDS
@@ -80,7 +80,7 @@ def _first_row(counts: CountTable, background: float, of_others: float) -> int:
     return first
 
 
-def trace_back(failure: Failure, counts: CountTable) -> None:
+def trace_back(failure: OpenFailure, counts: CountTable) -> None:
     """Set ``traced_to``, ``down_by`` and ``worked_at`` from all of the subject's counts.
 
     This goes back from the failure's start. ``traced_to`` moves back over the counts that look about as bad. ``better``
@@ -93,10 +93,10 @@ def trace_back(failure: Failure, counts: CountTable) -> None:
     # Before the failing writers appeared, as in a deployment, the others speak for the subject.
     is_telling = is_own | (counts.until <= counts.until[is_own].min())
     earlier = counts.rows(is_telling & (counts.until < failure.began_by) & (counts.requests > 0))
-    better = Sums()
+    better = RequestSums()
     for row in reversed(range(len(earlier.until))):
         since, until = earlier.span_of(row)
-        better = Sums(better.requests + earlier.requests[row], better.failed + earlier.failed[row])
+        better = RequestSums(better.requests + earlier.requests[row], better.failed + earlier.failed[row])
         is_near = failure.traced_to - until <= thresholds.MAX_PAUSE_SECONDS
         # Old counts are joined, so a quiet tenant's first failure may share one with its last success.
         if is_near and better.share >= DOWN_SHARE:
@@ -109,10 +109,10 @@ def trace_back(failure: Failure, counts: CountTable) -> None:
                 return
         elif is_near:
             failure.traced_to = min(failure.traced_to, since)
-            better = Sums()
+            better = RequestSums()
 
 
-def lasted_seconds(failure: Failure, counts: CountTable, tick: Tick) -> float:
+def lasted_seconds(failure: OpenFailure, counts: CountTable, tick: Tick) -> float:
     """Return the time from a failure's first failed request to its latest.
 
     A late writer shows a blip again, so only writers with the same delay can prove a duration together.
@@ -132,7 +132,7 @@ def lasted_seconds(failure: Failure, counts: CountTable, tick: Tick) -> float:
     return float(max(seconds))
 
 
-def _by_one_clock(failure: Failure, counts: CountTable) -> float:
+def _by_one_clock(failure: OpenFailure, counts: CountTable) -> float:
     """Return how long a failure has lasted: as a rule, from the middle of its first count to that of its latest."""
     began_after, began_by = failure.first_count
     failed_after, failed_by = failure.last_count
@@ -147,7 +147,7 @@ def _by_one_clock(failure: Failure, counts: CountTable) -> float:
     return max((failed_after + failed_by) / 2 - first_failure_at, lost_seconds(failure, counts))
 
 
-def lost_seconds(failure: Failure, counts: CountTable) -> float:
+def lost_seconds(failure: OpenFailure, counts: CountTable) -> float:
     """Return the downtime within the first failing count. If that is long enough, the page needs no second sample."""
     since, until = failure.first_count
     known_since = max(since - 2 * thresholds.MAX_SAMPLE_SECONDS, float(counts.since.min()))

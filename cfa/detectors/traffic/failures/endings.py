@@ -1,7 +1,7 @@
 """Decide whether a failure ends, and for which reason. Errors that cease are not enough for an all-clear (pure)."""
 
 from cfa.detectors.traffic.failures import course
-from cfa.detectors.traffic.failures.failure import Failure
+from cfa.detectors.traffic.failures.failure import OpenFailure
 from cfa.detectors.traffic.failures.source import SourceTraffic
 from cfa.detectors.traffic.failures.tick import Tick
 from cfa.detectors.traffic.model import thresholds
@@ -15,7 +15,7 @@ GOES_ON = ""
 """The reason of a failure that does not end."""
 
 
-def keep_open_without_successes(failure: Failure, everything: CountTable, tick: Tick) -> None:
+def keep_open_without_successes(failure: OpenFailure, everything: CountTable, tick: Tick) -> None:
     """Let a failure go on while the source's good requests are missing. Its 502s may have turned into 404s.
 
     This overrules ``course.follow``, which has looked only at the errors.
@@ -31,7 +31,7 @@ def keep_open_without_successes(failure: Failure, everything: CountTable, tick: 
         failure.waiting_since = tick.at
 
 
-def end_reason(part: str, failure: Failure, source: SourceTraffic, tick: Tick, *, has_stop: bool) -> str:
+def end_reason(part: str, failure: OpenFailure, source: SourceTraffic, tick: Tick, *, has_stop: bool) -> str:
     """Return why a failure ends in this tick. ``has_stop`` says that the service has a stop or a refusal."""
     if failure.is_out_of_sight:
         return NO_LONGER_WATCHED
@@ -50,7 +50,7 @@ def end_reason(part: str, failure: Failure, source: SourceTraffic, tick: Tick, *
     return NO_RECENT_RESULTS if is_unconfirmed else RECOVERED
 
 
-def _has_gone_quiet(part: str, failure: Failure, source: SourceTraffic, tick: Tick) -> bool:
+def _has_gone_quiet(part: str, failure: OpenFailure, source: SourceTraffic, tick: Tick) -> bool:
     """Return whether a failing part has made no requests for long, unless the others' are missing too."""
     history = source.subjects.history
     counts = tick.table.select(history.columns[part])

@@ -15,7 +15,7 @@ of them it gets ``have_errors_ceased``. It then ends, unless too few good reques
 
 import msgspec
 
-from cfa.detectors.traffic.model.count_table import Array, CountTable, Sums
+from cfa.detectors.traffic.model.count_table import Array, CountTable, RequestSums
 from cfa.statistics.shares import is_clearly_worse
 from fivenines_core.model.spans import Span
 from fivenines_core.wire.marks import NEVER, Timestamp
@@ -23,7 +23,7 @@ from fivenines_core.wire.marks import NEVER, Timestamp
 StoredSpan = tuple[Timestamp, Timestamp]
 
 
-class Failure(msgspec.Struct, kw_only=True):
+class OpenFailure(msgspec.Struct, kw_only=True):
     """An open failure of a part, or of the whole, as one source counts it."""
 
     found_at: Timestamp
@@ -59,7 +59,7 @@ class Failure(msgspec.Struct, kw_only=True):
     """For the whole, the parts that seem well."""
 
     # The counts give these anew at each tick.
-    counted: Sums = Sums()
+    counted: RequestSums = RequestSums()
     """The requests from its first to its latest failing count."""
     recent_share: float = 0.0
     """The failed share of the latest of those counts."""

@@ -12,7 +12,7 @@ import numpy as np
 from msgspec.structs import replace
 
 from cfa.detectors.traffic.failures import course
-from cfa.detectors.traffic.failures.failure import Failure
+from cfa.detectors.traffic.failures.failure import OpenFailure
 from cfa.detectors.traffic.failures.search import Search
 from cfa.detectors.traffic.failures.subjects import Subjects
 from cfa.detectors.traffic.failures.tick import Tick
@@ -23,7 +23,7 @@ from cfa.statistics.paging_limits import DOWN_SHARE, SHORTEST, WINDOWS, serious_
 MAX_SEARCHES = 40
 """A day's backlog must not hold up the other services for long."""
 
-Outage = dict[str, Failure]
+Outage = dict[str, OpenFailure]
 """The failures of one outage, by subject."""
 
 

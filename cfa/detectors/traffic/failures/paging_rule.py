@@ -9,7 +9,7 @@ from typing import NamedTuple
 import numpy as np
 
 from cfa.config.policy import SECONDS_PER_YEAR
-from cfa.detectors.traffic.model.count_table import Array, CountTable, Sums
+from cfa.detectors.traffic.model.count_table import Array, CountTable, RequestSums
 from cfa.detectors.traffic.model.thresholds import SUSPECT_FRACTION
 from cfa.statistics.paging_limits import (
     DEAD_FAILURES,
@@ -45,7 +45,7 @@ class Policy(NamedTuple):
     false_pages_per_year: float
     """The allowance of each subject."""
 
-    def is_beyond_chance(self, sums: Sums, tests_per_year: Numbers) -> Numbers:
+    def is_beyond_chance(self, sums: RequestSums, tests_per_year: Numbers) -> Numbers:
         """Return whether a subject that just meets its objective would have such sums too rarely to matter."""
         needed = np.log(tests_per_year / self.false_pages_per_year)
         return (sums.share > self.allowed) & (evidence_against(self.allowed, sums.share, sums.requests) >= needed)
@@ -101,14 +101,14 @@ class PagingRule:
             limits.append(_Limit(limit.failures, np.maximum(limit.share, capped)))
         return self._judge(thirds, limits)
 
-    def _limits_of_service(self, thirds: Sums, serious: Array) -> list[_Limit]:
+    def _limits_of_service(self, thirds: RequestSums, serious: Array) -> list[_Limit]:
         """Return the service's limits. Like ``serious``, they are shares of the subject's own requests."""
         factor = self._factor(thirds)
         unusual = min(UNUSUAL_FACTOR * np.nan_to_num(self._usual_of_service), NEVER_USUAL_SHARE)
         dead_share = np.where(_IS_HOUR, DEAD_SHARE, _OUT_OF_REACH)
         return [_Limit(_FAILURES, np.maximum(serious, factor * unusual)), _Limit(DEAD_FAILURES, factor * dead_share)]
 
-    def _factor(self, thirds: Sums) -> Array:
+    def _factor(self, thirds: RequestSums) -> Array:
         """Return what converts a share of all requests. 1.6 % of them are 8 % of a subject that makes a fifth."""
         factor: Array = np.maximum(1.0, share_of(self._all_requests, thirds.requests.sum(axis=1)))
         return factor
@@ -119,15 +119,15 @@ class PagingRule:
         shares: Array = serious_share(self._policy.allowed, seconds)
         return shares
 
-    def _thirds(self, table: CountTable) -> Sums:
+    def _thirds(self, table: CountTable) -> RequestSums:
         """Return the sums by window, by third of the window, and by subject."""
         # The axes are window, third, row of the table, and subject. Each row is weighted by its fraction in that third.
         requests = np.einsum("wtr,rs->wts", self._fractions, table.requests)
         failed = np.einsum("wtr,rs->wts", self._fractions, table.failed)
-        return Sums(requests, failed)
+        return RequestSums(requests, failed)
 
-    def _judge(self, thirds: Sums, limits: list[_Limit]) -> Verdicts:
-        sums = Sums(thirds.requests.sum(axis=1), thirds.failed.sum(axis=1))
+    def _judge(self, thirds: RequestSums, limits: list[_Limit]) -> Verdicts:
+        sums = RequestSums(thirds.requests.sum(axis=1), thirds.failed.sum(axis=1))
         share = sums.share
         failed = sums.failed.round()
         has_failed_in_each_third = thirds.failed.min(axis=1) >= _MOSTLY_ONE

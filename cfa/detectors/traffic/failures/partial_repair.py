@@ -10,12 +10,12 @@ from math import sqrt
 import numpy as np
 
 from cfa.detectors.traffic.failures.course import Quiet
-from cfa.detectors.traffic.failures.failure import Failure
+from cfa.detectors.traffic.failures.failure import OpenFailure
 from cfa.detectors.traffic.failures.paging_rule import PagingRule
 from cfa.detectors.traffic.failures.subjects import Subjects
 from cfa.detectors.traffic.failures.tick import Tick
 from cfa.detectors.traffic.model import thresholds
-from cfa.detectors.traffic.model.count_table import CountTable, Sums
+from cfa.detectors.traffic.model.count_table import CountTable, RequestSums
 from cfa.detectors.traffic.model.report import WHOLE
 from cfa.statistics.paging_limits import HOUR, WINDOWS
 from cfa.statistics.shares import evidence_against
@@ -24,7 +24,7 @@ from fivenines_core.model.spans import Span
 _HOUR_SECONDS = WINDOWS[HOUR].seconds
 
 
-def follow_remainder(part: str, failure: Failure, counts: CountTable, subjects: Subjects, tick: Tick) -> None:
+def follow_remainder(part: str, failure: OpenFailure, counts: CountTable, subjects: Subjects, tick: Tick) -> None:
     """Judge the failed requests that a subject still has after it seems to have recovered."""
     quiet = Quiet(failure, counts, tick)
     if not quiet.sums.failed:
@@ -66,7 +66,7 @@ def follow_remainder(part: str, failure: Failure, counts: CountTable, subjects: 
         failure.is_failing = True
 
 
-def _last_above(share: float, counts: CountTable, failure: Failure) -> float:
+def _last_above(share: float, counts: CountTable, failure: OpenFailure) -> float:
     """Return the end of the failure's latest time in which more than a share of the requests failed."""
     for row in reversed(np.flatnonzero(failure.covers(counts) & (counts.failed > share * counts.requests))):
         # A log's timeouts have counts of their own, so the other counts of the same time belong to them.
@@ -81,4 +81,4 @@ def _kept_up(counts: CountTable, span: Span, further_failures: float = 0.0) -> C
     sums = counts.between(since, until)
     failed = min(sums.requests, sums.failed + further_failures)
     factor = _HOUR_SECONDS / (until - since)
-    return CountTable.of_one_count((0, _HOUR_SECONDS), Sums(factor * sums.requests, factor * failed))
+    return CountTable.of_one_count((0, _HOUR_SECONDS), RequestSums(factor * sums.requests, factor * failed))

@@ -10,7 +10,7 @@ from typing import NamedTuple
 import numpy as np
 
 from cfa.detectors.traffic.failures.usual import HALF_HOUR_SECONDS, KEPT_HALF_HOURS, UsualShares
-from cfa.detectors.traffic.model.count_table import Array, Sums
+from cfa.detectors.traffic.model.count_table import Array, RequestSums
 from cfa.detectors.traffic.model.report import WHOLE
 from cfa.detectors.traffic.model.thresholds import BROKEN_SHARE
 from cfa.statistics.counting import good_and_bad, is_counted
@@ -27,7 +27,7 @@ _ByPart = dict[str, tuple[int, int]]
 """Each part's requests, and those of them that failed."""
 
 
-class KnownFailure(NamedTuple):
+class PastFailure(NamedTuple):
     """A time in which a source saw a part fail, or the ``WHOLE`` service."""
 
     source: EvidenceSource
@@ -52,7 +52,7 @@ class PastCounts:
         for (service, source), by_part in self._by_source(totals).items():
             self._sources[service][source].add(start, by_part)
 
-    def usual_shares(self, service: str, outages: Sequence[KnownFailure]) -> dict[TrafficSource, UsualShares]:
+    def usual_shares(self, service: str, outages: Sequence[PastFailure]) -> dict[TrafficSource, UsualShares]:
         """Return a service's usual shares, without the half hours of its ``outages``."""
         return {
             source: half_hours.usual_shares([outage for outage in outages if outage.source in (source, "checks")])
@@ -93,7 +93,7 @@ class _HalfHours:
         columns = np.array([self._columns[part] for part in by_part], np.int32)
         self._rows[start] = (columns, np.array(list(by_part.values()), np.float32).T)
 
-    def usual_shares(self, outages: Sequence[KnownFailure]) -> UsualShares:
+    def usual_shares(self, outages: Sequence[PastFailure]) -> UsualShares:
         starts = sorted(self._rows)
         sums = self._sums(starts)
         shares = sums.share
@@ -106,19 +106,19 @@ class _HalfHours:
             usual.learn(part, shares[is_learnt[:, column], column].tolist())
         # The failures of parts that usually fail are left out of the whole, or they would raise its limit for paging.
         is_broken = np.array([usual.of(part) >= BROKEN_SHARE for part in self._columns], bool)
-        whole = Sums(sums.requests.sum(axis=1), sums.failed.sum(axis=1, where=is_ordinary & ~is_broken))
+        whole = RequestSums(sums.requests.sum(axis=1), sums.failed.sum(axis=1, where=is_ordinary & ~is_broken))
         usual.learn(WHOLE, whole.share[is_ordinary.any(axis=1)].tolist())
         return usual
 
-    def _sums(self, starts: Sequence[int]) -> Sums:
+    def _sums(self, starts: Sequence[int]) -> RequestSums:
         requests, failed = np.zeros((2, len(starts), len(self._columns)), np.float32)
         for row, start in enumerate(starts):
             columns, counts = self._rows[start]
             requests[row, columns], failed[row, columns] = counts
-        return Sums(requests, failed)
+        return RequestSums(requests, failed)
 
 
-def _in_outages(starts: Array, columns: Mapping[str, int], outages: Sequence[KnownFailure]) -> Array:
+def _in_outages(starts: Array, columns: Mapping[str, int], outages: Sequence[PastFailure]) -> Array:
     """Return for each half hour and part whether an outage of that part, or of the whole service, overlaps it."""
     is_in_outage = np.zeros((len(starts), len(columns)), bool)
     for _, subject, (since, until) in outages:
@@ -130,13 +130,13 @@ def _in_outages(starts: Array, columns: Mapping[str, int], outages: Sequence[Kno
     return is_in_outage
 
 
-def _has_always_failed(sums: Sums) -> Array:
+def _has_always_failed(sums: RequestSums) -> Array:
     """Return a mask of the parts that have never worked.
 
     Such a part must have failed at least once while others worked. Failing in a general outage proves nothing.
     """
     is_dead = sums.share >= DEAD_SHARE
-    of_others = Sums(sums.requests.sum(axis=1, where=~is_dead), sums.failed.sum(axis=1, where=~is_dead))
+    of_others = RequestSums(sums.requests.sum(axis=1, where=~is_dead), sums.failed.sum(axis=1, where=~is_dead))
     did_others_work = (of_others.requests > 0) & (of_others.share < NEVER_USUAL_SHARE)
     has_always_failed: Array = (is_dead | (sums.requests == 0)).all(axis=0) & is_dead[did_others_work].any(axis=0)
     return has_always_failed

@@ -11,13 +11,13 @@ import numpy as np
 from cfa.config.policy import TRAFFIC_WAIT_SECONDS
 from cfa.detectors.traffic.failures import course
 from cfa.detectors.traffic.failures.dating import date, date_by_late_counts, lasted_seconds, lost_seconds, trace_back
-from cfa.detectors.traffic.failures.failure import Failure
+from cfa.detectors.traffic.failures.failure import OpenFailure
 from cfa.detectors.traffic.failures.paging_rule import LEAST_FAILURES, PagingRule, Verdicts
 from cfa.detectors.traffic.failures.splitting import parts_leaving_whole
 from cfa.detectors.traffic.failures.standing_out import Candidates
 from cfa.detectors.traffic.failures.subjects import Subjects
 from cfa.detectors.traffic.failures.tick import Tick
-from cfa.detectors.traffic.model.count_table import Array, CountTable, Sums
+from cfa.detectors.traffic.model.count_table import Array, CountTable, RequestSums
 from cfa.detectors.traffic.model.report import WHOLE
 from cfa.detectors.traffic.model.thresholds import TELLING_FAILURES
 from cfa.statistics.count_policy import TICK_SECONDS
@@ -27,7 +27,7 @@ from fivenines_core.model.late_counts import GAP_SECONDS
 from fivenines_core.wire.traffic import UNSPLIT
 
 
-class _Candidate(NamedTuple):
+class _FailingCandidate(NamedTuple):
     """A subject that meets the rule or is suspected. ``is_met`` and ``limits`` have a value for each window.
 
     A part ``stands_out`` if it fails by itself rather than like the others, and ``of_others`` is then their share.
@@ -91,7 +91,7 @@ class Search:
 
     # --- The rule ---
 
-    def _failing_parts(self) -> list[_Candidate]:
+    def _failing_parts(self) -> list[_FailingCandidate]:
         table = self._windows
         has_enough = table.between(self._end - WINDOWS[HOUR].seconds, inf).failed >= LEAST_FAILURES
         has_just_failed = table.between(self._end - WINDOWS[SHORTEST].seconds, inf).failed > 0
@@ -105,7 +105,7 @@ class Search:
         indexes = np.flatnonzero(verdicts.is_met.any(axis=0) | verdicts.is_suspected).tolist()
         return self._compared([_candidate(parts[index], verdicts, index) for index in indexes])
 
-    def _compared(self, candidates: list[_Candidate]) -> list[_Candidate]:
+    def _compared(self, candidates: list[_FailingCandidate]) -> list[_FailingCandidate]:
         """Find out which parts stand out, each in the shortest window in which it fails."""
         if not candidates:
             return []
@@ -126,7 +126,7 @@ class Search:
             for index, each in enumerate(candidates)
         ]
 
-    def _or_whole(self, candidate: _Candidate, whole: CountTable) -> _Candidate:
+    def _or_whole(self, candidate: _FailingCandidate, whole: CountTable) -> _FailingCandidate:
         """Return the whole in place of a part that is only the first to meet the rule, and otherwise the part.
 
         It is only the first if, in the last third of its window, the others fail enough to page in some window, and
@@ -135,15 +135,15 @@ class Search:
         window = candidate.is_met.argmax()
         span = (self._end - WINDOWS[window].seconds / 3, self._end)
         column = self._history.columns[candidate.part]
-        own = self._windows.select(column).between(*span) if self._in_whole[column] else Sums()
+        own = self._windows.select(column).between(*span) if self._in_whole[column] else RequestSums()
         of_whole = whole.between(*span)
-        share = Sums(of_whole.requests - own.requests, of_whole.failed - own.failed).share
+        share = RequestSums(of_whole.requests - own.requests, of_whole.failed - own.failed).share
         limits = self._rule.judge_whole(whole).limit[:, 0]
         if share < limits.min() or is_clearly_worse(candidate.limits[window], share):
             return candidate
         return candidate._replace(part=WHOLE, limits=np.full_like(limits, limits[limits <= share].max()))
 
-    def _open(self, candidate: _Candidate) -> None:
+    def _open(self, candidate: _FailingCandidate) -> None:
         """Open a failure if the counts of a window prove that it has lasted, and goes on. Otherwise it is a suspect."""
         counts = self._counts_of(candidate.part)
         for window in np.flatnonzero(candidate.is_met).tolist():
@@ -155,7 +155,7 @@ class Search:
             course.follow(suspect, counts, self._tick)
             self._subjects.suspects[candidate.part] = suspect
 
-    def _has_lasted(self, failure: Failure, counts: CountTable) -> bool:
+    def _has_lasted(self, failure: OpenFailure, counts: CountTable) -> bool:
         seconds = lasted_seconds(failure, counts, self._tick)
         if self._is_over:  # even a count that spans missed samples shows how long it was down
             return max(seconds, lost_seconds(failure, counts)) >= self._tick.policy.wait_seconds
@@ -165,10 +165,10 @@ class Search:
         course.follow(failure, counts, self._tick)
         return failure.is_failing or not self._subjects.late_since
 
-    def _dated(self, candidate: _Candidate, counts: CountTable, window: int) -> Failure | None:
+    def _dated(self, candidate: _FailingCandidate, counts: CountTable, window: int) -> OpenFailure | None:
         """Return a new failure with its start and totals. It has ``failed_at`` only if the new counts fail too."""
         usual_share = float(np.nan_to_num(self._subjects.usual_share(candidate.part)))
-        failure = Failure(found_at=self._tick.at, limit=float(candidate.limits[window]), usual_share=usual_share)
+        failure = OpenFailure(found_at=self._tick.at, limit=float(candidate.limits[window]), usual_share=usual_share)
         if not date(failure, counts, self._earliest_start(window), candidate.of_others):
             return None
         if failure.failed_by >= self._tick.new_until:
@@ -185,7 +185,7 @@ class Search:
         judged_until = table.since[is_recent & is_across_gap].min(initial=judged_until)
         return float(judged_until - WINDOWS[window].seconds - TICK_SECONDS - self._tick.sample_seconds)
 
-    def _add(self, part: str, failure: Failure) -> None:
+    def _add(self, part: str, failure: OpenFailure) -> None:
         counts = self._counts_of(part)
         if self._subjects.late_since:
             date_by_late_counts(failure, counts, self._subjects.late_since)
@@ -200,18 +200,18 @@ class Search:
 
     # --- Parts that leave a failure of the whole ---
 
-    def _split_off(self, part: str, whole: Failure) -> None:
+    def _split_off(self, part: str, whole: OpenFailure) -> None:
         counts = self._counts_of(part)
         usual_share = self._subjects.usual_share(part)
         limits = self._rule.judge_parts(counts.as_column(), np.array([usual_share])).limit
         # The limit is at most the part's own share, or its new failure could count as healthy at once.
         limit = min(float(limits[SHORTEST, 0]), float(counts.between(whole.began_after, inf).share))
-        failure = Failure(found_at=whole.found_at, limit=limit, failed_at=whole.failed_at, is_due=whole.is_due)
+        failure = OpenFailure(found_at=whole.found_at, limit=limit, failed_at=whole.failed_at, is_due=whole.is_due)
         failure.good_before = whole.good_before
         if date(failure, counts, whole.began_after):
             self._add(part, failure)
 
-    def _take_out_of_whole(self, whole: Failure, departed: set[str]) -> None:
+    def _take_out_of_whole(self, whole: OpenFailure, departed: set[str]) -> None:
         """Take parts out of a failure of the whole. If nothing is left of it, it was theirs all along."""
         failures = self._subjects.failures
         self._in_whole = self._subjects.in_whole(self._tick.table)
@@ -234,5 +234,7 @@ class Search:
                 failures[part].traced_to = min(failures[part].traced_to, whole.traced_to)
 
 
-def _candidate(part: str, verdicts: Verdicts, index: int) -> _Candidate:
-    return _Candidate(part, verdicts.is_met[:, index], verdicts.limit[:, index], bool(verdicts.is_suspected[index]))
+def _candidate(part: str, verdicts: Verdicts, index: int) -> _FailingCandidate:
+    return _FailingCandidate(
+        part, verdicts.is_met[:, index], verdicts.limit[:, index], bool(verdicts.is_suspected[index])
+    )

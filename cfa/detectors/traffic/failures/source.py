@@ -13,7 +13,7 @@ from cfa.detectors.traffic.counts.sample_counts import SampleCounts
 from cfa.detectors.traffic.counts.writers import Writers
 from cfa.detectors.traffic.failures import course
 from cfa.detectors.traffic.failures.dating import lasted_seconds
-from cfa.detectors.traffic.failures.failure import Failure
+from cfa.detectors.traffic.failures.failure import OpenFailure
 from cfa.detectors.traffic.failures.paging_rule import LEAST_FAILURES, Policy
 from cfa.detectors.traffic.failures.partial_repair import follow_remainder
 from cfa.detectors.traffic.failures.search import Search
@@ -21,7 +21,7 @@ from cfa.detectors.traffic.failures.splitting import spared_parts
 from cfa.detectors.traffic.failures.subjects import Subjects
 from cfa.detectors.traffic.failures.tick import Tick
 from cfa.detectors.traffic.model import thresholds
-from cfa.detectors.traffic.model.count_table import CountTable, Origin, Sums
+from cfa.detectors.traffic.model.count_table import CountTable, Origin, RequestSums
 from cfa.detectors.traffic.model.report import WHOLE
 from cfa.incidents.recovery_reasons import RECOVERED, STANDING_ERRORS
 from cfa.incidents.removal import NO_RECENT_RESULTS
@@ -56,7 +56,7 @@ class SourceTraffic(msgspec.Struct, kw_only=True):
     """The time of the latest count from a collector that has reached ``parts_max``."""
 
     @property
-    def failures(self) -> dict[str, Failure]:
+    def failures(self) -> dict[str, OpenFailure]:
         """The open failures and the suspects, by subject."""
         return self.subjects.suspects | self.subjects.failures
 
@@ -119,7 +119,7 @@ class SourceTraffic(msgspec.Struct, kw_only=True):
             worst = max(subjects.failures.values(), key=lambda failure: failure.counted.failed)
             # Restate it as a share of all requests. If that is below the limit, it can no longer be followed.
             everything = subjects.history.totals().between(worst.began_after, worst.failed_by)
-            worst.counted = Sums(max(worst.counted.requests, everything.requests), worst.counted.failed)
+            worst.counted = RequestSums(max(worst.counted.requests, everything.requests), worst.counted.failed)
             worst.recent_share = float(worst.counted.share)
             worst.limit = float(serious_share(policy.allowed, WINDOWS[SHORTEST].seconds))
             worst.is_out_of_sight = worst.recent_share < worst.limit

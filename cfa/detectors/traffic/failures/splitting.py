@@ -4,18 +4,18 @@ from math import inf, log
 
 import numpy as np
 
-from cfa.detectors.traffic.failures.failure import Failure
+from cfa.detectors.traffic.failures.failure import OpenFailure
 from cfa.detectors.traffic.failures.subjects import Subjects
 from cfa.detectors.traffic.failures.tick import Tick
 from cfa.detectors.traffic.model import thresholds
-from cfa.detectors.traffic.model.count_table import Array, CountTable, Sums
+from cfa.detectors.traffic.model.count_table import Array, CountTable, RequestSums
 from cfa.statistics.paging_limits import SHORTEST, WINDOWS
 from cfa.statistics.shares import evidence_of_difference
 
 MIN_FAILURES_TO_OUTLAST = 2
 
 
-def parts_leaving_whole(whole: Failure, subjects: Subjects, tick: Tick) -> list[str]:
+def parts_leaving_whole(whole: OpenFailure, subjects: Subjects, tick: Tick) -> list[str]:
     """Return the parts that have been muted, that account for the whole's failure, or that have not recovered with it."""
     table = tick.table
     mask = subjects.history.mask
@@ -35,7 +35,7 @@ def parts_leaving_whole(whole: Failure, subjects: Subjects, tick: Tick) -> list[
     return subjects.history.parts_in(is_leaving & ~mask(subjects.failures))
 
 
-def spared_parts(whole: Failure, tick: Tick) -> Array:
+def spared_parts(whole: OpenFailure, tick: Tick) -> Array:
     """Return a mask of the parts that have had too few failed requests in the last minute to share the whole's failure."""
     table = tick.aligned(tick.table, tick.end)
     sums = table.between(max(whole.began_after, tick.end - thresholds.MAX_SAMPLE_SECONDS), inf)
@@ -44,15 +44,15 @@ def spared_parts(whole: Failure, tick: Tick) -> Array:
     return are_spared
 
 
-def _is_failure(sums: Sums, whole: Failure) -> Array:
+def _is_failure(sums: RequestSums, whole: OpenFailure) -> Array:
     return np.asarray((sums.failed >= thresholds.TELLING_FAILURES) & (sums.share > whole.healthy_share))
 
 
-def _have_failed_after(whole: Failure, table: CountTable, in_whole: Array) -> Array:
+def _have_failed_after(whole: OpenFailure, table: CountTable, in_whole: Array) -> Array:
     """Return a mask of the parts that have had more than the usual errors since the whole has recovered."""
     own = table.between(whole.failed_by, inf)
     # For each part, the sums of the whole without it.
-    others = Sums(*(np.maximum(0, by_part[in_whole].sum() - by_part) for by_part in own))
+    others = RequestSums(*(np.maximum(0, by_part[in_whole].sum() - by_part) for by_part in own))
     evidence = evidence_of_difference(own.share, own.requests, others.share, others.requests)
     # The more parts there are, the more evidence is needed, because one of many may look bad by chance.
     is_beyond_chance = evidence >= thresholds.OUTLASTING_EVIDENCE + log(max(1, len(whole.parts)))
@@ -61,7 +61,7 @@ def _have_failed_after(whole: Failure, table: CountTable, in_whole: Array) -> Ar
     return have_failed
 
 
-def _have_given_up(whole: Failure, table: CountTable, in_whole: Array) -> Array:
+def _have_given_up(whole: OpenFailure, table: CountTable, in_whole: Array) -> Array:
     """Return a mask of the failing parts whose successes have not come back, if they had most of the whole's failures.
 
     The whole then looks healthy only because they are silent.

@@ -8,7 +8,7 @@ from typing import NamedTuple
 
 import numpy as np
 
-from cfa.detectors.traffic.model.count_table import Array, CountTable, Sums
+from cfa.detectors.traffic.model.count_table import Array, CountTable, RequestSums
 from cfa.detectors.traffic.model.thresholds import STANDING_OUT_EVIDENCE
 from cfa.statistics.shares import evidence_of_difference, is_clearly_worse, share_of
 
@@ -61,19 +61,19 @@ class Candidates:
         is_working = self._is_bystander & (sums.requests > 0) & (sums.failed == 0)
         return bool(self._own.requests.shape[1] <= max(FEW_PARTS, is_working.sum()))
 
-    def _sums(self, others: CountTable, fractions: Array) -> tuple[Sums, Sums]:
+    def _sums(self, others: CountTable, fractions: Array) -> tuple[RequestSums, RequestSums]:
         """Return the candidates' sums, and the others' at the moments of each candidate's requests.
 
         A tenant that is active only during an outage would otherwise seem to be hit harder than the others.
         """
         own_requests = fractions * self._own.requests
-        own = Sums(own_requests.sum(axis=0), (fractions * self._own.failed).sum(axis=0))
-        overall = Sums((fractions * others.requests).sum(axis=0), (fractions * others.failed).sum(axis=0))
+        own = RequestSums(own_requests.sum(axis=0), (fractions * self._own.failed).sum(axis=0))
+        overall = RequestSums((fractions * others.requests).sum(axis=0), (fractions * others.failed).sum(axis=0))
         shares = np.where(others.requests > 0, share_of(others.failed, others.requests), overall.share)
         share = share_of((own_requests * shares).sum(axis=0), own.requests)
-        return own, Sums(overall.requests, share * overall.requests)
+        return own, RequestSums(overall.requests, share * overall.requests)
 
-    def _is_worse(self, sums: Sums, other: Sums) -> Array:
+    def _is_worse(self, sums: RequestSums, other: RequestSums) -> Array:
         evidence = evidence_of_difference(sums.share, sums.requests, other.share, other.requests)
         is_worse: Array = is_clearly_worse(sums.share, other.share) & (evidence >= self._evidence)
         return is_worse

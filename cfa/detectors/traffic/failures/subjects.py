@@ -12,7 +12,7 @@ import numpy as np
 from cfa.detectors.traffic.counts.history import Count, CountHistory
 from cfa.detectors.traffic.counts.runs import FailedRuns
 from cfa.detectors.traffic.counts.settled import Settled, SettledTimes
-from cfa.detectors.traffic.failures.failure import Failure
+from cfa.detectors.traffic.failures.failure import OpenFailure
 from cfa.detectors.traffic.failures.usual import HALF_HOUR_SECONDS, KEPT_HALF_HOURS, UsualShares
 from cfa.detectors.traffic.model import thresholds
 from cfa.detectors.traffic.model.count_table import Array, CountTable
@@ -51,11 +51,11 @@ class Subjects(msgspec.Struct, kw_only=True):
     """The start of the earliest count with failures that has come too late for a page, and has yet to be judged."""
     usual: UsualShares = msgspec.field(default_factory=UsualShares)
     runs: FailedRuns = msgspec.field(default_factory=FailedRuns)
-    failures: dict[str, Failure] = {}
+    failures: dict[str, OpenFailure] = {}
     """The failures that have met the paging rule."""
-    suspects: dict[str, Failure] = {}
+    suspects: dict[str, OpenFailure] = {}
     """The failures that may soon meet it. They are found anew at each tick, and are forgotten if they do not last."""
-    standing: dict[str, Failure] = {}
+    standing: dict[str, OpenFailure] = {}
     """Those that have moved to the ticket for standing errors. Their share is the usual one until they recover."""
     muted: set[str] = set()
     """The parts that a silence or a maintenance window of their own covers."""
@@ -119,7 +119,7 @@ class Subjects(msgspec.Struct, kw_only=True):
         """Return the counts that have not been dealt with."""
         return self.settled.unsettled(self.history, still_failing=self.failures.keys() | self.standing.keys())
 
-    def note_rates_before(self, part: str, failure: Failure, table: CountTable) -> None:
+    def note_rates_before(self, part: str, failure: OpenFailure, table: CountTable) -> None:
         """Give a new failure the rates of good requests in the five minutes before it, or since the last outage."""
         until = failure.traced_to
         since = max(until - INTERVAL_SECONDS, float(table.since.min()), self.whole_failed_at)
@@ -131,7 +131,7 @@ class Subjects(msgspec.Struct, kw_only=True):
 
     # --- Ends ---
 
-    def settle(self, failures: Mapping[str, Failure]) -> None:
+    def settle(self, failures: Mapping[str, OpenFailure]) -> None:
         """Note that the failed requests of some failures have been dealt with, so that they do not count again."""
         if whole := failures.get(WHOLE):
             # A small tenant that has died during a mild failure of the whole keeps its evidence.
@@ -144,7 +144,7 @@ class Subjects(msgspec.Struct, kw_only=True):
             self.settled.times.append(Settled(min(starts), max(ends), parts=parts))
             self.runs.settle(parts)
 
-    def condense(self, others: Collection[Failure]) -> None:
+    def condense(self, others: Collection[OpenFailure]) -> None:
         """Join old counts, but not across the edges of outages. ``others`` are failures that are followed elsewhere."""
         self.settled.forget_old(self.history.until)
         failures = (*self.standing.values(), *self.failures.values(), *others)
@@ -155,7 +155,7 @@ class Subjects(msgspec.Struct, kw_only=True):
         late_since = self.late_since or inf
         self.history.condense(list(apart), lone_clients, unjudged=(late_since, late_since + thresholds.LATE_SECONDS))
 
-    def record_end(self, subject: str, failure: Failure) -> None:
+    def record_end(self, subject: str, failure: OpenFailure) -> None:
         """Note that a subject has recovered, or has stopped making requests."""
         spell = self.spells.setdefault(subject, _Spell())
         # Recovering from a total failure is a repair, and does not count towards being flaky.

@@ -9,7 +9,7 @@ from math import sqrt
 import msgspec
 
 from cfa.config.policy import TRAFFIC_WAIT_SECONDS
-from cfa.detectors.traffic.failures.failure import Failure
+from cfa.detectors.traffic.failures.failure import OpenFailure
 from cfa.detectors.traffic.failures.source import SourceTraffic
 from cfa.detectors.traffic.model.report import WHOLE, Level
 from cfa.statistics.count_policy import TICK_SECONDS
@@ -62,7 +62,7 @@ def follow_echo(echo: Echo | None, source: SourceTraffic, level: Level, other: S
     return Echo(parts, echo.until)
 
 
-def _reset_start(whole: Failure, at: float) -> None:
+def _reset_start(whole: OpenFailure, at: float) -> None:
     whole.worked_at = at
     whole.traced_to = at
 

@@ -4,7 +4,7 @@
 * Its *shown time* is the time whose share a message gives.
 """
 
-from cfa.detectors.traffic.failures.failure import Failure
+from cfa.detectors.traffic.failures.failure import OpenFailure
 from cfa.detectors.traffic.failures.tick import Tick
 from cfa.detectors.traffic.model import thresholds
 from cfa.detectors.traffic.model.count_table import CountTable
@@ -20,13 +20,13 @@ GROWTH_MARGIN = 1.2
 """A time with too few failures is made a little longer than seems needed, so that one more try is mostly enough."""
 
 
-def level_time(failure: Failure, counts: CountTable, until: float, tick: Tick) -> Span:
+def level_time(failure: OpenFailure, counts: CountTable, until: float, tick: Tick) -> Span:
     """Return a failure's latest time that is long enough to judge."""
     seconds = max(thresholds.LEVEL_SECONDS, MIN_SAMPLES * tick.sample_seconds)
     return _with_enough_failures(failure, counts, seconds, until)
 
 
-def level_of(failure: Failure, counts: CountTable, tick: Tick) -> Level:
+def level_of(failure: OpenFailure, counts: CountTable, tick: Tick) -> Level:
     """Return the level of a failure's latest counts, without those of lost writers."""
     if lost := tick.writers.lost(tick.at):
         counts = counts.rows(counts.of_origins(lambda origin: origin.writer not in lost))
@@ -40,7 +40,7 @@ def level_of(failure: Failure, counts: CountTable, tick: Tick) -> Level:
     return Level(since, until, sums.requests, mean_share, at_least=min(shares), at_most=max(shares))
 
 
-def shown_time(failure: Failure, counts: CountTable, tick: Tick) -> Span:
+def shown_time(failure: OpenFailure, counts: CountTable, tick: Tick) -> Span:
     """Return the time whose share describes a failure: all of it, unless the share has changed since its start.
 
     The ``counts`` are aligned at its latest failing count.
@@ -64,7 +64,7 @@ def shown_time(failure: Failure, counts: CountTable, tick: Tick) -> Span:
     return recent_time if recent_sums.failed and not is_alike and not is_chance else full_time
 
 
-def _with_enough_failures(failure: Failure, counts: CountTable, seconds: float, until: float) -> Span:
+def _with_enough_failures(failure: OpenFailure, counts: CountTable, seconds: float, until: float) -> Span:
     """Return the last ``seconds`` of a failure, or as many more as give a reliable share."""
     if until <= failure.began_by:
         return failure.first_count

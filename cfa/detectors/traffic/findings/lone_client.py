@@ -11,7 +11,7 @@ import msgspec
 from cfa.config.policy import LONE_CLIENT_SHARE
 from cfa.detectors.traffic.counts.settled import Settled, is_own_problem
 from cfa.detectors.traffic.failures import course
-from cfa.detectors.traffic.failures.failure import Failure
+from cfa.detectors.traffic.failures.failure import OpenFailure
 from cfa.detectors.traffic.failures.source import Sources, SourceTraffic
 from cfa.detectors.traffic.failures.tick import Tick
 from cfa.detectors.traffic.findings.places import Places
@@ -29,7 +29,7 @@ class LoneClient(msgspec.Struct):
     """The lone client of one service. ``name`` is None while it has none, and ``failures`` is empty until one is due."""
 
     name: str | None = None
-    failures: dict[str, Failure] = {}
+    failures: dict[str, OpenFailure] = {}
     earlier_parts: set[str] = set()
     """The parts that failed before the client did, and so not because of it."""
     has_grown: bool = False

@@ -3,7 +3,7 @@
 from collections.abc import Mapping
 from typing import NamedTuple
 
-from cfa.detectors.traffic.failures.failure import Failure
+from cfa.detectors.traffic.failures.failure import OpenFailure
 from cfa.detectors.traffic.failures.source import SourceTraffic
 from cfa.detectors.traffic.failures.tick import Tick
 from cfa.detectors.traffic.findings.level import level_of, shown_time
@@ -23,7 +23,7 @@ class Judged:
         name: TrafficSource,
         source: SourceTraffic,
         tick: Tick,
-        failures: Mapping[str, Failure],
+        failures: Mapping[str, OpenFailure],
         kind: SubjectKind = "requests",
     ) -> None:
         self.name = name
@@ -81,7 +81,7 @@ class Judged:
         )
 
 
-def _failing_fraction(edge: Span, failure: Failure, counts: CountTable, tick: Tick) -> float:
+def _failing_fraction(edge: Span, failure: OpenFailure, counts: CountTable, tick: Tick) -> float:
     """Return how much of its first or its latest count a failure has probably lasted.
 
     Suppose that a server could not be read for three minutes, in which a third of its requests failed. If all fail
@@ -103,7 +103,7 @@ class _Lateness(NamedTuple):
     of_start: float = 0.0
 
 
-def _lateness(failure: Failure, tick: Tick) -> _Lateness:
+def _lateness(failure: OpenFailure, tick: Tick) -> _Lateness:
     writers = tick.writers.by_name
     late = {name: writers[name].moved_seconds for name in failure.writers if name in writers}
     if not late:
@@ -112,7 +112,7 @@ def _lateness(failure: Failure, tick: Tick) -> _Lateness:
     return _Lateness(of_end=max(failure.writers.values()) - own_end, of_start=max(late.values()))
 
 
-def _onset_seconds(failure: Failure, counts: CountTable, sample_seconds: float) -> float:
+def _onset_seconds(failure: OpenFailure, counts: CountTable, sample_seconds: float) -> float:
     """Return the length of the sample before ``traced_to`` if it has failures too, and otherwise zero."""
     is_before = (failure.traced_to - sample_seconds < counts.until) & (counts.until <= failure.traced_to)
     return sample_seconds if counts.rows(is_before).total().share > failure.healthy_share else 0.0

@@ -7,7 +7,7 @@ minutes late, so its failures stand at 12:02 here. They are no news, and count f
 from collections.abc import Set as AbstractSet
 
 from cfa.detectors.traffic.failures.tick import Tick
-from cfa.detectors.traffic.model.count_table import CountTable, Sums, writer_of
+from cfa.detectors.traffic.model.count_table import CountTable, RequestSums, writer_of
 from cfa.detectors.traffic.model.report import PageTime
 from fivenines_core.model.spans import Span
 
@@ -31,9 +31,11 @@ def review_page_time(counts: CountTable, tick: Tick, span: Span, delivered: Abst
         # A slow shipper cannot be told from a slow clock. If the worst writer's counts are really late, this one is
         # behind it by the difference of their shifts. If only its clock is slow, this one is behind by its whole shift.
         delays = [delay for delay in (writers[name].shift - shift_of_worst, writers[name].shift) if delay > 0]
-        shares = [counts.sums_by(writer_of, (since + each, until + each)).get(name, Sums()).share for each in delays]
+        shares = [
+            counts.sums_by(writer_of, (since + each, until + each)).get(name, RequestSums()).share for each in delays
+        ]
         # This writer too may only have a slow clock, and really fail later. So it is excused only up to the worst.
         share = max(by_writer[name].share, min(max(shares), worst_share))
         requests = by_writer[name].requests
-        by_writer[name] = Sums(requests, float(share * requests))
+        by_writer[name] = RequestSums(requests, float(share * requests))
     return result

@@ -2,11 +2,11 @@
 
 from collections.abc import Callable
 
-from cfa.detectors.traffic.failures.failure import Failure
+from cfa.detectors.traffic.failures.failure import OpenFailure
 from cfa.detectors.traffic.failures.subjects import Subjects
 from cfa.detectors.traffic.failures.tick import Tick
 from cfa.detectors.traffic.findings.level import level_time
-from cfa.detectors.traffic.model.count_table import Origin, Sums, sum_of
+from cfa.detectors.traffic.model.count_table import Origin, RequestSums, sum_of
 from cfa.detectors.traffic.model.report import WHOLE
 from cfa.detectors.traffic.model.thresholds import STRAY_FRACTION, TELLING_FAILURES
 
@@ -16,14 +16,14 @@ MAX_BACKGROUND_SHARE = 0.005
 class Places:
     """The latest requests of a failure, of all parts that are neither muted nor expected to fail."""
 
-    def __init__(self, part: str, failure: Failure, subjects: Subjects, tick: Tick) -> None:
+    def __init__(self, part: str, failure: OpenFailure, subjects: Subjects, tick: Tick) -> None:
         aside = (subjects.set_aside() | subjects.muted) - {part}
         self._counts = tick.aligned(tick.table.together(~subjects.history.mask(aside)), failure.failed_by)
         self._span = level_time(failure, self._counts, failure.failed_by, tick)
         # The counts mix all parts, so the threshold of a single failing part would not fit.
         self.healthy_share = failure.healthy_share if part == WHOLE else MAX_BACKGROUND_SHARE
 
-    def sums_by(self, name_of: Callable[[Origin], str]) -> dict[str, Sums]:
+    def sums_by(self, name_of: Callable[[Origin], str]) -> dict[str, RequestSums]:
         """Return the sums of each place."""
         return self._counts.sums_by(name_of, self._span)
 

@@ -13,12 +13,12 @@ import numpy as np
 
 from cfa.config.policy import SECONDS_PER_YEAR
 from cfa.detectors.traffic.counts.history import DAY_SECONDS
-from cfa.detectors.traffic.failures.failure import Failure
+from cfa.detectors.traffic.failures.failure import OpenFailure
 from cfa.detectors.traffic.failures.paging_rule import Policy
 from cfa.detectors.traffic.failures.source import Sources, SourceTraffic
 from cfa.detectors.traffic.failures.subjects import Subjects
 from cfa.detectors.traffic.model import thresholds
-from cfa.detectors.traffic.model.count_table import Sums
+from cfa.detectors.traffic.model.count_table import RequestSums
 from cfa.detectors.traffic.model.report import MAX_WORST_PARTS, WHOLE, StandingReport
 from cfa.statistics.paging_limits import DEAD_FAILURES, DEAD_SHARE, NEVER_USUAL_SHARE
 from cfa.statistics.shares import is_clearly_worse
@@ -126,11 +126,11 @@ def _errors_of_day(
     table.failed[:, subjects.history.mask(source.failures.keys() | subjects.muted)] = 0
     of_parts = table.between(now - DAY_SECONDS, inf)
     names = [*subjects.history.columns, WHOLE]
-    sums = Sums(*(np.append(by_part, by_part.sum()) for by_part in of_parts))
+    sums = RequestSums(*(np.append(by_part, by_part.sum()) for by_part in of_parts))
     shares = sums.share
 
     is_new = (sums.failed >= thresholds.STANDING_FAILURES) & (shares >= thresholds.STANDING_FACTOR * policy.allowed)
-    in_bursts = Sums(sums.requests / thresholds.BURST_SIZE, sums.failed / thresholds.BURST_SIZE)
+    in_bursts = RequestSums(sums.requests / thresholds.BURST_SIZE, sums.failed / thresholds.BURST_SIZE)
     is_new &= policy.is_beyond_chance(in_bursts, SECONDS_PER_YEAR / HOUR_SECONDS)
     # With the same limits for its end, a subject that is near them would open and close the ticket all day.
     may_stay = (sums.failed >= thresholds.STANDING_FAILURES / 2) & (shares > policy.allowed)
@@ -164,23 +164,23 @@ def _report(listed: list[_Errors], sources: Sources, now: float) -> StandingRepo
     return StandingReport(description=description, parts=tuple(parts), dead_parts=dead, failed_after=failed_after)
 
 
-def _stands_out(errors: _Errors, overall: Sums) -> bool:
+def _stands_out(errors: _Errors, overall: RequestSums) -> bool:
     """Return whether a part fails more than the others. If all fail alike, the largest is only the first to show it."""
     failed_of_others = overall.failed - errors.failed
     requests_of_others = max(1.0, overall.requests - errors.failed / errors.share)
     return bool(errors.share >= STANDS_OUT_FACTOR * failed_of_others / requests_of_others)
 
 
-def _overall(subjects: Subjects, now: float) -> Sums:
+def _overall(subjects: Subjects, now: float) -> RequestSums:
     """Return a source's requests of the last day outside its outages, and those of them that failed."""
     sums = subjects.unsettled().between(now - DAY_SECONDS, inf)
-    return Sums(sums.requests.sum(), sums.failed[~subjects.history.mask(subjects.failures)].sum())
+    return RequestSums(sums.requests.sum(), sums.failed[~subjects.history.mask(subjects.failures)].sum())
 
 
 # --- Failures that nobody fixes ---
 
 
-def moves_to_ticket(subject: str, failure: Failure, subjects: Subjects, now: float) -> bool:
+def moves_to_ticket(subject: str, failure: OpenFailure, subjects: Subjects, now: float) -> bool:
     """Return whether an acknowledged failure has gone on for so long that its page ends."""
     if failure.acknowledged_at is None or failure.failed_at != now:
         return False

@@ -17,7 +17,7 @@ from fivenines_core.model.spans import Span
 Array = NDArray[Any]
 
 
-class Sums(NamedTuple):
+class RequestSums(NamedTuple):
     """Requests, and those of them that failed."""
 
     requests: Numbers = 0.0
@@ -58,7 +58,7 @@ class CountTable(NamedTuple):
     origins: tuple[Origin, ...]
 
     @classmethod
-    def of_one_count(cls, span: Span, sums: Sums) -> "CountTable":
+    def of_one_count(cls, span: Span, sums: RequestSums) -> "CountTable":
         """Return a single subject's table with just these requests."""
         columns = np.array([*span, *sums, 0.0])[:, None]
         return cls(*columns, origin=np.zeros(1, int), origins=(Origin(),))  # type: ignore[misc]
@@ -111,13 +111,13 @@ class CountTable(NamedTuple):
         fractions: Array = np.maximum(overlap, 0.0) / (self.until - self.since)
         return fractions
 
-    def between(self, start: float, end: float) -> Sums:
+    def between(self, start: float, end: float) -> RequestSums:
         """Return the sums of a time."""
         fractions = self.fractions(start, end)
         if self.requests.ndim == 1:  # this is the quickest form, and runs a dozen times for each failing part
-            return Sums(float(fractions.dot(self.requests)), float(fractions.dot(self.failed)))
+            return RequestSums(float(fractions.dot(self.requests)), float(fractions.dot(self.failed)))
         # A matrix product would start a pool of threads, which costs more than it saves.
-        return Sums(np.einsum("r,r...", fractions, self.requests), np.einsum("r,r...", fractions, self.failed))
+        return RequestSums(np.einsum("r,r...", fractions, self.requests), np.einsum("r,r...", fractions, self.failed))
 
     def good_between(self, start: float, end: float) -> Numbers:
         """Return the requests of a time that were neither failed nor refused."""
@@ -128,20 +128,20 @@ class CountTable(NamedTuple):
         fractions = self.fractions(start, end)
         return np.einsum("r,r...", fractions, self.requests) - np.einsum("r,r...", fractions, self.refused)
 
-    def total(self) -> Sums:
+    def total(self) -> RequestSums:
         """Return the sums of a single subject."""
-        return Sums(float(self.requests.sum()), float(self.failed.sum()))
+        return RequestSums(float(self.requests.sum()), float(self.failed.sum()))
 
-    def sums_by(self, name_of: Callable[[Origin], str], span: Span = (-inf, inf)) -> dict[str, Sums]:
+    def sums_by(self, name_of: Callable[[Origin], str], span: Span = (-inf, inf)) -> dict[str, RequestSums]:
         """Return a single subject's sums for each writer, zone or other name that has requests in a time."""
         fractions = self.fractions(*span)
         requests = np.bincount(self.origin, fractions * self.requests).tolist()
         failed = np.bincount(self.origin, fractions * self.failed).tolist()
-        by_name: dict[str, Sums] = {}
+        by_name: dict[str, RequestSums] = {}
         for origin, own_requests, own_failed in zip(self.origins, requests, failed, strict=False):
             if own_requests:
-                earlier = by_name.get(name_of(origin), Sums())
-                by_name[name_of(origin)] = Sums(earlier.requests + own_requests, earlier.failed + own_failed)
+                earlier = by_name.get(name_of(origin), RequestSums())
+                by_name[name_of(origin)] = RequestSums(earlier.requests + own_requests, earlier.failed + own_failed)
         return by_name
 
 
@@ -150,6 +150,6 @@ def writer_of(origin: Origin) -> str:
     return origin.writer
 
 
-def sum_of(several: Collection[Sums]) -> Sums:
+def sum_of(several: Collection[RequestSums]) -> RequestSums:
     """Return the sum of some sums."""
-    return Sums(sum(each.requests for each in several), sum(each.failed for each in several))
+    return RequestSums(sum(each.requests for each in several), sum(each.failed for each in several))

@@ -8,7 +8,7 @@ from typing import Literal, NamedTuple
 
 import msgspec
 
-from cfa.detectors.traffic.model.count_table import Array, Sums
+from cfa.detectors.traffic.model.count_table import Array, RequestSums
 from fivenines_core.model.spans import Span
 from fivenines_core.wire.incident import Severity
 from fivenines_core.wire.marks import NEVER, Timestamp
@@ -169,7 +169,7 @@ def most_relevant(failures: Sequence[TrafficFailure]) -> Sequence[TrafficFailure
 class PageTime(NamedTuple):
     """The requests of each writer in the time whose share a page has given. For a late writer, they are an estimate."""
 
-    by_writer: dict[str, Sums]
+    by_writer: dict[str, RequestSums]
     delivered: set[str]
     """The writers that are known to have delivered all of that time."""
 

@@ -9,7 +9,7 @@ from statistics import fmean
 
 from cfa.detectors.traffic.counts.history import DAY_SECONDS
 from cfa.detectors.traffic.model.thresholds import BUSY_REQUESTS, LEAST_REQUESTS, SAME_TIME_SECONDS, STOPPED_FRACTION
-from cfa.detectors.traffic.stops.volume import WEEK_SECONDS, Volume
+from cfa.detectors.traffic.stops.volume import WEEK_SECONDS, SourceVolume
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 
 IDLE_FRACTION = 1 / 20
@@ -24,7 +24,7 @@ STEADY_MINUTES = 30
 """After a minute without requests, traffic must flow for so long to count as steady, and not as a burst."""
 
 
-def expected_rate(volume: Volume, now: float) -> float | None:
+def expected_rate(volume: SourceVolume, now: float) -> float | None:
     """Return the lowest rate of the hour before and of this time a week ago, or None if no traffic is expected."""
     hour = last_hour(volume, now)
     if 0 in volume.minutes or len(hour) < HOUR_INTERVALS / 2 or min(hour) < LEAST_REQUESTS:
@@ -37,21 +37,21 @@ def expected_rate(volume: Volume, now: float) -> float | None:
     return lowest / INTERVAL_SECONDS if lowest >= LEAST_REQUESTS else None
 
 
-def last_hour(volume: Volume, now: float) -> list[int]:
+def last_hour(volume: SourceVolume, now: float) -> list[int]:
     """Return the requests in the intervals of the latest ordinary hour."""
     return volume.known_between(now - HOUR_WITHIN_SECONDS, now)[-HOUR_INTERVALS:]
 
 
-def _week_ago(volume: Volume, now: float) -> list[int]:
+def _week_ago(volume: SourceVolume, now: float) -> list[int]:
     return volume.known_between(now - WEEK_SECONDS - SAME_TIME_SECONDS, now - WEEK_SECONDS + SAME_TIME_SECONDS)
 
 
-def rate_week_ago(volume: Volume, now: float) -> float:
+def rate_week_ago(volume: SourceVolume, now: float) -> float:
     """Return the lowest rate at about this time a week ago, or infinity if that is unknown."""
     return min(_week_ago(volume, now), default=inf) / INTERVAL_SECONDS
 
 
-def may_begin_day_off(volume: Volume, now: float) -> bool:
+def may_begin_day_off(volume: SourceVolume, now: float) -> bool:
     """Return whether an idle day began at about this time of day in the last week.
 
     A service that works around the clock, but not at weekends, begins a holiday like that.
@@ -65,7 +65,7 @@ def may_begin_day_off(volume: Volume, now: float) -> bool:
     return False
 
 
-def busy_rate(volume: Volume, probe_rate: float, now: float) -> float | None:
+def busy_rate(volume: SourceVolume, probe_rate: float, now: float) -> float | None:
     """Return the lowest rate of a source that has been busy up to now, unless it had stopped a week ago too."""
     unbroken = list(takewhile(bool, reversed(volume.minutes)))
     if len(unbroken) < INTERVAL_MINUTES or sum(unbroken) < BUSY_REQUESTS:

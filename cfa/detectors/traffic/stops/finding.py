@@ -17,7 +17,7 @@ from cfa.detectors.traffic.stops.flow import Flow
 from cfa.detectors.traffic.stops.rules import Missing
 from cfa.detectors.traffic.stops.shortfall import Shortfall
 from cfa.detectors.traffic.stops.stop import Stop
-from cfa.detectors.traffic.stops.volume import Volume
+from cfa.detectors.traffic.stops.volume import SourceVolume
 from cfa.incidents.recovery_reasons import RECOVERED
 from cfa.incidents.removal import NO_LONGER_WATCHED, NO_RECENT_RESULTS
 from fivenines_core.model.inventory import MonitoredService
@@ -98,7 +98,7 @@ class Stops(msgspec.Struct):
     def _shortfalls(self, service: MonitoredService, sources: Sources, now: float) -> Shortfalls:
         for name in sources:
             if name not in self.flows:
-                self.flows[name] = Flow(volume=Volume(began_at=interval_of(now), until=interval_of(now)))
+                self.flows[name] = Flow(volume=SourceVolume(began_at=interval_of(now), until=interval_of(now)))
             self.flows[name].probe_rate = _probe_rate(service, name)
         return {name: Shortfall(self.flows[name], source, now) for name, source in sources.items()}
 

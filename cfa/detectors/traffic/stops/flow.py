@@ -6,7 +6,7 @@ from cfa.detectors.traffic.counts.history import DAY_SECONDS, CountHistory
 from cfa.detectors.traffic.failures.source import RELABEL_SECONDS, SourceTraffic
 from cfa.detectors.traffic.model import thresholds
 from cfa.detectors.traffic.stops.baseline import Baseline
-from cfa.detectors.traffic.stops.volume import KEPT_SECONDS, MINUTE_SECONDS, SETTLE_SECONDS, WEEK_SECONDS, Volume
+from cfa.detectors.traffic.stops.volume import KEPT_SECONDS, MINUTE_SECONDS, SETTLE_SECONDS, WEEK_SECONDS, SourceVolume
 from cfa.statistics.count_policy import TICK_SECONDS
 from fivenines_core.model.spans import clip
 from fivenines_core.wire.marks import NEVER, Timestamp
@@ -20,7 +20,7 @@ MIN_DELIVERIES = 3
 class Flow(msgspec.Struct, kw_only=True):
     """The flow of requests at one source."""
 
-    volume: Volume
+    volume: SourceVolume
     began_at: Timestamp = NEVER
     """Its first tick. What it knows of earlier times, from the ledger or an older release, has 4xx among the successes."""
     ticked_at: Timestamp = NEVER

@@ -22,7 +22,7 @@ SETTLE_SECONDS = 290
 """A minute is added so long after its end. By then its counts have arrived, and a stop that began in it is known."""
 
 
-class Volume(msgspec.Struct, kw_only=True):
+class SourceVolume(msgspec.Struct, kw_only=True):
     """The requests of one source. Those from before ``began_at`` come from the ledger."""
 
     began_at: Timestamp

@@ -4,13 +4,13 @@ import re
 from pathlib import Path
 
 from cfa.api.openapi.description import JSON, describe
-from cfa.api.openapi.routes import ROUTES, Route
+from cfa.api.openapi.routes import ROUTES, ApiRoute
 
 PAGE = Path(__file__).parents[4] / "docs/reference/api.md"
 HEADER = "| Request | Purpose | Parameters or body | Access |\n| --- | --- | --- | --- |\n"
 
 
-def row(route: Route) -> str:
+def row(route: ApiRoute) -> str:
     method, path = route.request.split()
     operation = describe()["paths"][path][method.lower()]
     inputs = {each["name"]: each["schema"] for each in operation["parameters"] if each["in"] == "query"}

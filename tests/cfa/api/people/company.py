@@ -16,7 +16,7 @@ from aiohttp import web
 
 from cfa import process
 from cfa.api.routes import build_access
-from cfa.standby.follower import Follower
+from cfa.standby.follower import ReplicationClient
 from cfa.standby.pair import PairMember
 from cfa.state.database import EngineDatabase
 from dashboards.config import ConsoleConfig
@@ -130,7 +130,7 @@ class Company(Site):
         self.folder.mkdir()
         with EngineDatabase(self.folder / "cfa.sqlite") as copy:
             copy.track_changes()
-            follower = Follower(self.config.pair.model_copy(update={"name": "b"}), copy)
+            follower = ReplicationClient(self.config.pair.model_copy(update={"name": "b"}), copy)
             async with running(follower.run()):
                 await eventually(lambda: follower.lag_seconds is not None)
             await follower.close()

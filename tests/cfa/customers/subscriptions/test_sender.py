@@ -36,7 +36,7 @@ class Rig:
         await self.book.load()
         self.acme = self.book.lists["acme"]
         self.account = MailAccount(self.config, lambda: self.now, lambda: self.lease_seconds)
-        self.sender = sender.Sender(
+        self.sender = sender.SubscriptionSender(
             self.config,
             self.book,
             self.account,

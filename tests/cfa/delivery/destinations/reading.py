@@ -4,7 +4,7 @@ import html
 import re
 from email import message_from_bytes, policy
 
-from cfa.delivery.destinations.layout import Entry
+from cfa.delivery.destinations.layout import WordedNotification
 from cfa.delivery.destinations.slack_message import build_message
 from cfa.messages.compose import compose
 
@@ -33,4 +33,4 @@ def elements(value, *kinds):
 
 
 def slack_message(notification, context):
-    return build_message(Entry(notification, compose(notification, context)))
+    return build_message(WordedNotification(notification, compose(notification, context)))

@@ -244,7 +244,7 @@ async def test_another_pager_has_one_alert_for_each_incident_until_it_ends(servi
 async def test_another_pager_closes_ticket_and_page_at_an_end_without_a_recovery(services, deliver, monkeypatch):
     ticket, page, resolve = ticket_page_and_end()
     await deliver("ilert://il1api0123456789", ticket, page)
-    monkeypatch.setattr("cfa.delivery.destinations.layout.Entry.tone", "info")
+    monkeypatch.setattr("cfa.delivery.destinations.layout.WordedNotification.tone", "info")
     await deliver("ilert://il1api0123456789", resolve)
     assert [alert["status"] for alert in services.alerts] == ["closed", "closed"]
 

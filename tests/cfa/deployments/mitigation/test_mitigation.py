@@ -21,7 +21,7 @@ from cfa.deployments.mitigation.decision import (
 )
 from cfa.deployments.mitigation.hooks import HookFailed, call
 from cfa.deployments.mitigation.mitigator import Journal, Mitigator
-from cfa.engine.views import Overview
+from cfa.engine.views import StatusOverview
 from cfa.incidents.incident import Incident
 from fivenines_core.wire.incident import IncidentEvidence, IncidentObservers
 
@@ -205,7 +205,7 @@ async def test_an_action_is_applied_once_followed_up_reverted_and_recorded_in_th
             MitigationConfig(mode="act", hooks=(hook,)),
             Journal(tmp_path / "journal.json"),
             incidents=lambda: seen,
-            status=lambda: Overview("ALARM", 0.0, []),
+            status=lambda: StatusOverview("ALARM", 0.0, []),
             note=note,
             clock=lambda: now[0],
         )
@@ -236,7 +236,7 @@ async def test_a_standby_engine_takes_no_action(tmp_path: Path) -> None:
         ACT,
         Journal(tmp_path / "j"),
         incidents=lambda: [incident()],
-        status=lambda: Overview("ALARM", 0.0, []),
+        status=lambda: StatusOverview("ALARM", 0.0, []),
         note=lambda *_: asyncio.sleep(0),
         leads=lambda: False,
         clock=lambda: 110.0,

@@ -10,7 +10,7 @@ from cfa.reports.generating.compute import compute_report
 from cfa.reports.model.incidents import ReportedIncident
 from cfa.reports.model.period import Period
 from cfa.reports.model.report import Report
-from cfa.reports.model.trend_model import Durations, ResponseTimes
+from cfa.reports.model.trend_model import DurationSummary, ResponseTimes
 from cfa.reports.rendering.trend_charts import weeks_chart
 from cfa.reports.rendering.trend_wording import response_times
 from cfa.uptime.book import UptimeRecord
@@ -77,7 +77,7 @@ async def test_an_interval_that_has_just_begun_is_no_gap(newest: list[IntervalRo
 
 
 def test_an_outage_that_goes_on_is_among_those_that_paged() -> None:
-    facts = dict(response_times(ResponseTimes(pages=2, acknowledge=None, recover=Durations(1, 32, 32))))
+    facts = dict(response_times(ResponseTimes(pages=2, acknowledge=None, recover=DurationSummary(1, 32, 32))))
     assert facts["Time to recover"] == "32 s (2 pages, 1 of them not resolved yet)."
 
 
