@@ -30,8 +30,9 @@ from cfa.services.stops import stopped_times
 from cfa.uptime.book import UptimeBook
 from fivenines_core.io.responses import json_response
 from fivenines_core.model.masking import without_secrets
-from fivenines_core.model.subject import owner_of, part_of
+from fivenines_core.model.part_name import typed_name
 from fivenines_core.wire.api_history import Graph, History, LocationCounts
+from fivenines_core.wire.part import Part
 from fivenines_core.wire.service_points import MAX_SERVICES, STORE, Point
 
 CACHE_SECONDS = 10.0
@@ -100,10 +101,10 @@ class HistoryApi:
             if new and source:
                 await self._load_request_graphs(cached, new, source)
             elif new:
-                parts = set(filter(self._parts.is_part, new))
+                parts = list(filter(None, map(self._parts.part_named, new)))
                 unread = await self._load_part_graphs(cached, parts)
-                if new - parts:
-                    await self._load_graphs(cached, new - parts, in_detail=in_detail)
+                if others := new.difference(map(str, parts)):
+                    await self._load_graphs(cached, others, in_detail=in_detail)
             for name in set(names if by_location else ()) - cached.locations.keys():
                 cached.locations[name] = await self._read_locations(cached, name)
             cached.at = cached.at or time.monotonic()
@@ -138,7 +139,7 @@ class HistoryApi:
             days = history.MAX_SPAN_SECONDS // 86_400
             raise web.HTTPBadRequest(text=f"start must be in the past, and 0 to {days} days before end")
         # A part's outages are on record to the second, so its steps can be as short as those of probes.
-        has_fine_steps = all(catalogue.scopes_of(name) or self._parts.is_part(name) for name in names)
+        has_fine_steps = all(catalogue.scopes_of(name) or self._parts.part_named(name) for name in names)
         return None, history.steps_between(start, end, now, is_probed=has_fine_steps)
 
     async def _load_request_graphs(self, cached: _CachedGraphs, names: set[str], source: str) -> None:
@@ -151,7 +152,8 @@ class HistoryApi:
         await self._services.uptime.refresh()
         book = self._services.uptime.book()
         for name in names:
-            service = owner_of(name)
+            about = typed_name(name)
+            service = about.service
             since = _counted_since(book, service, starts)
             own_outcomes = [point for point in outcomes if point.service == name]
             own_latencies = [point for point in latencies if point.service == name]
@@ -159,28 +161,27 @@ class HistoryApi:
             own_incidents = [
                 each
                 for each in incidents
-                if name in self._services.catalogue.services_of(each) or names_part(each, name)
+                if name in self._services.catalogue.services_of(each) or names_part(each, about)
             ]
             cached.graphs[name] = replace(graph, incidents=history.incident_spans(own_incidents, service, starts))
             await asyncio.sleep(0)
 
-    async def _load_part_graphs(self, cached: _CachedGraphs, names: set[str]) -> dict[str, Graph]:
-        """Add the graphs of parts, such as the tenant ``api/acme``, to ``cached``. Other tasks may run after each.
+    async def _load_part_graphs(self, cached: _CachedGraphs, parts: Sequence[Part]) -> dict[str, Graph]:
+        """Add the graphs of parts to ``cached``. Other tasks may run after each.
 
         The graphs of parts whose counts have not been read are returned instead. In the cache they would hide the
         counts for seconds after those have arrived.
         """
-        books = {service: await self._parts.book(service) for service in set(map(owner_of, names))}
+        books = {service: await self._parts.book(service) for service in {part.service for part in parts}}
         uptime = self._services.uptime
         stopped = {service: stopped_times(uptime.book(), service) for service in books}
         unread = {}
-        for name in names:
-            service = owner_of(name)
-            book = books[service]
+        for part in parts:
+            book = books[part.service]
             if book is None:
-                unread[name] = unread_graph(is_loading=not self._parts.has_read_failed(service))
+                unread[str(part)] = unread_graph(is_loading=not self._parts.has_read_failed(part.service))
             else:
-                cached.graphs[name] = part_graph(book, part_of(name), cached.starts, stopped[service])
+                cached.graphs[str(part)] = part_graph(book, part.name, cached.starts, stopped[part.service])
             await asyncio.sleep(0)
         return unread
 

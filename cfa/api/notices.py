@@ -11,9 +11,10 @@ from cfa.incidents.actions import OperatorAction
 from fivenines_core.io.responses import RequestRejected, json_response
 from fivenines_core.model.name_lists import unknown_name_remedy
 from fivenines_core.model.part_name import counted_form
-from fivenines_core.model.status_page import StatusPage, is_part, parts_on
+from fivenines_core.model.status_page import StatusPage, parts_on
 from fivenines_core.wire.api_requests import NoticeBody
 from fivenines_core.wire.notice import Notice
+from fivenines_core.wire.part import parse_part
 
 MAX_NOTICES = 20
 
@@ -24,7 +25,7 @@ class NoticeApi:
     def __init__(self, operators: OperatorApi, services: ServicesApi, pages: Sequence[StatusPage]) -> None:
         self._operators = operators
         self._services = services
-        self._parts = parts_on(pages)
+        self._parts = set(map(str, parts_on(pages)))
 
     def add_routes(self, router: web.UrlDispatcher) -> None:
         """Add the routes to ``router``."""
@@ -47,7 +48,7 @@ class NoticeApi:
         body = await parse_body(request, NoticeBody)
         services = tuple(dict.fromkeys(map(counted_form, body.services)))
         unknown = set(services) - self._parts - set((await self._services.board()).names)
-        if parts := sorted(filter(is_part, unknown)):
+        if parts := sorted(filter(parse_part, unknown)):
             raise RequestRejected(422, "bad_value", f"no status page shows {parts[0]!r}; add it to status_pages")
         if unknown:
             remedy = unknown_name_remedy(min(unknown)) or "see: fivenines status"

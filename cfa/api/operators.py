@@ -23,8 +23,8 @@ from cfa.messages.message import MessageContext
 from cfa.messages.view import incident_view, message_view
 from cfa.state.database import EngineDatabase
 from fivenines_core.io.responses import RequestRejected, json_body, json_response
+from fivenines_core.model.part_name import typed_name
 from fivenines_core.model.part_scopes import stored_scope, with_services_of_parts
-from fivenines_core.model.subject import owner_of
 from fivenines_core.model.time_zones import canonical_time_zone
 from fivenines_core.wire.api_requests import IncidentActionBody, MuteBody, RetractBody
 
@@ -80,8 +80,7 @@ class OperatorApi:
         name = request.match_info["id"]
         services = body.services
         if services and (incident := await self.find_incident(name)):
-            # A service has one alert for all its parts, so an action on a failing part (api/acme) applies to api.
-            services = tuple(dict.fromkeys(owner_of(each) if names_part(incident, each) else each for each in services))
+            services = tuple(dict.fromkeys(_name_of_alert(incident, typed) for typed in services))
         action = OperatorAction(kind=kind, by=body.by, subject=name, text=body.text, services=services, update=update)
         await self.submit(action)
         return json_response(await self.incident_json(name) or {})
@@ -213,3 +212,9 @@ async def parse_body(request: web.Request, kind: type[Any]) -> Any:
 
 def _mute_kind(request: web.Request) -> MuteKind:
     return "silence" if request.path.startswith("/v1/silences") else "maintenance"
+
+
+def _name_of_alert(incident: Incident, typed: str) -> str:
+    """Return the service of a failing part, because it has one alert for all its parts. Any other name stays as it is."""
+    name = typed_name(typed)
+    return name.service if names_part(incident, name) else typed

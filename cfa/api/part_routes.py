@@ -22,8 +22,9 @@ from cfa.uptime.part_book import PartBook, PartUptime, divided_services
 from fivenines_core.io.responses import json_response
 from fivenines_core.model.part_name import part_name
 from fivenines_core.model.part_wording import common_label
-from fivenines_core.model.subject import service_of
-from fivenines_core.wire.api_parts import Part, PartOutage, Parts, PartWithOutages
+from fivenines_core.wire.api_parts import Part as ListedPart
+from fivenines_core.wire.api_parts import PartOutage, Parts, PartWithOutages
+from fivenines_core.wire.part import Part, parse_part
 from fivenines_core.wire.traffic import TrafficSource
 
 MAX_OUTAGES = 100
@@ -70,10 +71,10 @@ class PartsApi:
         services = divided_services(self._engine.config.inventory)
         return self._exporter.metrics({service: self.live_parts(service) for service in services})
 
-    def is_part(self, name: str) -> bool:
-        """Return whether a name such as ``api/acme`` is that of a part of a divided service."""
-        service = service_of(name)
-        return service is not None and service in divided_services(self._engine.config.inventory)
+    def part_named(self, text: str) -> Part | None:
+        """Return the part that a text such as ``api/acme`` names, or None unless its service is divided."""
+        part = parse_part(text)
+        return part if part and part.service in divided_services(self._engine.config.inventory) else None
 
     async def book(self, service: str) -> PartBook | None:
         """Return the last 30 days of a service's parts, or None until their counts have been read."""
@@ -111,7 +112,7 @@ class PartsApi:
             counts=dict(count_verdicts(lines)),
             summary=summary_of(lines),
             total=len(found),
-            parts=msgspec.convert(found[page], list[Part], from_attributes=True),
+            parts=msgspec.convert(found[page], list[ListedPart], from_attributes=True),
             overflowing=list(overflowing),
             warning=overflow_warning(service, label, overflowing) if overflowing else None,
         )

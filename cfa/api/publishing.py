@@ -14,10 +14,10 @@ from cfa.engine.engine import Engine
 from cfa.incidents.actions import OperatorAction
 from fivenines_core.io.responses import RequestRejected, json_response
 from fivenines_core.model.part_name import counted_form
-from fivenines_core.model.status_page import StatusPage, is_part
-from fivenines_core.model.subject import owner_of, part_of
+from fivenines_core.model.status_page import StatusPage
 from fivenines_core.wire.api_requests import UpdateBody
 from fivenines_core.wire.api_status_pages import PageLink, PageList, UpdatePreview
+from fivenines_core.wire.part import Part, parts_among
 
 
 class PublishingApi:
@@ -54,10 +54,10 @@ class PublishingApi:
             return json_response(PageList(pages=tuple(map(self._link, self._pages))))
         counts = (await self._content.situation()).part_counts
 
-        def is_idle(name: str) -> bool:
-            return counts is not None and is_part(name) and part_of(name) not in counts.parts_of(owner_of(name))
+        def is_idle(part: Part) -> bool:
+            return counts is not None and not counts.sums_of(part.service, part.name)
 
-        links = [self._link(page, filter(is_idle, page.services)) for page in self._pages]
+        links = [self._link(page, map(str, filter(is_idle, parts_among(page.shown)))) for page in self._pages]
         return json_response(PageList(pages=tuple(links)))
 
     async def _for_notice(self, request: web.Request) -> web.Response:

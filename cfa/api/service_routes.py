@@ -27,6 +27,7 @@ from cfa.services.source_views import source_figures
 from cfa.services.state_rule import STATES
 from cfa.state.database import EngineDatabase
 from fivenines_core.io.responses import json_response
+from fivenines_core.model.part_name import typed_name
 from fivenines_core.wire.api_monitoring import Canaries, Monitoring
 from fivenines_core.wire.incident import SEVERITY_ORDER
 
@@ -178,7 +179,11 @@ class ServicesApi:
                 is_kind
                 and (until is None or incident.episodes[0].first_failure_at <= until)
                 and (blips is None or incident.is_blip == (blips == "only"))
-                and (not service or service in self.catalogue.services_of(incident) or names_part(incident, service))
+                and (
+                    not service
+                    or service in self.catalogue.services_of(incident)
+                    or names_part(incident, typed_name(service))
+                )
                 and matches_search(incident, text)
             )
 

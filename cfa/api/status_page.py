@@ -22,6 +22,7 @@ from cfa.services.published_parts import PublishedCounts
 from cfa.state.database import EngineDatabase
 from fivenines_core.io.responses import json_response
 from fivenines_core.model.status_page import StatusPage, main_page, parts_on
+from fivenines_core.wire.part import WholeService
 from fivenines_core.wire.public_status import Summary
 from fivenines_core.wire.service_points import MAX_SERVICES
 
@@ -78,7 +79,8 @@ class StatusPageApi:
     async def content(self, page: StatusPage) -> PageContent:
         """Return what a page shows now."""
         situation = await self.situation()
-        services = [name for name in names_on(page, situation) if name in situation.numbers]
+        whole_services = [name.service for name in names_on(page, situation) if isinstance(name, WholeService)]
+        services = [name for name in whole_services if name in situation.numbers]
         counts = await self._counts.get(services, situation.calendar, situation.at)
         content = page_content(page, situation, counts)
         summary = replace(content.summary, counted_at=self._counted_at(page, situation, services))

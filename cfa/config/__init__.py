@@ -42,8 +42,9 @@ from fivenines_core.model.settings import (
     TokenFile,
     Url,
 )
-from fivenines_core.model.status_page import StatusPage, is_part, parts_on
+from fivenines_core.model.status_page import StatusPage, parts_on
 from fivenines_core.model.time_zones import TimeZone
+from fivenines_core.wire.part import parse_name, parts_among
 
 __all__ = ["CfaConfig", "CollectorTlsConfig", "Destination", "DurabilityConfig", "Frozen", "Objectives"]
 
@@ -353,9 +354,10 @@ class CfaConfig(Frozen):
     @property
     def published_parts(self) -> tuple[str, ...]:
         """The parts that pages, reports and customers name. They are sorted, so that a new order restarts no collector."""
-        reported = {name for report in self.all_reports for name in report.only if is_part(name)}
-        of_customers = {name for customer in self.customers for name in customer.services if is_part(name)}
-        return tuple(sorted(parts_on(self.status_pages) | reported | of_customers))
+        reported = parts_among(parse_name(name) for report in self.all_reports for name in report.only)
+        of_customers = parts_among(name for customer in self.customers for name in customer.covered)
+        parts = {*parts_on(self.status_pages), *reported, *of_customers}
+        return tuple(sorted(map(str, parts)))
 
     @property
     def mail_server(self) -> SmtpConfig | None:

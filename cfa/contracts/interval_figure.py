@@ -21,8 +21,8 @@ from cfa.uptime.timeline import ExclusionRow, Uptime, budget_remaining, verdict_
 from cfa.uptime.whole_outages import WholeOutage
 from fivenines_core.model.contracts import Counting, allowed_seconds
 from fivenines_core.model.spans import Span, clip, intersect, length, union
-from fivenines_core.model.status_page import is_part
 from fivenines_core.wire.api_customers import LongRun
+from fivenines_core.wire.part import Part, ServiceOrPart
 
 
 class IntervalFigure:
@@ -144,17 +144,17 @@ class IntervalFigure:
                     reason=excuse.note.reason,
                 )
 
-    def proof(self, name: str) -> Proof:
-        """Return the intervals with a failure, for the service or part of this name."""
+    def proof(self, about: ServiceOrPart) -> Proof:
+        """Return the intervals with a failure, for the service or part that the figure is about."""
         costs = self._unexcused
         excuses = excuses_in(self._grid, self._evidence)
-        has_counts = is_part(name) and bool(self._evidence.requests)
+        has_counts = isinstance(about, Part) and bool(self._evidence.requests)
         has_failure = (costs.failed_seconds > 0) | ((self._everything.failed_seconds > 0) & (excuses != ""))
         if has_counts:
             has_failure |= (costs.failed > 0) | (costs.everybody_seconds > 0)
         rows = has_failure & self._may_matter()
         proof = Proof(
-            service=name,
+            service=str(about),
             start=self._grid.start[rows].astype(int).tolist(),
             seconds=self._grid.seconds[rows].astype(int).tolist(),
             checks_seconds=column((costs.everybody_seconds if has_counts else costs.failed_seconds)[rows]),

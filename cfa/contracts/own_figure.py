@@ -10,6 +10,7 @@ from cfa.uptime.service_gaps import unexplained_in
 from cfa.uptime.timeline import ExclusionRow, Timeline, Uptime
 from cfa.uptime.whole_outages import WholeOutage, latest_outages
 from fivenines_core.model.spans import Span, clip, intersect
+from fivenines_core.wire.part import ServiceOrPart
 
 
 class OwnFigure:
@@ -45,6 +46,6 @@ class OwnFigure:
         """Return the exclusions that take downtime out of the period."""
         return [row for span in self.time.spans for row in self._timeline.exclusions(*span)]
 
-    def proof(self, name: str) -> Proof:
+    def proof(self, about: ServiceOrPart) -> Proof:
         """Return the five minutes with a failure, for the service or part of this name."""
-        return own_proof(name, self._evidence, self._timeline.stages, self.time)
+        return own_proof(about, self._evidence, self._timeline.stages, self.time)

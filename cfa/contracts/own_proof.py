@@ -15,13 +15,13 @@ from cfa.uptime.requests.counts import are_among
 from cfa.uptime.requests.downtime import Array, slot_times
 from cfa.uptime.rows import Stages
 from fivenines_core.model.spans import union
-from fivenines_core.model.status_page import is_part
 from fivenines_core.wire.interval import INTERVAL_SECONDS
+from fivenines_core.wire.part import Part, ServiceOrPart
 from fivenines_core.wire.slots import SLOT_SECONDS
 from fivenines_core.wire.traffic import TrafficSource
 
 
-def own_proof(name: str, evidence: UptimeEvidence, stages: Stages, time: CountedTime) -> Proof:
+def own_proof(about: ServiceOrPart, evidence: UptimeEvidence, stages: Stages, time: CountedTime) -> Proof:
     """Return rows that each cost the seconds of their worst source."""
     pieces = pieces_of(evidence)
     of_checks = downtime_for_everybody(evidence, pieces, evidence.excuses).of_checks
@@ -38,7 +38,7 @@ def own_proof(name: str, evidence: UptimeEvidence, stages: Stages, time: Counted
     by_source = _seconds_by_source(grid, evidence, stages, seconds)
     is_counted = are_inside(grid.start, time.spans)
     proof = Proof(
-        service=name,
+        service=str(about),
         start=grid.start.astype(int).tolist(),
         seconds=grid.seconds.astype(int).tolist(),
         checks_seconds=column(checks_seconds),
@@ -49,7 +49,9 @@ def own_proof(name: str, evidence: UptimeEvidence, stages: Stages, time: Counted
         is_counted=is_counted.tolist(),
         downtime_seconds=column(seconds * is_counted),
     )
-    return _with_counts(proof, grid, evidence, stages, by_source) if is_part(name) and by_source else proof
+    if isinstance(about, Part) and by_source:
+        return _with_counts(proof, grid, evidence, stages, by_source)
+    return proof
 
 
 def _seconds_by_source(grid: Grid, evidence: UptimeEvidence, stages: Stages, worst: Array) -> list[Array]:

@@ -13,8 +13,9 @@ from cfa.statistics.counting import good_and_bad
 from cfa.uptime.ledger.estimate import TRAFFIC_SOURCES
 from cfa.uptime.requests.downtime import Array
 from fivenines_core.model.renames import Renames
-from fivenines_core.model.subject import part_of, service_of_key
+from fivenines_core.model.subject import service_of_key
 from fivenines_core.wire.interval import INTERVAL_SECONDS
+from fivenines_core.wire.part import ServiceOrPart, WholeService
 from fivenines_core.wire.service_points import SOURCES
 from fivenines_core.wire.totals import TotalKey, Totals
 
@@ -30,12 +31,12 @@ class IntervalVolume(NamedTuple):
 
 
 class Volumes:
-    """The requests of some services and parts, such as ``api`` and ``api/acme``. No time may be added twice."""
+    """The requests of some services and parts. No time may be added twice."""
 
-    def __init__(self, names: Collection[str], renames: Renames) -> None:
+    def __init__(self, names: Collection[ServiceOrPart], renames: Renames) -> None:
         self.names = frozenset(names)
         self._renames = renames
-        self._rows: dict[str, dict[int, int]] = defaultdict(dict)
+        self._rows: dict[ServiceOrPart, dict[int, int]] = defaultdict(dict)
         """By name and source, the row in the grids."""
         self._row_count = 0
         self._rows_of_key: dict[TotalKey, tuple[int, int]] = {}
@@ -55,7 +56,7 @@ class Volumes:
             np.add.at(grid, (rows[totals.key], columns), good + bad)
         self._chunks.append((starts, grid[:_UNUSED].astype(np.min_scalar_type(grid.max()))))
 
-    def of(self, name: str) -> dict[int, IntervalVolume]:
+    def of(self, name: ServiceOrPart) -> dict[int, IntervalVolume]:
         """Return the requests of a service or part, by the number of each source that has counted some."""
         by_source = {}
         for number, row in self._rows[name].items():
@@ -69,9 +70,11 @@ class Volumes:
         if number is None or key.recused or key.at_node:
             return _UNUSED, _UNUSED
         service = self._renames.name(service_of_key(key) or "")
-        return self._row(service, number), self._row(f"{service}/{part_of(key.table or '')}", number)
+        of_service = self._row(WholeService(service), number)
+        of_part = self._row(self._renames.of(key.part), number) if key.part else _UNUSED
+        return of_service, of_part
 
-    def _row(self, name: str, number: int) -> int:
+    def _row(self, name: ServiceOrPart, number: int) -> int:
         if name not in self.names:
             return _UNUSED
         if number not in self._rows[name]:

@@ -19,7 +19,6 @@ from cfa.reports.generating.job_process import ReportFailed
 from cfa.reports.model.period import Period
 from cfa.uptime.terms import TermsHistory
 from fivenines_core.io.responses import RequestRejected, json_response
-from fivenines_core.model.subject import owner_of
 from fivenines_core.wire.api_customers import SENDABLE, CustomerList, SendBody
 
 BRIEF_WAIT_SECONDS = 2.0
@@ -46,7 +45,7 @@ class CustomersApi:
         except TimeoutError:
             return json_response({"period": period.name, "computing": True}, 202)
         rows = tuple(draft.row for draft in computed.drafts)
-        services = {owner_of(line.service) for row in rows for line in row.lines}
+        services = {line.about.service for row in rows for line in row.lines}
         customers = CustomerList(
             period=period.name,
             time_zone=period.zone,

@@ -32,7 +32,7 @@ from cfa.incidents.actions import RESOLVED, ActionRejection, OperatorAction, Rec
 from cfa.incidents.incident import FIGURES, Incident, IncidentEvent, with_figures
 from cfa.incidents.removal import NO_LONGER_WATCHED, is_removed
 from cfa.incidents.source import DetectorKind
-from fivenines_core.model.subject import is_check, part_of, trusted_readings
+from fivenines_core.model.subject import is_check, trusted_readings, without_owner
 from fivenines_core.wire.feed_time import feed_time
 from fivenines_core.wire.fleet import Fleet
 from fivenines_core.wire.observation import Vantage
@@ -139,7 +139,7 @@ class Evaluator(EvaluatorState):
             # An endpoint in ``endpoint_via`` probes the host of another endpoint. The servers there count the table
             # ``shop/checkout`` as plain ``checkout``, so add that name too.
             if series.endpoint in self.config.endpoint_via:
-                self.probed_tables.add(part_of(series.table))
+                self.probed_tables.add(without_owner(series.table))
 
     def _ingest_canary_entry(self, entry: FeedEntry) -> None:
         """Ingest a canary's entry: its health reports first, then its results."""

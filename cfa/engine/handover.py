@@ -17,7 +17,6 @@ from cfa.engine.evaluator_state import EvaluatorState
 from cfa.engine.failing_times import follow_failing_times, record_past_times
 from cfa.incidents.incident import IncidentEvent
 from cfa.uptime.record import StoppedTime
-from fivenines_core.model.subject import owner_of
 from fivenines_core.wire.series import FeedEntry
 
 if TYPE_CHECKING:
@@ -59,7 +58,7 @@ def ingest_traffic(state: EvaluatorState, entry: FeedEntry, at: float) -> None:
         state.lead_faults.run("leads", state.tallies.ingest, entry, at)
     for target in entry.targets:
         if target.is_log:
-            state.recorder.record_log(owner_of(target.target), at, can_be_read=target.up)
+            state.recorder.record_log(target.service, at, can_be_read=target.up)
     for reading in entry.readings:
         # A probe may fail with a status below 500, which the servers count as a success. The recorder notes those
         # times.

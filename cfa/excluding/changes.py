@@ -7,12 +7,12 @@ from cfa.reports.contracts.lines import Lines
 from cfa.reports.contracts.periods import ContractPeriod
 from cfa.reports.model.period import Period
 from cfa.uptime.timeline import Uptime
-from fivenines_core.model.subject import owner_of
 from fivenines_core.wire.api_exclusions import Change, Figures
+from fivenines_core.wire.part import ServiceOrPart
 
 
 def changes_of_customer(
-    contract: ContractPeriod, names: Iterable[str], before: Lines, after: Lines
+    contract: ContractPeriod, names: Iterable[ServiceOrPart], before: Lines, after: Lines
 ) -> Iterator[Change]:
     """Yield the changes of a customer's lines, judged by the contract."""
     for name in names:
@@ -20,7 +20,7 @@ def changes_of_customer(
         new = judge_line(name, after.figure(name, contract), contract, after)
         if old.downtime_seconds != new.downtime_seconds:
             yield Change(
-                service=name,
+                service=str(name),
                 period=contract.period.name,
                 before=_figures(old, old.credit_percent, old.credit_days),
                 after=_figures(new, new.credit_percent, new.credit_days),
@@ -29,14 +29,16 @@ def changes_of_customer(
             )
 
 
-def changes_of_services(period: Period, names: Iterable[str], before: Lines, after: Lines) -> Iterator[Change]:
+def changes_of_services(
+    period: Period, names: Iterable[ServiceOrPart], before: Lines, after: Lines
+) -> Iterator[Change]:
     """Yield the changes of services and parts, judged by their objectives."""
     for name in names:
-        objective = before.book.inventory.services[owner_of(name)].objective
+        objective = before.book.inventory.services[name.service].objective
         old = before.timeline(name).uptime(period.start, period.end, objective)
         new = after.timeline(name).uptime(period.start, period.end, objective)
         if old.downtime_seconds != new.downtime_seconds:
-            yield Change(service=name, period=period.name, before=_figures(old), after=_figures(new))
+            yield Change(service=str(name), period=period.name, before=_figures(old), after=_figures(new))
 
 
 def _figures(line: Uptime, credit_percent: float | None = None, credit_days: float | None = None) -> Figures:

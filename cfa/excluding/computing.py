@@ -18,7 +18,6 @@ from cfa.services.live import LiveUptime
 from fivenines_core.io.responses import RequestRejected
 from fivenines_core.model.late_counts import MAX_UNREAD_SECONDS
 from fivenines_core.model.outage_id import OutageTime
-from fivenines_core.model.subject import owner_of
 from fivenines_core.wire.api_exclusions import Change
 
 
@@ -59,7 +58,7 @@ class Computer:
             exclusions = after_action(exclusions, action, now)
         # The time is widened, because a late count or a short outage may reach into another period.
         return Proposal(
-            services=frozenset(owner_of(each.name) for each in times),
+            services=frozenset(each.about.service for each in times),
             start=min(each.start for each in times) - MAX_UNREAD_SECONDS,
             end=max(each.end for each in times) + MAX_UNREAD_SECONDS,
             of_incidents=exclusions,

@@ -16,9 +16,9 @@ from cfa.uptime.part_book import divided_services
 from cfa.uptime.service_gaps import gaps_of, unexplained_in
 from fivenines_core.model.outage_id import OutageTime, outage_id, parse_outage_id
 from fivenines_core.model.renames import Renames
-from fivenines_core.model.subject import owner_of
 from fivenines_core.wire.api_outages import Outage, Outages
 from fivenines_core.wire.exclusion import IncidentExclusion
+from fivenines_core.wire.part import ServiceOrPart, WholeService, parse_name
 from fivenines_core.wire.recorded_times import RecordedTime
 
 
@@ -26,25 +26,26 @@ async def read_outages(
     asked: OutageTime, config: CfaConfig, record: UptimeRecord, ledger: LedgerSource, now: float
 ) -> Outages:
     """Return the outages in a time. Whole months are read, because a tenant that was idle may have been down too."""
-    name, start, end = asked
+    about, start, end = asked
     zone = config.report_zone
     first_month = Period.containing(start, "month", zone)
     last_month = Period.containing(end - 1, "month", zone)
     book = UptimeBook(config.inventory, record, now, await ledger.excluded_times())
-    lines = await read_lines(book, ledger, Period.covering(first_month.start, last_month.end - 1, zone), [name])
+    lines = await read_lines(book, ledger, Period.covering(first_month.start, last_month.end - 1, zone), [about])
 
-    timeline = lines.timeline(name)
+    timeline = lines.timeline(about)
     rows = timeline.rows(start, end)
-    if name in divided_services(config.inventory) and any(row.seen_by and not row.incident for row in rows):
-        rows = list(with_failing_parts(rows, await read_part_counts(ledger, book, [name], start, end)))
+    has_parts = isinstance(about, WholeService) and about.service in divided_services(config.inventory)
+    if has_parts and any(row.seen_by and not row.incident for row in rows):
+        rows = list(with_failing_parts(rows, await read_part_counts(ledger, book, [about.service], start, end)))
     outages = [
-        msgspec.convert(asdict(row) | {"id": outage_id(name, row.began_at, row.ended_at)}, Outage)
+        msgspec.convert(asdict(row) | {"id": outage_id(about, row.began_at, row.ended_at)}, Outage)
         for row in reversed(rows)
         if row.kind != "counted"
     ]
-    objective = config.inventory.services[owner_of(name)].objective
+    objective = config.inventory.services[about.service].objective
     return Outages(
-        service=name,
+        service=str(about),
         since=start,
         until=end,
         time_zone=zone,
@@ -52,7 +53,7 @@ async def read_outages(
         scattered_seconds=sum(row.downtime_seconds for row in rows if row.kind == "counted"),
         outages=outages,
         exclusions=list(_exclusions(asked, outages, book)),
-        gaps=unexplained_in(timeline, gaps_of(book, owner_of(name), (start, end), zone)),
+        gaps=unexplained_in(timeline, gaps_of(book, about.service, (start, end), zone)),
         recorded=recorded_for(asked, record.recorded_times, config.inventory.renames),
     )
 
@@ -60,14 +61,14 @@ async def read_outages(
 def recorded_for(asked: OutageTime, recorded: Iterable[RecordedTime], renames: Renames) -> list[RecordedTime]:
     """Return the records that concern a service or part in some time, the latest first and under their current names."""
     current = (msgspec.structs.replace(each, service=renames.name(each.service)) for each in recorded)
-    own = [each for each in current if _is_related(each.service, asked.name)]
+    own = [each for each in current if _is_related(each.about, asked.about)]
     during = [each for each in own if each.start < asked.end and asked.start < each.end]
     return sorted(during, key=lambda each: -each.start)
 
 
-def _is_related(name: str, other: str) -> bool:
-    """Return whether two names are the same, or one is a part of the other."""
-    return name in (other, owner_of(other)) or owner_of(name) == other
+def _is_related(one: ServiceOrPart, other: ServiceOrPart) -> bool:
+    """Return whether the two are the same, or one is a part of the other."""
+    return one.covers(other) or other.covers(one)
 
 
 def _exclusions(asked: OutageTime, outages: list[Outage], book: UptimeBook) -> Iterator[IncidentExclusion]:
@@ -77,6 +78,6 @@ def _exclusions(asked: OutageTime, outages: list[Outage], book: UptimeBook) -> I
             is_during = outage.start < asked.end and asked.start < outage.end
         else:
             is_during = any(each.incident == exclusion.incident for each in outages)
-        whom = book.inventory.renames.name(exclusion.service or asked.name)
-        if is_during and _is_related(whom, asked.name):
+        whom = parse_name(exclusion.service) if exclusion.service else asked.about
+        if is_during and _is_related(book.inventory.renames.of(whom), asked.about):
             yield exclusion

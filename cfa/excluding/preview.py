@@ -22,10 +22,9 @@ from cfa.uptime.part_book import divided_services
 from cfa.uptime.requests.runs import REACH_SECONDS
 from cfa.uptime.terms import TermsHistory
 from fivenines_core.model.spans import Span, clip, union
-from fivenines_core.model.status_page import is_part
-from fivenines_core.model.subject import owner_of
 from fivenines_core.wire.api_exclusions import Change
 from fivenines_core.wire.exclusion import IncidentExclusion, LedgerExclusion
+from fivenines_core.wire.part import ServiceOrPart, WholeService, parts_among
 from fivenines_core.wire.recorded_times import RecordedTime
 
 
@@ -75,7 +74,7 @@ class _Comparison:
         until = min(end, self._now)
         months = [each for each in _months(start, until, self._config.report_zone) if each not in self._compared]
         contracts = list(_contracts(self._config, self._history, self._services, start, until))
-        of_customers = {name for contract in contracts for name in contract.customer.services if is_part(name)}
+        of_customers = {part for contract in contracts for part in parts_among(contract.customer.covered)}
         contracts = [each for each in contracts if each not in self._compared]
         self._compared.update(months, contracts)
 
@@ -83,11 +82,12 @@ class _Comparison:
             of_period = [contract for contract in contracts if contract.period == period]
             before, after = await self._read(period, of_period)
             for contract in of_period:
-                names = [name for name in contract.customer.services if owner_of(name) in self._services]
+                names = [name for name in contract.customer.covered if name.service in self._services]
                 self.changes += changes_of_customer(contract, names, before, after)
             if period in months:
-                other_parts = sorted({*before.parts(), *after.parts()} - of_customers)
-                self.changes += changes_of_services(period, [*self._services, *other_parts], before, after)
+                other_parts = {*before.parts(), *after.parts()} - of_customers
+                others: list[ServiceOrPart] = [*map(WholeService, self._services), *other_parts]
+                self.changes += changes_of_services(period, others, before, after)
             self.runs += [run for run in self._runs_in(before) if clip([run], self._proposal.start, self._proposal.end)]
 
     async def _read(self, period: Period, contracts: Sequence[ContractPeriod]) -> tuple[Lines, Lines]:
@@ -131,6 +131,6 @@ def _contracts(
         at = start
         while at < end:
             contract = period_at(customer, history, at, config.report_zone)
-            if contract.has_begun and not services.isdisjoint(map(owner_of, contract.customer.services)):
+            if contract.has_begun and any(name.service in services for name in contract.customer.covered):
                 yield contract
             at = contract.period.end

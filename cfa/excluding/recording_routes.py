@@ -19,10 +19,9 @@ from cfa.uptime.record import RETENTION_SECONDS
 from cfa.uptime.requests.runs import DAY_SECONDS
 from fivenines_core.io.responses import RequestRejected, json_response
 from fivenines_core.model.outage_id import OutageTime, outage_id
-from fivenines_core.model.part_name import counted_form
-from fivenines_core.model.status_page import is_part
-from fivenines_core.model.subject import owner_of, part_of
+from fivenines_core.model.part_name import typed_name
 from fivenines_core.wire.api_exclusions import Preview
+from fivenines_core.wire.part import ServiceOrPart, WholeService, parse_name, parts_among
 from fivenines_core.wire.recorded_times import RecordBody, RecordedKind, RecordedTime, RecordedTimes
 
 
@@ -60,7 +59,7 @@ class RecordingApi:
         if start is None or end is None:
             raise RequestRejected(422, "bad_value", "give the start and the end of the downtime")
         action = self._recording("downtime", request.query.getall("service", []), start, end)
-        times = [OutageTime(name, start, end) for name in action.services]
+        times = [OutageTime(parse_name(name), start, end) for name in action.services]
         return json_response(Preview(changes=await self._computer.changes(action, times)))
 
     async def undo(self, request: web.Request) -> web.Response:
@@ -72,7 +71,7 @@ class RecordingApi:
     async def preview_undo(self, request: web.Request) -> web.Response:
         """Serve ``GET /v1/recorded-times/ID/preview?service=``."""
         action, undone = await self._undoing(request)
-        times = [OutageTime(each.service, each.start, each.end) for each in undone if each.kind == "downtime"]
+        times = [OutageTime(each.about, each.start, each.end) for each in undone if each.kind == "downtime"]
         return json_response(Preview(changes=await self._computer.changes(action, times)))
 
     def _recording(self, kind: RecordedKind, typed: Sequence[str], start: float, end: float) -> OperatorAction:
@@ -80,12 +79,11 @@ class RecordingApi:
         names = tuple(dict.fromkeys(map(self._current, typed)))
         self._check_names(kind, names)
         _check_times(start, end, self._engine.now())
-        return OperatorAction(
-            kind=ACTION_OF_KIND[kind], by="", subject=outage_id(owner_of(names[0]), start, end), services=names
-        )
+        record_id = outage_id(WholeService(names[0].service), start, end)
+        return OperatorAction(kind=ACTION_OF_KIND[kind], by="", subject=record_id, services=tuple(map(str, names)))
 
-    def _check_names(self, kind: RecordedKind, names: Sequence[str]) -> None:
-        services = set(map(owner_of, names))
+    def _check_names(self, kind: RecordedKind, names: Sequence[ServiceOrPart]) -> None:
+        services = {name.service for name in names}
         if len(services) != 1:
             raise RequestRejected(422, "bad_value", "name one service, or some of its tenants, such as api or api/acme")
         (service,) = services
@@ -94,15 +92,15 @@ class RecordingApi:
             raise RequestRejected(404, "unknown_service", f"no service is called {service!r}")
         if not settings.checks and not self._inventory.has_traffic_alert(service):
             raise RequestRejected(422, "bad_value", f"{service} has no uptime, since it has no checks and no traffic")
-        parts = list(filter(is_part, names))
+        parts = parts_among(names)
         if not parts:
             return
-        if service in names:
+        if WholeService(service) in names:
             raise RequestRejected(422, "bad_value", f"{service} includes {parts[0]}; name only one of them")
         if kind == "idle":
             raise RequestRejected(422, "bad_value", f"a gap is a silence of the whole service; name {service} alone")
-        if service not in divided_services(self._inventory) or not all(map(part_of, parts)):
-            raise RequestRejected(404, "unknown_service", f"no service or part is called {parts[0]!r}")
+        if service not in divided_services(self._inventory) or not all(part.name for part in parts):
+            raise RequestRejected(404, "unknown_service", f"no service or part is called {str(parts[0])!r}")
 
     async def _refuse_to_replace_downtime(self, action: OperatorAction) -> None:
         """Refuse an idle time that would change a figure, since nobody has seen a preview of that."""
@@ -117,7 +115,7 @@ class RecordingApi:
         recorded = (await self._with_id(name)).recorded
         if not recorded:
             raise RequestRejected(404, "not_recorded", f"no time is recorded as {name}; see: fivenines downtime list")
-        names = tuple(map(self._current, request.query.getall("service", [])))
+        names = tuple(str(self._current(typed)) for typed in request.query.getall("service", []))
         recorded_names = [each.service for each in recorded]
         for each in names:
             if each not in recorded_names:
@@ -126,8 +124,8 @@ class RecordingApi:
         action = OperatorAction(kind="undo_record", by="", subject=name, services=names)
         return action, [each for each in recorded if action.names(each.id, each.service)]
 
-    def _current(self, typed: str) -> str:
-        return self._inventory.renames.name(counted_form(typed))
+    def _current(self, typed: str) -> ServiceOrPart:
+        return self._inventory.renames.of(typed_name(typed))
 
     async def _in_force(self) -> list[RecordedTime]:
         return sorted(await self._uptime.recorded_times(), key=lambda each: -each.start)

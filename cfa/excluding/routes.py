@@ -21,12 +21,11 @@ from fivenines_core.io.responses import RequestRejected, json_response
 from fivenines_core.model.inventory import BUDGET_SECONDS
 from fivenines_core.model.late_counts import MAX_UNREAD_SECONDS
 from fivenines_core.model.outage_id import OutageTime, parse_outage_id
-from fivenines_core.model.part_name import counted_form
-from fivenines_core.model.status_page import is_part
-from fivenines_core.model.subject import owner_of
+from fivenines_core.model.part_name import typed_name
 from fivenines_core.wire.api_exclusions import ExcludeBody, IncidentExclusions, Preview
 from fivenines_core.wire.api_requests import IncidentActionBody
 from fivenines_core.wire.exclusion import IncidentExclusion
+from fivenines_core.wire.part import Part, ServiceOrPart, WholeService
 
 
 class _Target(NamedTuple):
@@ -58,8 +57,8 @@ class ExclusionsApi:
             except ValueError as error:
                 raise RequestRejected(400, "bad_value", str(error)) from error
             start, end = period.start, period.end
-        name = counted_form(request.query.get("service", ""))
-        asked = OutageTime(name, parse_time(request, "since") or start, parse_time(request, "until") or end)
+        about = typed_name(request.query.get("service", ""))
+        asked = OutageTime(about, parse_time(request, "since") or start, parse_time(request, "until") or end)
         return await self._outages(asked)
 
     async def get_outage(self, request: web.Request) -> web.Response:
@@ -76,15 +75,16 @@ class ExclusionsApi:
     def _checked(self, asked: OutageTime) -> OutageTime:
         """Return the portion of a time that is on record, under the current name. Raises :class:`RequestRejected`."""
         inventory = self._engine.config.inventory
-        name = self._renames.name(asked.name)
-        if owner_of(name) not in (divided_services(inventory) if is_part(name) else inventory.services):
-            raise RequestRejected(404, "unknown_service", f"no service or part is called {name!r}")
+        about = self._renames.of(asked.about)
+        known = divided_services(inventory) if isinstance(about, Part) else inventory.services
+        if about.service not in known:
+            raise RequestRejected(404, "unknown_service", f"no service or part is called {str(about)!r}")
         now = self._engine.now()
         start = max(asked.start, now - RETENTION_SECONDS)
         end = min(asked.end, now)
         if start >= end:
             raise RequestRejected(404, "unknown_outage", "nothing is on record for that time")
-        return OutageTime(name, start, end)
+        return OutageTime(about, start, end)
 
     async def list_exclusions(self, request: web.Request) -> web.Response:
         """Serve ``GET /v1/incidents/ID/exclusions``. Here and below, the id may be that of an outage."""
@@ -102,7 +102,7 @@ class ExclusionsApi:
         # The reason may name the tenant that failed, and would appear on the page of the whole service.
         if action.public_reason and not body.services and target.may_spare_parts:
             problem = f"{action.subject} may concern only some customers, so say whom the public reason is for"
-            service = target.times[0].name
+            service = target.times[0].about.service
             raise RequestRejected(
                 422, "bad_value", f"{problem}: --for {service}/NAME, or --for {service} for everybody"
             )
@@ -132,20 +132,21 @@ class ExclusionsApi:
 
         ``typed`` holds the services or parts (such as ``api/acme``) as the operator wrote them. Empty means all.
         """
-        names = tuple(dict.fromkeys(self._renames.name(counted_form(name)) for name in typed))
+        names = tuple(dict.fromkeys(self._renames.of(typed_name(name)) for name in typed))
         if kind == "exclude":
             _check_excludable(target, names)
         else:
             _check_undoable(target, names, await self._in_force(target.id))
         if kind == "exclude" and not names and parse_outage_id(target.id):
-            names = (target.times[0].name,)  # nothing else that failed in the outage's time is excluded
-        return OperatorAction(kind=kind, by="", subject=target.id, services=names)
+            names = (target.times[0].about,)  # nothing else that failed in the outage's time is excluded
+        return OperatorAction(kind=kind, by="", subject=target.id, services=tuple(map(str, names)))
 
     async def _target(self, request: web.Request) -> _Target:
         name = request.match_info["id"]
         if outage := parse_outage_id(name):
             outage = self._checked(outage)
-            has_parts = outage.name in divided_services(self._engine.config.inventory)
+            is_divided = outage.about.service in divided_services(self._engine.config.inventory)
+            has_parts = is_divided and isinstance(outage.about, WholeService)
             return _Target(name, [outage], may_spare_parts=has_parts)
 
         incident = await self._incident(name)
@@ -154,7 +155,10 @@ class ExclusionsApi:
         outages = [each for by_id in record.outages.values() for each in by_id.values() if each.incident == name]
         failing = [each for by_id in record.failing_times.values() for each in by_id.values() if each.incident == name]
         recorded: list[RecordedOutage | FailingTime] = [*outages, *failing]
-        times = [OutageTime(self._renames.name(each.service), each.started_at, each.ended_at) for each in recorded]
+        times = [
+            OutageTime(self._renames.of(WholeService(each.service)), each.started_at, each.ended_at)
+            for each in recorded
+        ]
         names_parts = any(each.is_limited_to_parts for each in outages) or any(each.parts for each in failing)
         return _Target(
             name, times, may_spare_parts=names_parts or is_about_parts(incident), is_open=incident.state == "open"
@@ -170,26 +174,26 @@ class ExclusionsApi:
         return tuple(each for each in await self._uptime.incident_exclusions() if each.incident == name)
 
 
-def _check_excludable(target: _Target, names: Sequence[str]) -> None:
-    failed = sorted({each.name for each in target.times})
+def _check_excludable(target: _Target, names: Sequence[ServiceOrPart]) -> None:
+    failed = sorted({each.about for each in target.times}, key=str)
     if not failed:
         remedy = "to take a time out of the counts, use: fivenines ledger exclude"
         raise RequestRejected(422, "bad_value", f"{target.id} has no recorded downtime; {remedy}")
     for name in names:
-        if name not in failed and owner_of(name) not in failed:
-            choices = ", ".join(failed)
-            if not is_part(failed[0]):
+        if not any(each.covers(name) for each in failed):
+            choices = ", ".join(map(str, failed))
+            if isinstance(failed[0], WholeService):
                 choices += f", or a part such as {failed[0]}/NAME"
-            raise RequestRejected(422, "bad_value", f"{target.id} has no downtime of {name!r}; write {choices}")
+            raise RequestRejected(422, "bad_value", f"{target.id} has no downtime of {str(name)!r}; write {choices}")
 
 
-def _check_undoable(target: _Target, names: Sequence[str], in_force: Sequence[IncidentExclusion]) -> None:
+def _check_undoable(target: _Target, names: Sequence[ServiceOrPart], in_force: Sequence[IncidentExclusion]) -> None:
     if not in_force:
         remedy = f"see: fivenines incidents show {target.id}"
         raise RequestRejected(409, "not_excluded", f"{target.id} is not excluded; {remedy}")
     excluded_for = [each.service for each in in_force]
     for name in names:
-        if name not in excluded_for:
+        if str(name) not in excluded_for:
             listed = ", ".join(service or "everybody" for service in excluded_for)
             raise RequestRejected(
                 409, "not_excluded", f"{target.id} is excluded for {listed}, and not for {name} alone"

@@ -9,9 +9,9 @@ from dataclasses import dataclass
 
 from cfa.incidents.incident import Incident
 from fivenines_core.model.public_updates import pages_of, update_changes
-from fivenines_core.model.status_page import MAIN_PAGE, StatusPage, is_concerned, is_part
-from fivenines_core.model.subject import owner_of
+from fivenines_core.model.status_page import MAIN_PAGE, StatusPage, is_concerned
 from fivenines_core.wire.incident import AffectedService, TimelineEntry
+from fivenines_core.wire.part import ServiceOrPart, WholeService, parse_name, parse_part
 
 
 @dataclass(frozen=True, slots=True)
@@ -28,7 +28,7 @@ def is_about_parts(incident: Incident) -> bool:
     if affected:
         return any(map(_may_spare_some_parts, affected))
     # An incident about slow requests has no affected services, but names its parts as tables.
-    return any(map(is_part, (incident.scope.get("table", ""), *incident.blast_radius.tables)))
+    return any(map(parse_part, (incident.scope.get("table", ""), *incident.blast_radius.tables)))
 
 
 def _may_spare_some_parts(service: AffectedService) -> bool:
@@ -43,7 +43,7 @@ def readers_of(addressed: Sequence[str], services: Collection[str], pages: Seque
 
     ``services`` are those of its incident. A page that shows none of them has no place for the update.
     """
-    names = tuple(name for name in dict.fromkeys(addressed) if owner_of(name) in services)
+    names = tuple(name for name in dict.fromkeys(addressed) if parse_name(name).service in services)
     chosen = []
     for page in pages:
         is_named = page.name == MAIN_PAGE and MAIN_PAGE in addressed
@@ -57,11 +57,11 @@ def is_on_page(update: TimelineEntry, page: str) -> bool:
     return page in pages_of(update)
 
 
-def is_in_report(update: TimelineEntry, name: str) -> bool:
+def is_in_report(update: TimelineEntry, name: ServiceOrPart) -> bool:
     """Return whether the public report of a service or part may quote an update."""
     if is_concerned(name, update.services):
         return True
-    return not is_part(name) and is_on_page(update, MAIN_PAGE)
+    return isinstance(name, WholeService) and is_on_page(update, MAIN_PAGE)
 
 
 def update_times(incident: Incident, page: str) -> list[float]:

@@ -3,8 +3,7 @@
 import unicodedata
 
 from cfa.incidents.incident import Incident
-from fivenines_core.model.part_name import counted_form
-from fivenines_core.model.subject import service_of
+from fivenines_core.wire.part import Part, ServiceOrPart, WholeService
 
 
 def matches_search(incident: Incident, text: str) -> bool:
@@ -33,14 +32,14 @@ def _normalize(text: str) -> str:
     return unicodedata.normalize("NFKC", text).casefold()
 
 
-def names_part(incident: Incident, name: str) -> bool:
-    """Return whether ``name`` is a part, such as ``api/acme``, that the incident names as failed."""
-    if not service_of(name):
+def names_part(incident: Incident, name: ServiceOrPart) -> bool:
+    """Return whether ``name`` is a part that the incident names as failed."""
+    if isinstance(name, WholeService):
         return False
     named = {incident.scope.get("table"), *incident.blast_radius.tables}
     for affected in incident.affected:
         named.update(scope.get("table") for scope in affected.failure_scopes)
         if traffic := affected.traffic:
             parts = [*(part.name for part in traffic.worst_parts), *traffic.further_parts]
-            named.update(f"{affected.service}/{part}" for part in parts)
-    return counted_form(name) in named
+            named.update(str(Part(affected.service, part)) for part in parts)
+    return str(name) in named

@@ -10,7 +10,8 @@ from cfa.messages.store import dependent_facts, operations_text, services_in
 from fivenines_core.model.formatting import failed_percent
 from fivenines_core.model.plain_text import shorten
 from fivenines_core.model.requests import short_request
-from fivenines_core.model.subject import STORE, owner_of, part_of
+from fivenines_core.model.subject import STORE, without_owner
+from fivenines_core.wire.part import SUM_OF_PARTS, parse_name
 from fivenines_core.wire.traffic import UNSPLIT
 
 PAUSE_SECONDS = 60.0
@@ -83,17 +84,18 @@ def _slow_part(situation: Situation, name: str) -> str:
     service = situation.inventory.services.get(first)
     check = service.checks.get(name) if service else None
     if check:
-        return shorten(short_request(check.request), MAX_NAME_CHARS) if check.request else part_of(name)
-    return _labelled_part(situation, name) or part_of(name)
+        return shorten(short_request(check.request), MAX_NAME_CHARS) if check.request else without_owner(name)
+    return _labelled_part(situation, name) or without_owner(name)
 
 
 def _labelled_part(situation: Situation, table: str) -> str:
     """Return ``tenant acme`` for ``api/acme``, or "" if no label divides the service."""
-    service = situation.inventory.services.get(owner_of(table))
+    part = parse_name(table)
+    service = situation.inventory.services.get(part.service)
     labels = set(service.part_labels.values()) - {""} if service else set()
-    if not labels or part_of(table) in ("", UNSPLIT):
+    if not labels or part.name in (SUM_OF_PARTS, UNSPLIT):
         return ""
-    return f"{' or '.join(sorted(labels))} {part_of(table)}"
+    return f"{' or '.join(sorted(labels))} {part.name}"
 
 
 def _counts(situation: Situation) -> str:
@@ -110,7 +112,7 @@ def _where(situation: Situation) -> str:
         return f" for {part}" if part else ""
     is_store = services == (STORE,)
     if "table" in scope:
-        return f" in table {scope['table']}" if is_store else f" on {part_of(scope['table'])}"
+        return f" in table {scope['table']}" if is_store else f" on {without_owner(scope['table'])}"
     if "group" in scope:
         return f" in the tables of {scope['group']}"
     return f" {'in several tables' if is_store else 'on several routes'}" if len(tables) > 1 else ""
@@ -120,5 +122,5 @@ def _worst_facts(situation: Situation) -> tuple[Fact, ...]:
     """Name the worst routes or tables. The incident lists only the first few dozen, so no total is given."""
     tables = situation.incident.blast_radius.tables
     is_one_service = len(services_in(situation.incident)) == 1
-    names = [(is_one_service and part_of(table)) or table for table in tables[:3]]
+    names = [(is_one_service and without_owner(table)) or table for table in tables[:3]]
     return (Fact("Worst", some_of(names)),) if len(tables) > 1 else ()

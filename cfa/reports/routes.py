@@ -24,10 +24,9 @@ from cfa.services.live import LiveUptime
 from cfa.state.database import EngineDatabase
 from cfa.uptime.part_book import divided_services
 from fivenines_core.io.responses import json_response
-from fivenines_core.model.part_name import counted_form
-from fivenines_core.model.status_page import is_part
-from fivenines_core.model.subject import owner_of, part_of
+from fivenines_core.model.part_name import typed_name
 from fivenines_core.wire.interval import INTERVAL_SECONDS
+from fivenines_core.wire.part import SUM_OF_PARTS, ServiceOrPart, WholeService
 from fivenines_core.wire.traffic import OTHER
 
 # The number of requests that may read incidents or outages from the database at once.
@@ -87,7 +86,7 @@ class ReportsApi:
 
     def _on_demand(self, request: web.Request) -> ReportConfig:
         """Return the full report, or that of the services and parts in the query."""
-        names = tuple(map(counted_form, request.query.getall("service", [])))
+        names = tuple(map(typed_name, request.query.getall("service", [])))
         public = request.query.get("public", "false")
         if public not in ("true", "false"):
             raise web.HTTPBadRequest(text="public must be true or false")
@@ -95,14 +94,16 @@ class ReportsApi:
             raise web.HTTPBadRequest(text="a public report must name what its readers may see; add service=NAME")
         for name in names:
             if not self._can_report(name):
-                raise web.HTTPBadRequest(text=f"{name!r} is not a service or part in the running configuration")
-        return self._config.default_report.model_copy(update={"only": names, "public": public == "true"})
+                raise web.HTTPBadRequest(text=f"{str(name)!r} is not a service or part in the running configuration")
+        return self._config.default_report.model_copy(
+            update={"only": tuple(map(str, names)), "public": public == "true"}
+        )
 
-    def _can_report(self, name: str) -> bool:
+    def _can_report(self, name: ServiceOrPart) -> bool:
         inventory = self._config.inventory
-        if not is_part(name):
-            return name in inventory.services
-        return owner_of(name) in divided_services(inventory) and part_of(name) not in ("", OTHER)
+        if isinstance(name, WholeService):
+            return name.service in inventory.services
+        return name.service in divided_services(inventory) and name.name not in (SUM_OF_PARTS, OTHER)
 
     async def this_week(self, request: web.Request) -> web.Response:
         """Serve ``GET /v1/report/this-week?team=``: the page of the running week, for all services or a team's."""

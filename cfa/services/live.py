@@ -30,7 +30,7 @@ from cfa.uptime.record import MEMORY_SECONDS
 from cfa.uptime.requests.runs import REACH_SECONDS
 from fivenines_core.io.background_refresh import BackgroundRefresh
 from fivenines_core.model.spans import Span, clip, subtract, union
-from fivenines_core.model.subject import owner_of, service_of
+from fivenines_core.model.subject import service_of
 from fivenines_core.wire.exclusion import IncidentExclusion, LedgerExclusion
 from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of
 from fivenines_core.wire.recorded_times import RecordedTime
@@ -160,9 +160,9 @@ class LiveUptime:
         """Return the services whose past is still being read, so that their figures are incomplete."""
         evaluator = self._engine.evaluator
         states = evaluator.servers.targets.values()
-        reading = {owner_of(state.target) for state in states if state.is_reading_past}
+        reading = {state.service for state in states if state.is_reading_past}
         # A new source's first counts arrive a few seconds before its first state.
-        unreported = evaluator.recorder.watched.read_back.keys() - {owner_of(state.target) for state in states}
+        unreported = evaluator.recorder.watched.read_back.keys() - {state.service for state in states}
         if self.counts_valid_until(self._engine.now()) < inf:
             reading |= unreported
         return frozenset(reading)

@@ -16,8 +16,8 @@ from cfa.services.part_reading import add_period
 from cfa.services.run_reading import RunReader, read_silences
 from cfa.uptime.ledger.part_counts import PartCounts
 from fivenines_core.io.background_refresh import BackgroundRefresh
-from fivenines_core.model.subject import owner_of
 from fivenines_core.wire.exclusion import LedgerExclusion
+from fivenines_core.wire.part import Part
 
 logger = logging.getLogger("cfa.api")
 
@@ -40,9 +40,9 @@ class _Settled(NamedTuple):
 
 
 class PublishedCounts:
-    """The counts of some ``parts``, which are named like ``api/acme``."""
+    """The counts of some ``parts``."""
 
-    def __init__(self, uptime: LiveUptime, parts: Collection[str]) -> None:
+    def __init__(self, uptime: LiveUptime, parts: Collection[Part]) -> None:
         self._uptime = uptime
         self._parts = parts
         self._settled: _Settled | None = None
@@ -90,7 +90,7 @@ class PublishedCounts:
         if self._settled and self._uptime.counts_valid_until(self._settled.read_at) < until:
             self._settled = None
         if self._settled is None or self._settled.until != until or self._settled.exclusions != exclusions:
-            settled = PartCounts(set(map(owner_of, self._parts)), book.inventory.renames, only=self._parts)
+            settled = PartCounts({part.service for part in self._parts}, book.inventory.renames, only=self._parts)
             inside = await add_period(settled, ledger, book, book.record.since, until)
             await RunReader(settled, ledger, book, inside).read_earlier()
             await read_silences(settled, ledger)

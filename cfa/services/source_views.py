@@ -13,7 +13,6 @@ from cfa.services.unreadable import unreadable_sources
 from cfa.uptime.book import UptimeBook
 from cfa.uptime.sources import sources_of
 from fivenines_core.model.inventory import BUDGET_SECONDS
-from fivenines_core.model.subject import owner_of
 from fivenines_core.wire.api_services import SourceFigures
 from fivenines_core.wire.series import PUSHED_DOUBT_SECONDS, ScrapeState
 from fivenines_core.wire.status_counts import StatusCounts
@@ -74,7 +73,7 @@ def source_lines(evaluator: Evaluator, book: UptimeBook, service: str, starts: r
 
 
 def _targets_of(evaluator: Evaluator, service: str, source: str) -> list[ScrapeState]:
-    own = [each for each in evaluator.servers.targets.values() if owner_of(each.target) == service]
+    own = [each for each in evaluator.servers.targets.values() if each.service == service]
     # A large service's latencies are a query of their own, which says nothing about its counts.
     return [each for each in own if each.role == _ROLES.get(source) and not each.target.endswith("/durations")]
 

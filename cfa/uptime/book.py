@@ -33,9 +33,9 @@ from cfa.uptime.traffic_book import TrafficBook, read_back_by
 from cfa.uptime.traffic_times import RequestTimes, traffic_times
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.spans import Span, Stretch, clip, intersect, length, subtract, union
-from fivenines_core.model.subject import owner_of
 from fivenines_core.wire.exclusion import IncidentExclusion, LedgerExclusion
 from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of, whole_intervals
+from fivenines_core.wire.part import ServiceOrPart, WholeService
 from fivenines_core.wire.recorded_times import RecordedKind, RecordedTime
 from fivenines_core.wire.traffic import ALL_SOURCES, EvidenceSource
 
@@ -153,7 +153,7 @@ class UptimeBook:
     def services_with_failures(self) -> set[str]:
         """Return all services that may have any downtime."""
         services = {self.inventory.renames.name(name) for name in self.record.outages}
-        services |= {self.inventory.renames.name(owner_of(each.service)) for each in self.record.recorded_times}
+        services |= {self.inventory.renames.name(each.about.service) for each in self.record.recorded_times}
         for name, sources in self.shares.services.items():
             if any(counts.failures.size or counts.requests.has_failures for counts in sources.values()):
                 services.add(name)
@@ -171,10 +171,10 @@ class UptimeBook:
     def _outages_of_checks(self, service: str) -> list[RecordedOutage]:
         return [outage for outage in self._outages(service) if outage.source == "checks"]
 
-    def recorded_times(self, name: str, kind: RecordedKind) -> list[RecordedTime]:
+    def recorded_times(self, about: ServiceOrPart, kind: RecordedKind) -> list[RecordedTime]:
         """Return the times that operators have recorded for exactly this service or part."""
-        current_name = self.inventory.renames.name
-        return [each for each in self.record.recorded_times if each.kind == kind and current_name(each.service) == name]
+        renames = self.inventory.renames
+        return [each for each in self.record.recorded_times if each.kind == kind and renames.of(each.about) == about]
 
     # --- One service's timeline ---
 
@@ -194,7 +194,7 @@ class UptimeBook:
 
     def evidence(self, service: str, sources: Sequence[EvidenceSource]) -> UptimeEvidence:
         """Return what these sources know about a service, with the downtime that operators have recorded for it."""
-        return self._measured(service, sources).with_recorded(self.recorded_times(service, "downtime"))
+        return self._measured(service, sources).with_recorded(self.recorded_times(WholeService(service), "downtime"))
 
     def _measured(self, service: str, sources: Sequence[EvidenceSource]) -> UptimeEvidence:
         names = self.inventory.renames.all_names(service)

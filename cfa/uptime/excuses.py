@@ -15,8 +15,8 @@ import msgspec
 from cfa.incidents.maintenance import MaintenanceWindow
 from fivenines_core.model.outage_id import parse_outage_id
 from fivenines_core.model.renames import Renames
-from fivenines_core.model.subject import owner_of, service_of, with_owner
 from fivenines_core.wire.exclusion import IncidentExclusion, LedgerExclusion
+from fivenines_core.wire.part import Part, parse_name, parse_part
 
 _SAME_START_SECONDS = 60.0
 """A window and its copy in the ledger start less than this far apart."""
@@ -25,12 +25,12 @@ _ALL_CHECKS = {("vantage", "canary"), ("operation", "check")}
 
 
 class ExclusionNote(msgspec.Struct, frozen=True, kw_only=True):
-    """The author and the reasons of an exclusion, and the ``part`` such as ``api/acme`` to which it is limited."""
+    """The author and the reasons of an exclusion, and the ``part`` to which it is limited."""
 
     by: str
     reason: str
     public_reason: str = ""
-    part: str | None = None
+    part: Part | None = None
 
 
 class Excuse(msgspec.Struct, frozen=True):
@@ -110,9 +110,10 @@ def excused_incident(exclusion: IncidentExclusion, renames: Renames) -> Excuse:
     return Excuse(0, ceil(exclusion.at), scope, note=note, incident=exclusion.incident)
 
 
-def _part_named(name: str, renames: Renames) -> str | None:
-    """Return the current name of a part such as ``api/acme``, or None if ``name`` is not that of a part."""
-    return renames.name(name) if service_of(name) else None
+def _part_named(name: str, renames: Renames) -> Part | None:
+    """Return the part that an exclusion names, under its service's current name, or None if it names no part."""
+    part = parse_part(name)
+    return renames.of(part) if part else None
 
 
 def _belong_together(window: Excuse, exclusion: LedgerExclusion) -> bool:
@@ -128,10 +129,9 @@ def _scope_of(where: Mapping[str, str], renames: Renames) -> dict[str, str]:
     narrowing_conditions = where.items() - _ALL_CHECKS
     scope = dict(narrowing_conditions)
     table = scope.pop("table", "")
-    service = owner_of(table) or scope.get("service")
-    if service:
-        scope["service"] = renames.name(service)
-    is_one_part = service_of(table) is not None
-    if is_one_part:
-        scope["table"] = with_owner(table, scope["service"])
+    about = renames.of(parse_name(table or scope.get("service", "")))
+    if about.service:
+        scope["service"] = about.service
+    if isinstance(about, Part):
+        scope["table"] = str(about)
     return {key: glob.escape(value) for key, value in scope.items()}

@@ -26,7 +26,7 @@ from cfa.uptime.timeline import Timeline, Uptime, timelines_of, worst_first
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.late_counts import LATE_SECONDS
 from fivenines_core.model.spans import Span, clip, seconds_between, union
-from fivenines_core.model.subject import part_of, service_of
+from fivenines_core.wire.part import Part, parts_among
 from fivenines_core.wire.traffic import EvidenceSource
 
 UNCOUNTED = Requests()
@@ -125,7 +125,7 @@ class PartBook:
     def parts(self) -> Collection[str]:
         """Return the parts that had requests in the period, or downtime of their own."""
         recorded = [each for each in self._book.record.recorded_times if clip([(each.start, each.end)], *self.period)]
-        of_parts = {part_of(each.service) for each in recorded if service_of(each.service) in self._names}
+        of_parts = {part.name for part in parts_among(each.about for each in recorded) if part.service in self._names}
         return {*self._counts.parts_of(self._settings.name), *self._named, *of_parts}
 
     def has_requests(self, part: str) -> bool:
@@ -144,7 +144,7 @@ class PartBook:
     def evidence(self, part: str) -> UptimeEvidence:
         """Return what is known about a part, in the period and the time around it."""
         has_requests = self.has_requests(part)
-        recorded = self._book.recorded_times(f"{self._settings.name}/{part}", "downtime")
+        recorded = self._book.recorded_times(Part(self._settings.name, part), "downtime")
         is_recorded = clip(
             union([*self._shared.recorded_downtime, *((each.start, each.end) for each in recorded)]), *self.period
         )
@@ -203,7 +203,7 @@ class PartBook:
         for work in self._shared.excuses:
             scope = dict(work.scope)
             pattern = scope.pop("table", None)
-            if pattern is None or any(matches("table", pattern, f"{name}/{part}") for name in self._names):
+            if pattern is None or any(matches("table", pattern, str(Part(name, part))) for name in self._names):
                 yield structs.replace(work, scope=scope)
 
     def uptime(self, part: str) -> PartUptime:

@@ -13,6 +13,7 @@ from cfa.uptime.requests.runs import DAY_SECONDS, REACH_SECONDS, SURROUNDING_SEC
 from cfa.uptime.timeline import Timeline, Uptime
 from fivenines_core.model.spans import Span, clip, length, subtract, union
 from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of, whole_intervals
+from fivenines_core.wire.part import WholeService
 from fivenines_core.wire.traffic import EvidenceSource
 
 
@@ -48,7 +49,7 @@ def gaps_of(
     # The silence since the latest request may be an outage that still lasts, and must not make an earlier one seem usual.
     is_known[np.flatnonzero(requests).max(initial=-1) + 1 :] = False
     gaps = find_gaps(Traffic(start, requests, is_known), period, {zone, book.inventory.time_zone, "UTC"})
-    idle = ((each.start, each.end) for each in book.recorded_times(service, "idle"))
+    idle = ((each.start, each.end) for each in book.recorded_times(WholeService(service), "idle"))
     return _without(gaps, idle)
 
 

@@ -16,6 +16,7 @@ from cfa.uptime.requests.runs import failed_slots, open_run
 from fivenines_core.model.spans import Span, length, subtract, union
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 from fivenines_core.wire.observation import OperationClass
+from fivenines_core.wire.part import Part
 from fivenines_core.wire.slots import whole_slots
 from fivenines_core.wire.traffic import VANTAGE_OF, TrafficSource
 
@@ -118,7 +119,7 @@ class SourceRequests:
             by_part[mask.part].append(mask)
         for place, requests in self.places.items():
             own = [*by_part[None], *by_part[place.part]]
-            scopes = [{"table": f"{name}/{place.part}"} for name in self.service_names]
+            scopes = [{"table": str(Part(name, place.part))} for name in self.service_names]
             of_part = self._times(own, scopes)
             if place.host is None:
                 times = subtract(of_part, wholly)

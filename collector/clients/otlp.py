@@ -26,6 +26,7 @@ from collector.clients.vocabulary import (
 from collector.config.customers import CustomersConfig
 from fivenines_core.model.plain_text import one_line
 from fivenines_core.wire.observation import Level, OperationClass, Outcome, Vantage
+from fivenines_core.wire.part import Part
 from fivenines_core.wire.series import LATENCY_BOUNDS_MS
 from fivenines_core.wire.traffic import NUMBER_SIGN, UNSPLIT
 
@@ -188,7 +189,7 @@ def _service_dimensions(metric: OtlpMetric, attributes: Attributes, config: Cust
     return PointDimensions(
         customer=_first_text(metric.resource, "service.name"),
         zone=_first_text(metric.resource, "cloud.availability_zone"),
-        table=f"{service}/{UNSPLIT}",
+        table=str(Part(service, UNSPLIT)),
         operation=OperationClass.CHECK,
         level=Level.ATTEMPT,
         outcome=http_clients.request_outcome(attributes),
@@ -204,7 +205,7 @@ def _server_dimensions(metric: OtlpMetric, attributes: Attributes, config: Custo
     return PointDimensions(
         customer=f"{service}/otlp{NUMBER_SIGN}{metric.replica_number}",  # named like a scraped server
         zone=_first_text(metric.resource, "cloud.availability_zone"),
-        table=f"{service}/{UNSPLIT}",
+        table=str(Part(service, UNSPLIT)),
         operation=OperationClass.CHECK,
         level=Level.ATTEMPT,
         outcome=http_servers.request_outcome(attributes),

@@ -13,6 +13,7 @@ from collector.ingest.refusals import refusal_of
 from collector.ingest.status_labels import without_status_conditions
 from fivenines_core.model.subject import owner_of
 from fivenines_core.wire.observation import Outcome, Vantage
+from fivenines_core.wire.part import Part
 from fivenines_core.wire.traffic import OTHER
 
 
@@ -40,7 +41,7 @@ class PushedServices:
             refusal = None
         return replace(
             dimensions,
-            table=f"{service}/{part if parts.admit(part) else OTHER}",
+            table=str(Part(service, part if parts.admit(part) else OTHER)),
             part_attribute=settings.part,
             outcome=Outcome.CUSTOMER_FAULT if is_excluded else dimensions.outcome,
             refusal=refusal,

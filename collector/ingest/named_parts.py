@@ -10,7 +10,7 @@ from collections.abc import Iterable, Mapping
 from collector.config.scrape import SortedRequests
 from collector.ingest.shape import TEXT_LENGTH_MAX
 from fivenines_core.model.part_name import cut_out, part_name
-from fivenines_core.model.subject import owner_of, part_of
+from fivenines_core.wire.part import Part, parse_name, parts_among
 from fivenines_core.wire.traffic import OTHER, UNSPLIT
 
 
@@ -20,7 +20,7 @@ class NamedParts:
     def __init__(self, service: str, settings: SortedRequests, published_parts: Iterable[str] = ()) -> None:
         self._service = service
         self._settings = settings
-        self._published = {part_of(name) for name in published_parts if owner_of(name) == service}
+        self._published = set(published_names(published_parts, service))
         self.known: set[str] = set()
 
     def name_in(self, labels: Mapping[str, str]) -> str:
@@ -28,7 +28,7 @@ class NamedParts:
         if self._settings.part is None:
             return UNSPLIT
         part = part_name(cut_out(self._settings.part_pattern, labels.get(self._settings.part, "")))
-        is_too_long = len(f"{self._service}/{part}") > TEXT_LENGTH_MAX
+        is_too_long = len(str(Part(self._service, part))) > TEXT_LENGTH_MAX
         return part if part and part.isprintable() and not is_too_long else OTHER
 
     def admit(self, part: str) -> bool:
@@ -38,3 +38,8 @@ class NamedParts:
         if len(self.known) < self._settings.parts_max:
             self.known.add(part)
         return part in self.known
+
+
+def published_names(published_parts: Iterable[str], service: str) -> list[str]:
+    """Return the names of one service's parts among the setting ``published_parts``."""
+    return [part.name for part in parts_among(map(parse_name, published_parts)) if part.service == service]

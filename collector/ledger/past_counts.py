@@ -9,7 +9,7 @@ from numpy.typing import NDArray
 
 from collector.ledger.columns import COLUMNS, Table
 from fivenines_core.model.spans import Span, clip
-from fivenines_core.model.subject import owner_of, part_of
+from fivenines_core.model.subject import owner_of, without_owner
 from fivenines_core.wire.counts import OUTCOMES, WIDTH
 from fivenines_core.wire.interval import interval_of
 from fivenines_core.wire.observation import Outcome
@@ -69,7 +69,7 @@ class PastCounts:
 
     def hourly_sums(self) -> Iterator[PartReadings]:
         """Yield the counts of each hour by part, dated at its first interval."""
-        parts = [part_of(series.table) for series in self.series]
+        parts = [without_owner(series.table) for series in self.series]
         hours = self.rows[:, START] // _HOUR_SECONDS
         for hour in np.unique(hours):
             rows = self.rows[hours == hour]

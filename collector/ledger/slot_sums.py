@@ -12,9 +12,10 @@ from typing import NamedTuple
 import numpy as np
 
 from fivenines_core.model.late_counts import GAP_SECONDS, portions
-from fivenines_core.model.subject import counted_name, owner_of, part_of, service_of, trusted_readings
+from fivenines_core.model.subject import counted_name, owner_of, service_of, trusted_readings, without_owner
 from fivenines_core.wire.interval import BAD_MINUTE_SHARE, INTERVAL_SECONDS, interval_of
 from fivenines_core.wire.observation import BAD, Level, OperationClass, Outcome, Vantage
+from fivenines_core.wire.part import Part
 from fivenines_core.wire.series import FeedEntry, PartReadings, Reading, Series
 from fivenines_core.wire.slots import (
     BOOKED_FAILED,
@@ -47,7 +48,7 @@ class Source(NamedTuple):
 
     def key_of(self, part: str) -> TotalKey:
         """Return the key of a part's rows in totals."""
-        table = f"{self.service}/{part}"
+        table = str(Part(self.service, part))
         return TotalKey(vantage=self.vantage, level=self.level, operation=self.operation, table=table)
 
 
@@ -123,7 +124,7 @@ class SlotSums:
         for reading in readings:
             series = reading.series
             if is_traffic(series) and service_of(series.table, series.operation):
-                part = part_of(counted_name(series)) or UNSPLIT
+                part = without_owner(counted_name(series)) or UNSPLIT
                 for outcome, count in reading.counts.items():
                     samples[_source_of(series), outcome, reading.at, reading.covered_seconds][part] += count
         for sample, by_part in samples.items():
@@ -139,7 +140,7 @@ class SlotSums:
     def add_totals(self, totals: Totals) -> None:
         """Add rows of slots as they are, so a service's own rows must be among them. No row may occur twice."""
         sources = [_source_of(key) for key in totals.keys]
-        parts = [part_of(key.table or "") for key in totals.keys]
+        parts = [without_owner(key.table or "") for key in totals.keys]
         rows_by_sheet: defaultdict[tuple[int, Source], dict[str, int]] = defaultdict(dict)
         for row, (start, key) in enumerate(zip(totals.start.tolist(), totals.key.tolist(), strict=True)):
             rows_by_sheet[start, sources[key]][parts[key]] = row

@@ -33,6 +33,7 @@ from collector.logs.time_limit import PatternTimeLimit
 from collector.logs.whole_log import WholeLog
 from fivenines_core.model.spans import Span, clip
 from fivenines_core.wire.interval import BAD_MINUTE_SHARE, interval_of
+from fivenines_core.wire.part import Part
 from fivenines_core.wire.series import Series
 from fivenines_core.wire.totals import Totals
 from fivenines_core.wire.traffic import HIGHEST_PARTS_MAX, OTHER
@@ -180,7 +181,7 @@ class PastLines:
     @cached_property
     def _series(self) -> list[Series]:
         """The series of each part's number."""
-        return [replace(series_of(self._log), table=f"{self._log.service}/{part}") for part in self._numbers]
+        return [replace(series_of(self._log), table=str(Part(self._log.service, part))) for part in self._numbers]
 
     @cached_property
     def _numbers(self) -> dict[str, int]:

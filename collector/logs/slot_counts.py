@@ -10,6 +10,7 @@ from numpy.typing import NDArray
 from fivenines_core.model.subject import owner_of
 from fivenines_core.wire.interval import BAD_MINUTE_SHARE
 from fivenines_core.wire.marks import NEVER
+from fivenines_core.wire.part import SUM_OF_PARTS, Part
 from fivenines_core.wire.series import Series
 from fivenines_core.wire.slots import (
     BOOKED_FAILED,
@@ -47,7 +48,7 @@ def slot_totals(
 
     The interval at ``shared_start`` keeps all its slots, because its other counts may have failures.
     """
-    whole = replace(series[0], table=f"{owner_of(series[0].table)}/")
+    whole = replace(series[0], table=str(Part(owner_of(series[0].table), SUM_OF_PARTS)))
     kept = [Totals.empty("slots")]
     for counts in batches:
         may_matter = (counts.column >= FAILED_SLOTS.start) | (counts.start == shared_start)

@@ -6,13 +6,13 @@ from collections.abc import Iterable
 
 from collector.config.logs import LoggedRequests
 from collector.ingest.good_errors import GoodErrors
+from collector.ingest.named_parts import published_names
 from collector.ingest.unreadable import UnreadableWriters
 from collector.logs.condition import UNREADABLE_FILE, Problem
 from collector.logs.counting import Counted
 from collector.logs.files import LogFileError
 from collector.past.reading import LedgerAccess
 from fivenines_core.io.troubles import TROUBLES
-from fivenines_core.model.subject import owner_of, part_of
 from fivenines_core.wire.series import Instances, ScrapeState
 from fivenines_core.wire.troubles import service_component
 
@@ -30,7 +30,7 @@ class LogSource:
         self.log = log
         self.ledger = ledger
         self.bookmarks = ledger.bookmarks.of(log.name)
-        self.published = [part_of(name) for name in ledger.config.published_parts if owner_of(name) == log.service]
+        self.published = published_names(ledger.config.published_parts, log.service)
         self._component = service_component(log.service, log.counted_by)
         self._loop = asyncio.get_running_loop()
         self._heard_at = self._loop.time()

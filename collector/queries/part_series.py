@@ -15,7 +15,7 @@ from msgspec.structs import replace
 
 from collector.ledger.columns import EXCLUDED, FLAGS, RECUSED, Table, regroup, sum_tables
 from fivenines_core.model.part_detail import MAX_SEPARATE_PARTS, PartDetail, small_parts_of
-from fivenines_core.model.subject import is_check, part_of, service_of
+from fivenines_core.model.subject import is_check
 from fivenines_core.wire.counts import OUTCOMES
 from fivenines_core.wire.observation import BAD, Vantage
 from fivenines_core.wire.series import Series
@@ -60,7 +60,8 @@ class PartSeries:
 
     def _places_of(self, number: int) -> tuple[int, int, int]:
         series = self._series[number]
-        if series.vantage is Vantage.CANARY or service_of(series.table) is None:
+        part = series.part
+        if series.vantage is Vantage.CANARY or part is None:
             return NO_PART, NO_PART, number
 
         def first_id(kind: str, table: str) -> int:
@@ -71,7 +72,7 @@ class PartSeries:
         together = small_parts_of(series.table)
         # A service's own requests are stored with the operation "check". Any other operation is one of DynamoDB.
         is_database_table = not is_check(series.operation)
-        stays_apart = is_database_table or part_of(series.table) == OTHER
+        stays_apart = is_database_table or part.name == OTHER
         if_small = number if stays_apart else -first_id("checks", together)
         return first_id("tables", series.table), first_id("tables", together), if_small
 

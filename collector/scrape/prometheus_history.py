@@ -29,9 +29,10 @@ from collector.scrape.series_tracker import Process, process_of
 from collector.scrape.websockets import websocket_metrics
 from fivenines_core.model.late_counts import GAP_SECONDS, portions
 from fivenines_core.model.spans import Span, clip, union
-from fivenines_core.model.subject import part_of
+from fivenines_core.model.subject import without_owner
 from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of, intervals_between
 from fivenines_core.wire.observation import OperationClass, Outcome
+from fivenines_core.wire.part import Part
 from fivenines_core.wire.series import PartReadings, Series
 from fivenines_core.wire.totals import Ints, Totals
 from fivenines_core.wire.traffic import OTHER, VANTAGE_OF
@@ -109,7 +110,7 @@ class HistoryCounter:
         vantage = VANTAGE_OF[self._config.counted_by]
         series = Series(vantage=vantage, host="", zone="", operation=OperationClass.CHECK, table=self._config.service)
         names, part_of_series = np.unique(
-            np.array([part_of(each.table) for each in all_series], object), return_inverse=True
+            np.array([without_owner(each.table) for each in all_series], object), return_inverse=True
         )
         keys = np.column_stack([samples[:, [_COVERED_SINCE, _COVERED_UNTIL]], part_of_series[samples[:, SERIES]]])
         keys, good, failed = self._added_up(keys, samples)
@@ -192,7 +193,7 @@ class HistoryCounter:
             host=observer.host,
             zone=observer.zone,
             operation=OperationClass.CHECK,
-            table=f"{self._config.service}/{part if self._named.admit(part) else OTHER}",
+            table=str(Part(self._config.service, part if self._named.admit(part) else OTHER)),
         )
 
 

@@ -3,11 +3,10 @@
 from collections.abc import Iterable, Sequence
 
 from dashboards.console.incident_traffic import worst_parts
-from fivenines_core.model.status_page import is_part
-from fivenines_core.model.subject import owner_of
 from fivenines_core.wire.api_incidents import Incident
 from fivenines_core.wire.api_outages import Outages
 from fivenines_core.wire.api_status_pages import Addressee
+from fivenines_core.wire.part import Part, parse_name, parse_part
 
 FOR_EVERYBODY = "the whole service, for everybody"
 
@@ -20,26 +19,26 @@ def exclusion_choices(incident: Incident, addressees: Sequence[Addressee]) -> di
     for service in incident.services:
         choices[service] = FOR_EVERYBODY
     for each in addressees:
-        if is_part(each.name):
+        if parse_part(each.name):
             choices.setdefault(each.name, "")
     return choices
 
 
 def outage_choices(found: Outages) -> dict[str, str]:
     """Return the same for an outage. That of a part can be excluded only for this part."""
-    if is_part(found.service):
+    if isinstance(found.about, Part):
         return {found.service: ""}
-    failed = [f"{found.service}/{part}" for outage in found.outages for part in outage.parts]
+    failed = [str(Part(found.service, part)) for outage in found.outages for part in outage.parts]
     return dict.fromkeys(failed, "its requests failed") | {found.service: FOR_EVERYBODY}
 
 
 def line_choices(name: str) -> dict[str, str]:
     """Return the same for the service or part of a customer's contract."""
-    return {name: "" if is_part(name) else FOR_EVERYBODY}
+    return {name: "" if parse_part(name) else FOR_EVERYBODY}
 
 
 def recording_choices(name: str, published: Iterable[str]) -> dict[str, str]:
     """Return the same for recording: the whole service, the part whose page this is, and the customers' parts."""
-    service = owner_of(name)
-    parts = sorted(each for each in published if owner_of(each) == service)
+    service = parse_name(name).service
+    parts = sorted(each for each in published if parse_name(each).service == service)
     return dict.fromkeys([service, name, *parts], "") | {service: FOR_EVERYBODY}

@@ -6,8 +6,8 @@ from typing import NamedTuple
 from dashboards.console.wording import plural
 from fivenines_core.model.gap_wording import no_requests
 from fivenines_core.model.spans import Span, clip, union
-from fivenines_core.model.subject import owner_of
 from fivenines_core.wire.api_customers import CustomerRow
+from fivenines_core.wire.part import parse_name
 
 
 class Gap(NamedTuple):
@@ -26,7 +26,7 @@ class Gap(NamedTuple):
 
 def of_subject(name: str, spans: Iterable[Span]) -> list[Gap]:
     """Return the gaps that concern a service or one of its parts."""
-    return [Gap(owner_of(name), start, end) for start, end in union(spans)]
+    return [Gap(parse_name(name).service, start, end) for start, end in union(spans)]
 
 
 def of_customers(rows: Sequence[CustomerRow], reading_past: Collection[str]) -> list[Gap]:
@@ -55,8 +55,8 @@ def _by_service(rows: Iterable[CustomerRow], reading_past: Collection[str]) -> d
     """Return for each service the gaps of each customer who has any. A past that is still unread is no gap."""
     found: dict[str, list[list[Span]]] = {}
     for row in rows:
-        for service in sorted({owner_of(line.service) for line in row.lines if line.gaps}.difference(reading_past)):
-            own = union(gap for line in row.lines if owner_of(line.service) == service for gap in line.gaps)
+        for service in sorted({line.about.service for line in row.lines if line.gaps}.difference(reading_past)):
+            own = union(gap for line in row.lines if line.about.service == service for gap in line.gaps)
             found.setdefault(service, []).append(own)
     return found
 

@@ -6,6 +6,7 @@ from dataclasses import dataclass
 from dashboards.console import wording
 from fivenines_core.model.part_wording import plural_label
 from fivenines_core.wire.api_incidents import Incident
+from fivenines_core.wire.part import Part
 from fivenines_core.wire.traffic import FailedShare, FailingTraffic, StopKind
 
 SERVICES_MAX = 50
@@ -26,7 +27,7 @@ class WorstPart:
     @property
     def name(self) -> str:
         """Its full name, such as ``api/acme``."""
-        return f"{self.service}/{self.part}"
+        return str(Part(self.service, self.part))
 
 
 @dataclass(frozen=True, slots=True)
@@ -122,7 +123,7 @@ def recordable_stops(incident: Incident, now: float) -> list[RecordableStop]:
         stop = each.traffic
         # The requests of a lost writer are only uncounted, and may all have succeeded.
         if stop and stop.has_stopped and stop.stop_kind != "lost_writer":
-            name = f"{each.service}/{stop.only_part}" if stop.only_part and stop.part_label else each.service
+            name = str(Part(each.service, stop.only_part)) if stop.only_part and stop.part_label else each.service
             end = each.until or each.recovered_at or incident.ended_at or now // 60 * 60
             stops.append(RecordableStop(name, int(stop.since), int(end)))
     return stops

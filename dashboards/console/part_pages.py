@@ -22,6 +22,7 @@ from dashboards.console.rendering import Renderer, View, segment
 from fivenines_core.model.part_detail import MAX_SEPARATE_PARTS
 from fivenines_core.wire.api_incidents import Incident, Incidents
 from fivenines_core.wire.api_parts import Parts, PartWithOutages
+from fivenines_core.wire.part import Part
 
 PAGE_SIZE = 50
 
@@ -55,7 +56,7 @@ class PartPages:
         except NotFound as error:
             text = f"{parts.service} has had no requests of the {parts.label} {name} in the time measured. {parts.warning or ''}"
             raise NotFound(text.rstrip(". ")) from error
-        full_name = f"{part.service}/{part.part}"
+        full_name = str(Part(part.service, part.part))
         span = range_param(request)
         times = times_param(request)
         wait = MANY_PARTS_WAIT_SECONDS if parts.total > MANY_PARTS else None
@@ -79,7 +80,7 @@ class PartPages:
         if not times:
             return []
         own, of_service = await asyncio.gather(
-            self._incidents(f"{part.service}/{part.part}", **times), self._incidents(part.service, **times)
+            self._incidents(str(Part(part.service, part.part)), **times), self._incidents(part.service, **times)
         )
         shared = [each for each in of_service if not is_limited_to_parts(each, part.service)]
         by_id = {each.id: each for each in (*own, *shared)}

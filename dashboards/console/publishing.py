@@ -4,10 +4,11 @@ from collections.abc import Iterable, Sequence
 
 from dashboards.console import wording
 from fivenines_core.model.public_updates import current_updates, pages_of
-from fivenines_core.model.status_page import MAIN_PAGE, is_part
+from fivenines_core.model.status_page import MAIN_PAGE
 from fivenines_core.wire.api_incidents import Incident
 from fivenines_core.wire.api_status_pages import Addressee, PageLink, UpdatePreview
 from fivenines_core.wire.incident import TimelineEntry
+from fivenines_core.wire.part import parse_part
 
 NAMES_MAX = 5
 
@@ -24,7 +25,7 @@ def search_pages(pages: Iterable[PageLink], search: str) -> list[PageLink]:
 
 def has_choice(preview: UpdatePreview) -> bool:
     """Return whether an update could have other readers than those of the main page."""
-    has_parts = any(is_part(choice.name) for choice in preview.choices)
+    has_parts = any(parse_part(choice.name) for choice in preview.choices)
     has_other_pages = any(page != MAIN_PAGE for choice in preview.choices for page in choice.pages)
     return preview.must_choose or has_parts or has_other_pages
 
@@ -34,7 +35,7 @@ def addressee_text(choice: Addressee) -> str:
     pages = wording.plural(len(choice.pages), "page") if choice.pages else "no page"
     if choice.name == MAIN_PAGE:
         return "the main page only" if choice.pages else "the main page does not show this incident"
-    if not is_part(choice.name):
+    if not parse_part(choice.name):
         return f"every customer, {pages}"
     return f"its requests failed, {pages}" if choice.has_failed else pages
 

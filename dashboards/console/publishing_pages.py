@@ -8,8 +8,8 @@ from dashboards.console.engine_client import LONG_TIMEOUT_SECONDS, AlarmEngineCl
 from dashboards.console.pages import offset_param, text_param
 from dashboards.console.publishing import addressee_text, has_choice, search_pages
 from dashboards.console.rendering import Renderer, View
-from fivenines_core.model.status_page import is_part
 from fivenines_core.wire.api_status_pages import PageList, UpdatePreview
+from fivenines_core.wire.part import parse_part
 
 PAGE_SIZE = 50
 
@@ -43,7 +43,7 @@ class PublishingPages:
 
     async def _parts(self, _request: web.Request) -> View:
         pages = (await self._engine.read("/v1/status-pages", PageList, LONG_TIMEOUT_SECONDS)).pages
-        parts = {name for page in pages for name in page.services if is_part(name)}
+        parts = {name for page in pages for name in page.services if parse_part(name)}
         return View("notice_parts.html", {"parts": sorted(parts)})
 
     async def _readers(self, request: web.Request) -> View:

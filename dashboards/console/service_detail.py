@@ -8,7 +8,7 @@ from dashboards.console import overview, sources, wording
 from dashboards.console.locations import few
 from dashboards.console.matrix import MARKS, Tile, verdict_of
 from fivenines_core.model.formatting import join_names
-from fivenines_core.model.subject import part_of
+from fivenines_core.model.subject import without_owner
 from fivenines_core.wire.api_history import Series
 from fivenines_core.wire.api_services import Check, CheckResult, ServiceComponent, ServiceDetail
 from fivenines_core.wire.api_status import WindowCounts
@@ -130,7 +130,7 @@ def tables(service: ServiceDetail) -> tuple[list[str], dict[str, dict[str, Windo
     windows: dict[str, dict[str, WindowCounts]] = defaultdict(dict)
     for part in service.parts:
         if "table" in part.scope and part.vantage in COUNTED_BY:
-            name = (part_of(part.scope["table"]) or UNSPLIT) if service.has_uptime else part.scope["table"]
+            name = (without_owner(part.scope["table"]) or UNSPLIT) if service.has_uptime else part.scope["table"]
             windows[name][COUNTED_BY[part.vantage]] = part.windows.get("5m", WindowCounts())
     worst = sorted(windows, key=lambda table: (-sum(window.bad for window in windows[table].values()), table))
     shown = {table: windows[table] for table in worst[:TABLES_MAX]}
@@ -180,7 +180,7 @@ def traffic_label(service: ServiceDetail, part: ServiceComponent) -> str:
     """Name a part of a service's real requests, such as "acme (clients)". Return "" for any other part."""
     if not service.has_uptime or part.vantage == "canary" or "table" not in part.scope:
         return ""
-    return f"{part_of(part.scope['table']) or UNSPLIT} ({SOURCES.get(part.vantage, part.vantage)})"
+    return f"{without_owner(part.scope['table']) or UNSPLIT} ({SOURCES.get(part.vantage, part.vantage)})"
 
 
 def part_label(service: ServiceDetail, part: ServiceComponent) -> str:

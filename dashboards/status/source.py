@@ -13,7 +13,8 @@ from msgspec.structs import replace
 
 from dashboards.status.budget import TimeBudget, now
 from fivenines_core.io.background_refresh import BackgroundRefresh
-from fivenines_core.model.status_page import MAIN_PAGE, StatusPage, is_part
+from fivenines_core.model.status_page import MAIN_PAGE, StatusPage
+from fivenines_core.wire.part import parse_part
 from fivenines_core.wire.public_status import Service, Summary
 
 logger = logging.getLogger("dashboards")
@@ -90,7 +91,7 @@ class SummarySource:
         for service in summary.services:
             if service.name == name:
                 return service
-        if summary.services_total > len(summary.services) and not is_part(name):
+        if summary.services_total > len(summary.services) and not parse_part(name):
             return await self._look_up(name)
         return _without_data(name)
 

@@ -14,8 +14,7 @@ from fivenines.config.misfits import nearest_name
 from fivenines.config.status_pages import name_problem, part_doubt
 from fivenines_core.io.yaml_node import KeyPath
 from fivenines_core.model.inventory import Inventory
-from fivenines_core.model.status_page import is_part
-from fivenines_core.model.subject import owner_of, part_of
+from fivenines_core.wire.part import Part, parse_name, parts_among
 
 _Findings = Iterator[tuple[KeyPath, str]]
 
@@ -44,12 +43,13 @@ def customer_problems(
 
 
 def _line_problem(name: str, inventory: Inventory) -> str | None:
-    service = inventory.services.get(owner_of(name))
+    line = parse_name(name)
+    service = inventory.services.get(line.service)
     if service and not service.is_measured:
         return f"{service.name} has only a heartbeat, and so no uptime; give it a check, or leave it out here"
     if service and service.has_tables and not service.checks:
         return f"{service.name} is a dynamodb service, which has no uptime; leave it out here, and see cfa.sla"
-    if service and is_part(name) and part_of(name) == "*":
+    if service and line == Part(service.name, "*"):
         return f"* is not expanded; name this customer's part, or write {service.name} for the whole service"
     return name_problem(name, inventory)
 
@@ -64,12 +64,12 @@ def customer_warnings(cfa: CfaConfig, slas: Collection[str]) -> _Findings:
 
 
 def _part_warnings(cfa: CfaConfig) -> _Findings:
-    owners: dict[str, list[str]] = {}
+    owners: dict[Part, list[str]] = {}
     for customer in cfa.customers:
-        for part in filter(is_part, customer.services):
+        for part in parts_among(customer.covered):
             owners.setdefault(part, []).append(customer.name)
     for part, (first, *others) in owners.items():
-        if doubt := part_doubt(part, cfa.inventory):
+        if doubt := part_doubt(str(part), cfa.inventory):
             yield ("customers", first, "services"), doubt
         if others:
             message = f"{first} has {part} too, so both see its figures; if it is one customer's, correct the other"
@@ -77,14 +77,14 @@ def _part_warnings(cfa: CfaConfig) -> _Findings:
 
 
 def _page_warnings(cfa: CfaConfig) -> _Findings:
-    owners = {line: customer.name for customer in cfa.customers for line in customer.services if is_part(line)}
+    owners = {part: customer.name for customer in cfa.customers for part in parts_among(customer.covered)}
     pages = {page.name: page for page in cfa.status_pages}
     for customer in cfa.customers:
         if customer.page is None:
             continue
-        for line in pages[customer.page].services:
-            if line in owners and line not in customer.services:
-                message = f"this page shows {line}, which belongs to {owners[line]}; remove that, or name another page"
+        for part in parts_among(pages[customer.page].shown):
+            if part in owners and part not in customer.covered:
+                message = f"this page shows {part}, which belongs to {owners[part]}; remove that, or name another page"
                 yield ("customers", customer.name, "page"), message
 
 

@@ -16,8 +16,7 @@ from fivenines_core.model.input_kinds import ListOf
 from fivenines_core.model.part_name import counted_form
 from fivenines_core.model.renames import Renames
 from fivenines_core.model.settings import NeededBy, Public
-from fivenines_core.model.status_page import is_part
-from fivenines_core.model.subject import part_of
+from fivenines_core.wire.part import parse_name, parts_among
 from fivenines_core.wire.service_points import MAX_SERVICES
 
 MAX_CUSTOMERS = 2000
@@ -104,7 +103,8 @@ def names_of(customers: Mapping[str, CustomerSettings | Customer]) -> list[str]:
     """Return every name by which a customer could be recognised."""
     names = []
     for name, customer in customers.items():
-        names += [name, customer.title, *(part_of(line) for line in customer.services if is_part(line))]
+        parts = parts_among(map(parse_name, customer.services))
+        names += [name, customer.title, *(part.name for part in parts)]
     return names
 
 

@@ -15,7 +15,7 @@ from fivenines_core.model.contracts import Customer
 from fivenines_core.model.input_kinds import FilePlace, ListOf
 from fivenines_core.model.part_name import counted_form
 from fivenines_core.model.settings import Holds, Public
-from fivenines_core.model.status_page import is_part
+from fivenines_core.wire.part import parse_part
 
 
 class To(Receiver):
@@ -128,7 +128,7 @@ def _duplicates(report: ReportConfig, customer: Customer) -> bool:
     """Return whether a configured report repeats the one that the customer already gets under its SLA."""
     if not report.public or report.unit != customer.sla.every or not set(report.only) <= set(customer.services):
         return False
-    if any(map(is_part, report.only)):
+    if any(map(parse_part, report.only)):
         return True
     # Many customers have the same whole services, so only an address shows whose report it is.
     address_lists = (receiver.smtp.recipients if receiver.smtp else receiver.addresses for receiver in report.to)

@@ -7,19 +7,19 @@ from collector.config import CollectorConfig
 from fivenines_core.io.yaml_node import KeyPath
 from fivenines_core.model.contracts import SAMPLES_PER_INTERVAL, Sla
 from fivenines_core.model.inventory import MonitoredService
-from fivenines_core.model.status_page import is_part
-from fivenines_core.model.subject import owner_of
+from fivenines_core.wire.part import Part, ServiceOrPart, WholeService
 
 _Findings = Iterator[tuple[KeyPath, str]]
 
 
-def _covered_lines(cfa: CfaConfig) -> list[tuple[Sla, str, MonitoredService]]:
+def _covered_lines(cfa: CfaConfig) -> list[tuple[Sla, ServiceOrPart, MonitoredService]]:
     """Return each contract with the lines that it covers, and their services. One part stands for all of its service."""
-    covered: dict[tuple[str, str, bool], tuple[Sla, str, MonitoredService]] = {}
+    covered: dict[tuple[str, str, bool], tuple[Sla, ServiceOrPart, MonitoredService]] = {}
     for customer in cfa.customers:
-        for line in customer.services:
-            if service := cfa.inventory.services.get(owner_of(line)):
-                covered.setdefault((customer.sla.name, service.name, is_part(line)), (customer.sla, line, service))
+        for line in customer.covered:
+            if service := cfa.inventory.services.get(line.service):
+                kind_of_line = (customer.sla.name, service.name, isinstance(line, Part))
+                covered.setdefault(kind_of_line, (customer.sla, line, service))
     return list(covered.values())
 
 
@@ -28,7 +28,7 @@ def source_problems(cfa: CfaConfig) -> _Findings:
     for sla, line, service in _covered_lines(cfa):
         named = sla.counting.uptime_from
         sources = ["checks"] if service.checks else []
-        sources += [source for source, label in service.part_labels.items() if label or not is_part(line)]
+        sources += [source for source, label in service.part_labels.items() if label or isinstance(line, WholeService)]
         if named and sources and set(sources).isdisjoint(named):
             remedy = f"add {' or '.join(sources)} here, or give its customers another SLA"
             yield ("slas", sla.name, "uptime_from"), f"{line} has no results from {' or '.join(named)}; {remedy}"

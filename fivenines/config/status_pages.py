@@ -16,11 +16,12 @@ from fivenines_core.io.yaml_node import KeyPath
 from fivenines_core.model.input_kinds import ListOf
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.name_lists import unknown_name_remedy
-from fivenines_core.model.part_name import counted_form
+from fivenines_core.model.part_name import counted_form, typed_name
 from fivenines_core.model.renames import Renames
 from fivenines_core.model.settings import File, Holds, NeededBy, Public
-from fivenines_core.model.status_page import ServiceGroup, StatusPage, is_part
-from fivenines_core.model.subject import owner_of, part_of
+from fivenines_core.model.status_page import ServiceGroup, StatusPage
+from fivenines_core.model.subject import owner_of
+from fivenines_core.wire.part import WholeService, parse_part
 from fivenines_core.wire.service_points import MAX_SERVICES
 from fivenines_core.wire.traffic import OTHER
 
@@ -151,9 +152,10 @@ def page_warnings(
 
 def part_doubt(name: str, inventory: Inventory) -> str | None:
     """Say why this part will probably never have a request, or return None."""
-    if not is_part(name):
+    written = parse_part(name)
+    if written is None:
         return None
-    part = part_of(name)
+    part = written.name
     if part != part.strip():
         return f"this is read as the part {part!r}; remove the blank"
     if "*" in part:
@@ -169,16 +171,17 @@ def name_problem(name: str, inventory: Inventory) -> str | None:
     service = owner_of(name)
     if service not in inventory.services:
         return unknown_service(service or name, inventory) + _part_hint(name, inventory)
-    if not is_part(name):
+    part = typed_name(name)
+    if isinstance(part, WholeService):
         return None
     if not any(inventory.services[service].part_labels.values()):
         return f"{service} has no parts; set part under its counters or its clients, or write {service} alone"
-    if not part_of(name):
+    if not part.name:
         return f"name a part after the slash, such as {service}/acme, or write {service} alone"
-    counted = counted_form(name)
+    counted = str(part)
     if len(counted) > TEXT_LENGTH_MAX or not counted.isprintable():
         return f"this part cannot be counted by name; write up to {TEXT_LENGTH_MAX} printable characters on one line"
-    if part_of(counted) == OTHER:
+    if part.name == OTHER:
         return f"{name} is the sum of all requests that belong to no named part; name one customer's part"
     return None
 

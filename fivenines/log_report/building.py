@@ -21,6 +21,7 @@ from fivenines_core.wire.counts import OUTCOMES
 from fivenines_core.wire.exclusion import LedgerExclusion
 from fivenines_core.wire.interval import BAD_MINUTE_SHARE
 from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
+from fivenines_core.wire.part import Part
 from fivenines_core.wire.series import Series
 from fivenines_core.wire.totals import Totals, key_of, merge_totals
 from fivenines_core.wire.traffic import TrafficSource
@@ -44,7 +45,7 @@ class LogLedger:
         self._kept_share = kept_share
         self._sums = sums
         self._series = [
-            Series(vantage=vantage, host="log", zone="", operation=OperationClass.CHECK, table=f"{service}/{part}")
+            Series(vantage=vantage, host="log", zone="", operation=OperationClass.CHECK, table=str(Part(service, part)))
             for part in parts
         ]
         self._keys = {
@@ -134,7 +135,7 @@ async def build_report(
     report = await order.compute(LogLedger(service, parts, sums))
     span = (period.start, period.end)
     watched = union([*watched_time(sums), *given_downtime(given, span)])
-    has_given_downtime = bool(given_downtime(given, span, [f"{service}/{line.part}" for line in report.parts]))
+    has_given_downtime = bool(given_downtime(given, span, [Part(service, line.part) for line in report.parts]))
     return replace(
         report,
         computed_at=now,

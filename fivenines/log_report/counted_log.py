@@ -12,6 +12,7 @@ from collector.logs.interval_sums import IntervalSums
 from fivenines.log_report.record import GivenTime, given_downtime
 from fivenines_core.model.spans import Span
 from fivenines_core.wire.api_customers import CustomerRow
+from fivenines_core.wire.part import Part, ServiceOrPart
 
 WHOLE_LOG = "all"
 """A log without tenants is judged as this one part, because only a part's proof has the counts of requests."""
@@ -43,11 +44,11 @@ class CountedLog:
         """Return the parts that have requests in a period."""
         return [self.parts[number] for number in np.unique(self.sums.between(period.start, period.end).part)]
 
-    def downtime_in(self, period: Period, names: Sequence[str] = ()) -> list[Span]:
+    def downtime_in(self, period: Period, names: Sequence[ServiceOrPart] = ()) -> list[Span]:
         """Return the downtime that was given for the whole service, or for a part among these ``names``."""
         return given_downtime(self.given, (period.start, period.end), names)
 
     def lines_in(self, period: Period) -> set[str]:
         """Return the names that have requests in a period, such as ``api`` and ``api/acme``."""
-        parts = {f"{self.service}/{part}" for part in self.parts_in(period)}
+        parts = {str(Part(self.service, part)) for part in self.parts_in(period)}
         return {self.service, *parts} if parts else set()

@@ -13,8 +13,7 @@ from fivenines.log_report.terms import contract_for, counts_requests, default_pe
 from fivenines_core.model import customer_wording
 from fivenines_core.model.contracts import Customer
 from fivenines_core.model.formatting import join_names
-from fivenines_core.model.status_page import is_part
-from fivenines_core.model.subject import owner_of, part_of
+from fivenines_core.wire.part import parts_among
 from fivenines_core.wire.traffic import ALL_SOURCES
 
 MAX_NAMED = 10
@@ -22,8 +21,8 @@ MAX_NAMED = 10
 
 def service_with(parts: Collection[str], customers: Sequence[Customer]) -> str | None:
     """Return the service in which customers have some of these parts, if there is exactly one."""
-    names = (name for customer in customers for name in customer.services if is_part(name))
-    services = {owner_of(name) for name in names if part_of(name) in parts}
+    of_customers = parts_among(name for customer in customers for name in customer.covered)
+    services = {part.service for part in of_customers if part.name in parts}
     return services.pop() if len(services) == 1 else None
 
 

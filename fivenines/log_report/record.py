@@ -9,8 +9,7 @@ from cfa.uptime.traffic_times import traffic_times
 from collector.logs.interval_sums import IntervalSums
 from fivenines_core.model.outage_id import outage_id
 from fivenines_core.model.spans import Span, clip, union
-from fivenines_core.model.status_page import is_part
-from fivenines_core.model.subject import part_of
+from fivenines_core.wire.part import Part, ServiceOrPart, WholeService, parts_among
 from fivenines_core.wire.recorded_times import RecordedKind, RecordedTime
 
 
@@ -35,9 +34,9 @@ def record_of(service: str, sums: IntervalSums, given: Iterable[GivenTime] = ())
 def _as_recorded(given: GivenTime, service: str) -> RecordedTime:
     start, end = given.span
     return RecordedTime(
-        id=outage_id(service, start, end),
+        id=outage_id(WholeService(service), start, end),
         kind=given.kind,
-        service=service if given.part is None else f"{service}/{given.part}",
+        service=service if given.part is None else str(Part(service, given.part)),
         start=start,
         end=end,
         at=end,
@@ -51,7 +50,7 @@ def watched_time(sums: IntervalSums) -> list[Span]:
     return traffic_times(record_of("", sums).watched, [""], intervals_with_counts=[]).watched
 
 
-def given_downtime(given: Iterable[GivenTime], period: Span, names: Sequence[str] = ()) -> list[Span]:
+def given_downtime(given: Iterable[GivenTime], period: Span, names: Sequence[ServiceOrPart] = ()) -> list[Span]:
     """Return the downtime in a period that was given for the whole service, or for a part among these ``names``."""
-    parts = {None, *map(part_of, filter(is_part, names))}
+    parts = {None, *(part.name for part in parts_among(names))}
     return clip(union(each.span for each in given if each.kind == "downtime" and each.part in parts), *period)

@@ -11,8 +11,7 @@ from fivenines.log_report.doubtful_kinds import DoubtfulKind
 from fivenines.log_report.kind_tally import WHOLE_SERVICE, KindTally, Majority
 from fivenines_core.model.formatting import join_names
 from fivenines_core.model.spans import length
-from fivenines_core.model.status_page import is_part
-from fivenines_core.model.subject import part_of
+from fivenines_core.wire.part import Part
 from fivenines_core.wire.traffic import OTHER
 
 NOTES_MAX = 4
@@ -42,15 +41,15 @@ def what_results_rest_on(
 def _missed_in(report: Report, log: CountedLog) -> Iterator[str]:
     """Yield the service and the tenants whose failed requests have made them miss their target or earn a credit."""
     missed = {
-        each.service: each.downtime_seconds for each in report.uptime if each.uptime_verdict == "missed" or each.credit
+        each.about: each.downtime_seconds for each in report.uptime if each.uptime_verdict == "missed" or each.credit
     }
     for part in report.parts:
         if part.uptime_verdict == "missed":
-            missed[f"{part.service}/{part.part}"] = part.downtime_seconds
+            missed[Part(part.service, part.part)] = part.downtime_seconds
     for name, downtime_seconds in missed.items():
         given_seconds = length(log.downtime_in(report.span, [name]))
         if 2 * given_seconds <= (downtime_seconds or 0.0):
-            yield part_of(name) if is_part(name) else THE_SERVICE
+            yield name.name if isinstance(name, Part) else THE_SERVICE
 
 
 def _note(kind: DoubtfulKind, by_name: Mapping[str, Majority]) -> str:

@@ -39,8 +39,8 @@ async def statements_of(
 
 def _with_notes(report: Report, log: CountedLog) -> Report:
     """No note may tell a customer of the downtime that was given for another tenant."""
-    has_given_downtime = bool(log.downtime_in(report.span, report.services))
-    uncovered = uncovered_time(log, report.span, report.services)
+    has_given_downtime = bool(log.downtime_in(report.span, report.covered))
+    uncovered = uncovered_time(log, report.span, report.covered)
     source = origin(has_given_downtime=has_given_downtime)
     assert report.contract is not None
     return replace(

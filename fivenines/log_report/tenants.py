@@ -12,7 +12,7 @@ from fivenines.log_report.counted_log import CountedLog, Statement
 from fivenines.log_report.terms import contract_for, is_as_long_as
 from fivenines_core.model import customer_wording
 from fivenines_core.model.contracts import Customer, Sla
-from fivenines_core.model.subject import owner_of, part_of
+from fivenines_core.wire.part import Part
 from fivenines_core.wire.traffic import OTHER
 
 
@@ -21,7 +21,7 @@ def contracts_of_tenants(log: CountedLog, sla: Sla, period: Period) -> Iterator[
     is_whole_unit = is_as_long_as(period, sla.every)
     real_parts = {log.parts[number] for number in log.real_parts}
     for part in filter(real_parts.__contains__, log.parts_in(period)):
-        customer = Customer(name=part, title=part, sla=sla, services=(f"{log.service}/{part}",))
+        customer = Customer(name=part, title=part, sla=sla, services=(str(Part(log.service, part)),))
         yield contract_for(customer, period, earns_credit=is_whole_unit and part != OTHER)
 
 
@@ -53,7 +53,7 @@ def report_of_tenants(log: CountedLog, sla: Sla, label: str, statements: Sequenc
 def _method(log: CountedLog, sla: Sla, report: Report, any_statement: Statement) -> Iterator[str]:
     """Yield a statement's notes on the method, with the first one changed so that it holds for all tenants."""
     period = report.span
-    has_given_downtime = bool(log.downtime_in(period, report.services))
+    has_given_downtime = bool(log.downtime_in(period, report.covered))
     # The longest silence is never a gap, recorded downtime or unwatched time, so without one there may still be those.
     has_other_silences = has_given_downtime or _has_gaps(report) or any(wording.long_silences(log.watched, period))
     if sla.counting.interval and not any_statement.row.longest_silence and not has_other_silences:
@@ -68,8 +68,8 @@ def _has_gaps(report: Report) -> bool:
 
 def _as_part(line: ServiceUptime, label: str) -> ReportedPart:
     shared = {field.name: getattr(line, field.name) for field in fields(ReportedPart) if hasattr(line, field.name)}
-    part = ReportedPart(**shared, label=label, part=part_of(line.service))
-    return replace(part, service=owner_of(line.service))
+    part = ReportedPart(**shared, label=label, part=line.about.name)
+    return replace(part, service=line.about.service)
 
 
 def _notes(log: CountedLog, sla: Sla, report: Report, any_statement: Statement) -> Iterator[str]:

@@ -17,6 +17,7 @@ from fivenines_core.model.contracts import Sla
 from fivenines_core.model.formatting import duration, failed_percent, uptime_percent
 from fivenines_core.model.gap_wording import time_range
 from fivenines_core.model.spans import Span, clip, union
+from fivenines_core.wire.part import ServiceOrPart
 from fivenines_core.wire.traffic import OTHER
 
 WORST_PARTS = 10
@@ -93,7 +94,7 @@ def without_a_part(report: Report) -> Iterator[str]:
             yield f"Requests without a {line.label}, or without a match of the pattern, count as other: {line.requests:,}."
 
 
-def uncovered_time(log: CountedLog, period: Period, names: Sequence[str] = ()) -> Iterator[str]:
+def uncovered_time(log: CountedLog, period: Period, names: Sequence[ServiceOrPart] = ()) -> Iterator[str]:
     """Yield notes, which a customer may read, on the time in which the service or these parts were not watched."""
     watched = union([*log.watched, *log.downtime_in(period, names)])
     if covered_share([(watched[0][0], watched[-1][1])], period) < 1 - NOTABLE_SHARE:

@@ -10,6 +10,7 @@ from dataclasses import dataclass
 from math import floor
 from typing import Literal
 
+from fivenines_core.wire.part import ServiceOrPart, parse_name
 from fivenines_core.wire.traffic import EvidenceSource
 
 SlaUnit = Literal["week", "month", "quarter", "year"]
@@ -113,6 +114,11 @@ class Customer:
     to: tuple[str, ...] = ()
     since: dt.date | None = None
     page: str | None = None
+
+    @property
+    def covered(self) -> list[ServiceOrPart]:
+        """The services and parts that the contract covers."""
+        return list(map(parse_name, self.services))
 
 
 def are_in_days(tiers: Iterable[CreditTier]) -> bool:

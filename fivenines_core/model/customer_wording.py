@@ -9,7 +9,6 @@ from collections.abc import Collection, Sequence
 
 from fivenines_core.model.formatting import duration, join_first_names, join_names, local_time
 from fivenines_core.model.gap_wording import time_range
-from fivenines_core.model.subject import owner_of
 from fivenines_core.model.uptime_wording import still_reading
 from fivenines_core.wire.api_customers import CustomerLine, CustomerList, CustomerRow, ReportState
 
@@ -69,7 +68,7 @@ def lacks_data(row: CustomerRow, line: CustomerLine) -> bool:
 
 def is_incomplete(line: CustomerLine, reading_past: Collection[str]) -> bool:
     """Return whether a line's past is still being read. What is unread looks like a gap, or like a misspelt name."""
-    return owner_of(line.service) in reading_past
+    return line.about.service in reading_past
 
 
 def verdict(row: CustomerRow, line: CustomerLine) -> str:
@@ -116,7 +115,7 @@ def estimated(line: CustomerLine) -> str:
 def inexact_figures(rows: Sequence[CustomerRow], reading_past: Collection[str]) -> list[str]:
     """Return the sentences on the figures of these rows that are incomplete or estimated."""
     lines = [line for row in rows for line in row.lines]
-    unread = sorted({owner_of(line.service) for line in lines if is_incomplete(line, reading_past)})
+    unread = sorted({line.about.service for line in lines if is_incomplete(line, reading_past)})
     estimates = [line for line in lines if line.uptime_estimated or line.estimated_downtime_seconds]
     estimates.sort(key=lambda line: -line.estimated_downtime_seconds)
     credited = [row.title for row in rows if any(line.credit_rests_on_estimate for line in row.lines)]

@@ -6,22 +6,24 @@ from math import ceil, floor
 from typing import NamedTuple
 from urllib.parse import quote, unquote
 
+from fivenines_core.wire.part import ServiceOrPart, parse_name
+
 _TIME_FORMAT = "%Y%m%d-%H%M%S"
 _ID = re.compile(r"o-(2\d{7}-\d{6})-([1-9]\d{0,7})s-(.+)", re.ASCII)
 
 
 class OutageTime(NamedTuple):
-    """The name and the times in an outage's id. ``name`` is that of a service or a part, and may be a former one."""
+    """The service or part and the times in an outage's id. The service may have a former name."""
 
-    name: str
+    about: ServiceOrPart
     start: float
     end: float
 
 
-def outage_id(name: str, start: float, end: float) -> str:
+def outage_id(about: ServiceOrPart, start: float, end: float) -> str:
     """Return an id such as ``o-20261104-091700-3600s-api:acme``. It has no slash, so that it fits in a URL's path."""
     began = datetime.fromtimestamp(floor(start), UTC).strftime(_TIME_FORMAT)
-    return f"o-{began}-{ceil(end) - floor(start)}s-{quote(name).replace('/', ':')}"
+    return f"o-{began}-{ceil(end) - floor(start)}s-{quote(str(about)).replace('/', ':')}"
 
 
 def parse_outage_id(text: str) -> OutageTime | None:
@@ -34,4 +36,4 @@ def parse_outage_id(text: str) -> OutageTime | None:
         start = datetime.strptime(began, _TIME_FORMAT).replace(tzinfo=UTC).timestamp()
     except ValueError:
         return None
-    return OutageTime(unquote(name.replace(":", "/")), start, start + int(seconds))
+    return OutageTime(parse_name(unquote(name.replace(":", "/"))), start, start + int(seconds))

@@ -6,6 +6,7 @@ A week of 10,000 tenants is 40 million sums, of which each reader needs only a f
 from typing import Literal
 
 from fivenines_core.model.subject import owner_of
+from fivenines_core.wire.part import SUM_OF_PARTS, Part
 
 PartDetail = Literal["all", "large", "failing", "summed"]
 """What the ledger may leave out. An older collector and the Parquet files always give ``all``, which readers accept.
@@ -23,5 +24,5 @@ MAX_SEPARATE_PARTS = 201
 
 
 def small_parts_of(table: str) -> str:
-    """Return the name for the sum of a service's small parts: ``shop/`` for ``shop/acme``. No part's name is empty."""
-    return f"{owner_of(table)}/"
+    """Return the name for the sum of a service's small parts: ``shop/`` for ``shop/acme``."""
+    return str(Part(owner_of(table), SUM_OF_PARTS))

@@ -4,7 +4,7 @@ import re
 from functools import lru_cache
 
 from fivenines_core.model.masking import path_tokens, without_secrets
-from fivenines_core.model.subject import part_of, service_of
+from fivenines_core.wire.part import Part, ServiceOrPart, WholeService, parse_part
 from fivenines_core.wire.traffic import UNSPLIT
 
 SEARCHED_LENGTH_MAX = 1024
@@ -31,7 +31,12 @@ def part_name(value: str) -> str:
     return name or value
 
 
+def typed_name(typed: str) -> ServiceOrPart:
+    """Parse what a person has typed. A part such as ``shop//cart`` gets the name under which it is counted."""
+    part = parse_part(typed)
+    return Part(part.service, part_name(part.name)) if part else WholeService(typed)
+
+
 def counted_form(typed: str) -> str:
-    """Return a name such as ``shop//cart`` or ``api/acme`` as it is counted. A service's name stays as it is."""
-    service = service_of(typed)
-    return f"{service}/{part_name(part_of(typed))}" if service else typed
+    """Return the text under which a typed name is stored."""
+    return str(typed_name(typed))

@@ -6,10 +6,14 @@ ledger's reader, and where the alarm engine takes in the feed.
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
+from typing import TypeVar
 
 from fivenines_core.model.subject import owner_of, service_of, with_owner
 from fivenines_core.wire.observation import Observation
+from fivenines_core.wire.part import ServiceOrPart
 from fivenines_core.wire.series import FeedEntry, PartReadings, Reading, Series
+
+_Named = TypeVar("_Named", bound=ServiceOrPart)
 
 
 @dataclass(frozen=True, slots=True)
@@ -25,6 +29,12 @@ class Renames:
         """Return the current form of a service's name, or of a route's, such as ``shop/checkout``."""
         service = owner_of(stored)
         return with_owner(stored, self.current[service]) if service in self.current else stored
+
+    def of(self, stored: _Named) -> _Named:
+        """Return a service or part under the service's current name."""
+        if stored.service not in self.current:
+            return stored
+        return replace(stored, service=self.current[stored.service])
 
     def table(self, stored: str, operation: str) -> str:
         """Return the current form of a ``table`` dimension. A database table that has a former name is left alone."""

@@ -8,7 +8,7 @@ from collections.abc import Collection, Iterable
 from dataclasses import dataclass
 from pathlib import Path
 
-from fivenines_core.model.subject import owner_of, service_of
+from fivenines_core.wire.part import Part, ServiceOrPart, parse_name, parse_part, parts_among
 
 MAIN_PAGE = "/status"
 """The name of the main page. No configured page has a slash in its name."""
@@ -45,6 +45,11 @@ class StatusPage:
         return tuple(dict.fromkeys(name for group in self.groups for name in group.services))
 
     @property
+    def shown(self) -> list[ServiceOrPart]:
+        """Its ``services``, parsed."""
+        return list(map(parse_name, self.services))
+
+    @property
     def is_open(self) -> bool:
         """True if it needs no sign-in, even on a private console."""
         return bool(self.services)
@@ -52,23 +57,18 @@ class StatusPage:
     def concerned_by(self, addressed: Collection[str]) -> list[str]:
         """Return those of its services and parts that a message about the ``addressed`` ones concerns."""
         if not self.services:
-            return [name for name in addressed if not is_part(name)]
-        return [name for name in self.services if is_concerned(name, addressed)]
+            return [name for name in addressed if not parse_part(name)]
+        return [str(line) for line in self.shown if is_concerned(line, addressed)]
 
 
-def is_part(name: str) -> bool:
-    """Return whether a name is that of a part, such as ``api/acme``, rather than of a whole service."""
-    return service_of(name) is not None
-
-
-def is_concerned(name: str, addressed: Collection[str]) -> bool:
+def is_concerned(line: ServiceOrPart, addressed: Collection[str]) -> bool:
     """Return whether a message concerns a service or part. One about a service is for all its parts, but not the reverse."""
-    return name in addressed or owner_of(name) in addressed
+    return str(line) in addressed or line.service in addressed
 
 
-def parts_on(pages: Iterable[StatusPage]) -> set[str]:
+def parts_on(pages: Iterable[StatusPage]) -> set[Part]:
     """Return the parts that these pages show."""
-    return {name for page in pages for name in page.services if is_part(name)}
+    return {part for page in pages for part in parts_among(page.shown)}
 
 
 def main_page(services: Iterable[str]) -> StatusPage:

@@ -1,13 +1,14 @@
 """Translate the stored columns of a series into the subject that its counts are about (pure).
 
 Stored series keep the columns of a database: a service is stored as ``table``, a check as ``endpoint``, and an address
-as ``router``. No other module takes these names apart, or compares an operation with ``check``.
+as ``router``. No other module compares an operation with ``check``.
 """
 
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, NamedTuple
 
 from fivenines_core.wire.observation import OperationClass
+from fivenines_core.wire.part import parse_part
 from fivenines_core.wire.series import Reading, Series
 
 if TYPE_CHECKING:
@@ -78,17 +79,18 @@ def counted_name(series: Series) -> str:
 
 
 def owner_of(table: str) -> str:
-    """Return the service of a name such as ``shop/checkout``, and any other name as it is."""
+    """Return the service of a stored ``table`` such as ``shop/checkout``, and any other table as it is."""
     return table.partition("/")[0]
 
 
-def part_of(table: str) -> str:
-    """Return the ``checkout`` of a name such as ``shop/checkout``, and any other name as it is."""
-    return table.partition("/")[2] if service_of(table) else table
+def without_owner(table: str) -> str:
+    """Return the ``checkout`` of a stored ``table`` such as ``shop/checkout``, and any other table as it is."""
+    part = parse_part(table)
+    return part.name if part else table
 
 
 def with_owner(table: str, service: str) -> str:
-    """Return a name such as ``shop`` or ``shop/checkout`` with another service in place of ``shop``."""
+    """Return a stored ``table`` such as ``shop`` or ``shop/checkout`` with another service in place of ``shop``."""
     return service + table.removeprefix(owner_of(table))
 
 

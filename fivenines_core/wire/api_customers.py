@@ -4,6 +4,8 @@ from typing import Literal
 
 import msgspec
 
+from fivenines_core.wire.part import ServiceOrPart, parse_name
+
 ReportState = Literal["running", "draft", "no_address", "sending", "sent", "refused", "changed", "cancelled"]
 """The state of a customer's report for one period.
 
@@ -62,6 +64,11 @@ class CustomerLine(msgspec.Struct, frozen=True, kw_only=True):
     """The longest run of failures, if runs exceed the allowed downtime although a contract by intervals is not missed."""
     has_open_run: bool = False
     """True if no request has succeeded since a failure in the period, and more failures could change verdict or credit."""
+
+    @property
+    def about(self) -> ServiceOrPart:
+        """The service or part that it is about."""
+        return parse_name(self.service)
 
     @property
     def credit(self) -> float | None:

@@ -4,6 +4,7 @@ import msgspec
 
 from fivenines_core.wire.api_parts import PartOutage
 from fivenines_core.wire.exclusion import IncidentExclusion
+from fivenines_core.wire.part import ServiceOrPart, parse_name
 from fivenines_core.wire.recorded_times import RecordedTime
 
 
@@ -34,3 +35,8 @@ class Outages(msgspec.Struct, frozen=True, kw_only=True):
     exclusions: list[IncidentExclusion]
     gaps: list[tuple[float, float]] = []
     recorded: list[RecordedTime] = []
+
+    @property
+    def about(self) -> ServiceOrPart:
+        """The service or part that it is about."""
+        return parse_name(self.service)

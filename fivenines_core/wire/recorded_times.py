@@ -5,6 +5,7 @@ from typing import Literal
 import msgspec
 
 from fivenines_core.wire.marks import ServiceName, Timestamp
+from fivenines_core.wire.part import ServiceOrPart, parse_name
 
 RecordedKind = Literal["downtime", "idle"]
 """``downtime`` counts like an outage of the checks. ``idle`` changes no figure, and only says that a time is no gap."""
@@ -25,6 +26,11 @@ class RecordedTime(msgspec.Struct, frozen=True, kw_only=True):
     by: str
     reason: str
     public_reason: str = ""
+
+    @property
+    def about(self) -> ServiceOrPart:
+        """The service or part that it is about."""
+        return parse_name(self.service)
 
 
 class RecordBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):

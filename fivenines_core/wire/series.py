@@ -10,6 +10,7 @@ from fivenines_core.wire.canary_report import CanaryReport
 from fivenines_core.wire.leads import FieldTally
 from fivenines_core.wire.marks import Timestamp
 from fivenines_core.wire.observation import Connection, Level, Observation, OperationClass, Outcome, Vantage
+from fivenines_core.wire.part import Part, parse_part
 from fivenines_core.wire.status_counts import StatusCounts
 from fivenines_core.wire.traffic import TrafficSource
 
@@ -58,9 +59,14 @@ class Series:
     level: Level = Level.ATTEMPT
     software_version: str | None = None
 
-    def of_part(self, part: str) -> "Series":
+    @property
+    def part(self) -> Part | None:
+        """The part that it counts, or None for a service's checks and for a database table of no service."""
+        return parse_part(self.table)
+
+    def of_part(self, name: str) -> "Series":
         """Return the series of one part of this service."""
-        return replace(self, table=f"{self.table}/{part}")
+        return replace(self, table=str(Part(self.table, name)))
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -254,6 +260,12 @@ class ScrapeState:
     """The files of a log that had lines of late, and have been removed, as with a replaced replica."""
     refusing_hosts: tuple[str, ...] = ()
     """Those in ``is_read_by_host`` that have refused the connection. A failed look-up or a lost network is not that."""
+
+    @property
+    def service(self) -> str:
+        """The service of a target such as ``api/pods:9090``. For a server of the store, it is the target's own name."""
+        service, _, _ = self.target.partition("/")
+        return service
 
     @property
     def is_read_by_host(self) -> dict[str, bool]:

@@ -22,6 +22,7 @@ from fivenines_core.wire.codec import IntervalRow
 from fivenines_core.wire.counts import BUCKETS, LATENCY_COLUMNS, OUTCOME_COLUMNS, OUTCOMES
 from fivenines_core.wire.observation import BAD, Level, OperationClass, Vantage
 from fivenines_core.wire.packed_integers import pack_plain, unpack
+from fivenines_core.wire.part import Part, parse_part
 from fivenines_core.wire.series import Series
 from fivenines_core.wire.slots import SLOT_COLUMNS
 
@@ -66,6 +67,11 @@ class TotalKey(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=
     excluded: bool = False
     host: str | msgspec.UnsetType = msgspec.UNSET
     """It is left out of the other kinds' JSON, because older readers refuse a field that they do not know."""
+
+    @property
+    def part(self) -> Part | None:
+        """The part that it counts, or None for a service's checks, a database table of no service, or all tables."""
+        return parse_part(self.table or "")
 
 
 def key_of(kind: str, series: Series, *, recused: bool = False, excluded: bool = False) -> TotalKey:

@@ -18,8 +18,8 @@ from cfa.uptime.excuses import excluded_windows
 from cfa.uptime.part_book import divided_services
 from fivenines_core.model.outage_id import outage_id
 from fivenines_core.model.status_page import main_page
-from fivenines_core.model.subject import owner_of
 from fivenines_core.wire.interval import whole_intervals
+from fivenines_core.wire.part import WholeService, parse_name
 from tests.cfa.detectors.checks.story import Story
 from tests.cfa.detectors.traffic.story import TrafficStory
 from tests.cfa.sample_requests import reading
@@ -64,7 +64,7 @@ class StatusStory(Story):
     def record(self, name, first_second, seconds, public_reason="Our proxy was down"):
         """Record downtime for a service or part, and return its id."""
         start = START + first_second
-        record_id = outage_id(owner_of(name), start, start + seconds)
+        record_id = outage_id(WholeService(parse_name(name).service), start, start + seconds)
         self.act("record_downtime", record_id, services=(name,), text="marker-reason", public_reason=public_reason)
         return record_id
 

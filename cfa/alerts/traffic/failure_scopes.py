@@ -13,7 +13,7 @@ from collections.abc import Set as AbstractSet
 from cfa.config import CfaConfig
 from cfa.detectors.traffic.model.report import TrafficFailure
 from cfa.incidents.silence import Mute, matches, patterns_in
-from fivenines_core.model.subject import part_of, service_of
+from fivenines_core.wire.part import Part, parse_name, parts_among
 
 MAX_LISTED_PARTS = 20
 """An incident lists at most this many failing parts, plus every one that a notification route names."""
@@ -21,7 +21,7 @@ MAX_LISTED_PARTS = 20
 
 def scope_of_part(service: str, part: str) -> dict[str, str]:
     """Return the scope of a tenant or a route."""
-    return {"table": f"{service}/{part}"}
+    return {"table": str(Part(service, part))}
 
 
 def routed_parts(config: CfaConfig) -> defaultdict[str, set[str]]:
@@ -30,9 +30,8 @@ def routed_parts(config: CfaConfig) -> defaultdict[str, set[str]]:
     names += [name for route in config.routes for key in ("service", "table") for name in route.scope.get(key, ())]
     names += [name for escalation in config.escalations for name in escalation.services]
     parts = defaultdict(set)
-    for name in names:
-        if service := service_of(name):
-            parts[service].add(part_of(name))
+    for part in parts_among(map(parse_name, names)):
+        parts[part.service].add(part.name)
     return parts
 
 
@@ -57,10 +56,11 @@ def muted_parts(service: str, parts: Collection[str], mutes: Sequence[Mute], reg
         if pattern is None or matches("table", pattern, service):
             continue
         # Of 10,000 tenants, only those with a matching name are looked at closely.
-        names = [f"{service}/{part}" for part in parts]
-        matching = {name for each in {pattern, *patterns_in("table", pattern)} for name in fnmatch.filter(names, each)}
-        for name in matching:
+        parts_by_table = {str(Part(service, part)): part for part in parts}
+        patterns = {pattern, *patterns_in("table", pattern)}
+        matching = {table for each in patterns for table in fnmatch.filter(parts_by_table, each)}
+        for table in matching:
             # The incidents of services always have the operation "read".
-            if mute.applies_to("page", ("read",), {"region": region, "service": service, "table": name}):
-                muted.add(part_of(name))
+            if mute.applies_to("page", ("read",), {"region": region, "service": service, "table": table}):
+                muted.add(parts_by_table[table])
     return muted

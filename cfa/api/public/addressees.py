@@ -11,9 +11,9 @@ from cfa.incidents.incident import Incident
 from cfa.incidents.public_updates import Readers, is_about_parts, readers_of
 from cfa.uptime.book import UptimeBook
 from fivenines_core.model.part_name import counted_form
-from fivenines_core.model.status_page import MAIN_PAGE, is_part
-from fivenines_core.model.subject import owner_of
+from fivenines_core.model.status_page import MAIN_PAGE
 from fivenines_core.wire.api_status_pages import Addressee
+from fivenines_core.wire.part import Part, parse_name, parse_part
 
 MAX_EXAMPLES = 8
 
@@ -26,7 +26,7 @@ class UpdateAddressees:
         self._pages = config.status_pages
         self._failed = _failed_parts(incident, services, book)
         self._is_about_parts = is_about_parts(incident)
-        published = {name for name in config.published_parts if owner_of(name) in services}
+        published = {name for name in config.published_parts if parse_name(name).service in services}
         self._names = [*sorted(published & self._failed), *services, MAIN_PAGE, *sorted(published - self._failed)]
         """The choices, the likeliest first."""
         self.must_choose = self._is_about_parts and config.has_customer_pages
@@ -41,7 +41,7 @@ class UpdateAddressees:
                 pages_showing[name].append(page)
         choices = []
         for name in self._names:
-            candidates = pages_showing[name] if name != MAIN_PAGE and is_part(name) else self._pages
+            candidates = pages_showing[name] if parse_part(name) else self._pages
             pages = tuple(page.name for page in readers_of([name], self._services, candidates).pages)
             choices.append(Addressee(name=name, pages=pages, has_failed=name in self._failed))
         return tuple(choices)
@@ -80,5 +80,5 @@ def _failed_parts(incident: Incident, services: Sequence[str], book: UptimeBook)
     for service in services:
         for time in book.failing_times(service):
             if time.incident == incident.id:
-                failed |= {f"{service}/{part}" for part in time.parts}
+                failed |= {str(Part(service, part)) for part in time.parts}
     return failed

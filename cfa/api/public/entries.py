@@ -9,9 +9,9 @@ from cfa.api.public.impact import Impact, ImpactTime
 from cfa.incidents.incident import Incident
 from cfa.incidents.maintenance import MaintenanceWindow
 from cfa.incidents.public_updates import is_on_page, update_times
-from fivenines_core.model.status_page import is_part
 from fivenines_core.wire import public_status as public
 from fivenines_core.wire.notice import Notice
+from fivenines_core.wire.part import WholeService
 
 _ID_NAMESPACE = uuid.UUID("6f1d5c0e-52b7-4a43-9d3c-59a7f0c1e8b4")
 _NOT_FOR_EVERY_PAGE = ("acknowledged", "noted", "muted", "published", "retracted", "excluded", "included")
@@ -44,7 +44,7 @@ def awaited(impacts: Sequence[Impact]) -> Sequence[Impact]:
 
 def incident_entry(incident: Incident, impacts: Sequence[Impact], page: str, region: str) -> public.Incident | None:
     """Return the entry for an incident's ``impacts`` on a page; None if it has no outage and no update."""
-    failures = [(failure, impact.service) for impact in impacts if impact.is_outage for failure in impact.unplanned]
+    failures = [(failure, str(impact.about)) for impact in impacts if impact.is_outage for failure in impact.unplanned]
     failures.sort(key=lambda pair: -pair[0].start)
     updates = [update for update in incident.public_updates if is_on_page(update, page)]
     if not failures and not updates:
@@ -54,7 +54,7 @@ def incident_entry(incident: Incident, impacts: Sequence[Impact], page: str, reg
     # ``failure[:2]`` is its start and its end, which is infinite while it lasts.
     changes += [at for failure, _ in failures for at in failure[:2] if at < inf]
     # A page that shows only parts avoids the incident's own times, which may be those of another tenant's outage.
-    shows_whole_service = not all(is_part(impact.service) for impact in shown)
+    shows_whole_service = any(isinstance(impact.about, WholeService) for impact in shown)
     if shows_whole_service:
         changes += [entry.at for entry in incident.timeline if entry.event not in _NOT_FOR_EVERY_PAGE]
     elif not failures and incident.closed_at:
@@ -69,7 +69,7 @@ def incident_entry(incident: Incident, impacts: Sequence[Impact], page: str, reg
     return public.Incident(
         id=entry_id(incident, region),
         state=_state(awaited(impacts)),
-        services=tuple(impact.service for impact in shown),
+        services=tuple(str(impact.about) for impact in shown),
         started_at=moment(started_at),
         updated_at=moment(max(changes)),
         outages=tuple(_outage(*pair) for pair in failures),

@@ -21,8 +21,8 @@ from cfa.uptime.rows import DowntimeRow
 from cfa.uptime.timeline import Timeline
 from fivenines_core.model.late_counts import LATE_SECONDS
 from fivenines_core.model.spans import Span, clip, insert, intersect, subtract, union
-from fivenines_core.model.subject import owner_of
 from fivenines_core.wire.incident import UNCONFIRMED_ENDS
+from fivenines_core.wire.part import ServiceOrPart, WholeService
 
 MAX_GAP_SECONDS = 9.0
 """Failures this close together are listed as one outage."""
@@ -52,7 +52,7 @@ class Impact:
     ``has_exclusion`` is true if ``unplanned`` lacks some downtime because an operator has excluded it.
     """
 
-    service: str
+    about: ServiceOrPart
     is_outage: bool
     is_open: bool
     has_open_alert: bool
@@ -88,14 +88,14 @@ def ended_unconfirmed(incident: Incident, service: str) -> bool:
     return (own_reason or incident.closed_reason) in UNCONFIRMED_ENDS
 
 
-def impact_without_outage(incident: Incident, name: str, *, is_open: bool) -> Impact:
+def impact_without_outage(incident: Incident, about: ServiceOrPart, *, is_open: bool) -> Impact:
     """Return the impact on a service or part that had no outage, but may have got an update about the incident."""
     return Impact(
-        service=name,
+        about=about,
         is_outage=False,
         is_open=is_open,
-        has_open_alert=has_open_alert(incident, owner_of(name)),
-        is_unconfirmed=ended_unconfirmed(incident, owner_of(name)),
+        has_open_alert=has_open_alert(incident, about.service),
+        is_unconfirmed=ended_unconfirmed(incident, about.service),
     )
 
 
@@ -126,7 +126,7 @@ def impact_of(
         outages = intersect(outages, known_failures)
         has_only_stop_left = is_open and all(end < inf for _, end in outages)
     if not (outages and affects_customers(incident)) or incident.folded_into:
-        return impact_without_outage(incident, service, is_open=is_open)
+        return impact_without_outage(incident, WholeService(service), is_open=is_open)
     during = [window for window in windows if window.start < outages[-1][1] and outages[0][0] < window.end]
     covered = union([*planned_spans(incident, service, during, expand_scope, at), *followed])
     is_of_traffic = bool(affected and affected.traffic)
@@ -144,7 +144,7 @@ def impact_of(
     if unplanned and unplanned[-1].end < outages[-1][0]:  # planned work does not reopen a disruption that was over
         is_open = False
     return Impact(
-        service=service,
+        about=WholeService(service),
         is_outage=is_outage,
         is_open=is_open,
         has_open_alert=has_open_alert(incident, service),

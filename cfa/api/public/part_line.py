@@ -39,36 +39,36 @@ from cfa.uptime.timeline import Uptime
 from fivenines_core.model.inventory import BUDGET_SECONDS
 from fivenines_core.model.page_after import page_after
 from fivenines_core.model.spans import Span, insert, subtract, union
-from fivenines_core.model.subject import owner_of, part_of
 from fivenines_core.wire import public_status as public
+from fivenines_core.wire.part import Part
 
 
 class PartLineBuilder:
-    """Builds the line of a part, such as ``api/acme``, whose service is configured."""
+    """Builds the line of a part whose service is configured."""
 
-    def __init__(self, situation: StatusSituation, windows: PageWindows, name: str) -> None:
+    def __init__(self, situation: StatusSituation, windows: PageWindows, part: Part) -> None:
         self._situation = situation
         self._windows = windows
-        self._name = name
-        self._service = owner_of(name)
-        part = part_of(name)
+        self._part = part
+        self._service = part.service
+        name = part.name
         book = situation.parts_of(self._service)
         facts = situation.board.facts_of(situation.numbers[self._service])
         detector = situation.evaluator.traffic
         self._has_stopped = facts.stopped_since is not None
-        self._has_own_failure = detector is not None and detector.has_own_failure(self._service, part)
+        self._has_own_failure = detector is not None and detector.has_own_failure(self._service, name)
         # The book's counts come from the collector's ledger. The detector knows of a new part before they are read.
-        self._has_requests = book.has_requests(part) or bool(detector and detector.has_counted(self._service, part))
-        self._measured = part_state(situation.evaluator, facts, part, has_requests=self._has_requests)
+        self._has_requests = book.has_requests(name) or bool(detector and detector.has_counted(self._service, name))
+        self._measured = part_state(situation.evaluator, facts, name, has_requests=self._has_requests)
         """The part's current state by its requests and its service's checks, such as "ok" or "failing"."""
         page_after_seconds, _ = page_after(situation.config.inventory.services[self._service], had_short_outage=False)
         self._page_after_seconds = max(TRAFFIC_WAIT_SECONDS, page_after_seconds)
-        self._timeline = book.timeline(part)
+        self._timeline = book.timeline(name)
         self._outages = [
             row for row in self._timeline.outage_rows(*book.period) if row.kind == "outage" and row.incident
         ]
         if self._measured == "failing" or self._has_own_failure:
-            uncounted = uncounted_outages(book.failing_times_of(part), self._outages)
+            uncounted = uncounted_outages(book.failing_times_of(name), self._outages)
             # Nothing of them is known but their start, from which they are listed as ongoing.
             self._outages += [replace(row, ended_at=row.began_at) for row in uncounted]
 
@@ -79,15 +79,15 @@ class PartLineBuilder:
         objective = inventory.services[self._service].objective if target is None else target
         impacts = self._impacts()
         # Without the ledger's counts, the figures would lack its failed requests.
-        has_counts = situation.part_counts is not None and situation.part_counts.includes(self._name)
+        has_counts = situation.part_counts is not None and situation.part_counts.includes(self._part)
         has_figures = self._has_requests or bool(self._timeline.evidence.recorded_downtime)
         timeline = self._timeline if has_counts and has_figures else None
         end = ceil(situation.at)
         figures = timeline.uptime(end - BUDGET_SECONDS, end, objective) if timeline else Uptime()
-        maintained = self._windows.maintained_times(self._name)
+        maintained = self._windows.maintained_times(self._part)
         days = service_days(situation.calendar, {}, objective, list(impacts.values()), maintained, timeline=timeline)
         service = public.Service(
-            name=self._name,
+            name=str(self._part),
             title=inventory.title_of(self._service),
             state=self._state(impacts.values()),
             has_uptime=True,
@@ -112,14 +112,14 @@ class PartLineBuilder:
         is_planned = is_in_window or any(impact.is_planned for impact in impacts)
         if is_planned and not any(impact.is_ongoing for impact in impacts):
             return "maintenance"
-        if self._measured == "ok" and self._situation.is_slow(self._service, part_of(self._name)):
+        if self._measured == "ok" and self._situation.is_slow(self._part):
             return "degraded"
         return PUBLIC_STATES[self._measured]
 
     def _windows_on_all_of_it(self) -> list[MaintenanceWindow]:
         """Return the windows on this part or its service that are not limited to a zone or a check."""
-        scope = self._situation.evaluator.triage.expand_scope({"table": self._name})
-        return [window for window in self._windows.started[self._name] if window.mute.covers(scope)]
+        scope = self._situation.evaluator.triage.expand_scope({"table": str(self._part)})
+        return [window for window in self._windows.started[self._part] if window.mute.covers(scope)]
 
     def _impacts(self) -> dict[str, Impact]:
         """Return the effects of the incidents in which this part has had an outage of its own."""
@@ -143,7 +143,7 @@ class PartLineBuilder:
         # ``was_due`` is false if this service was not down for long enough to page, although another one was.
         has_paged = incident.severity == "page" and (affected is None or affected.was_due)
         return Impact(
-            service=self._name,
+            about=self._part,
             # A part that was down has its outage listed even if the incident is only a ticket.
             is_outage=has_paged or any(was_down(outage, self._page_after_seconds) for outage in outages),
             is_open=is_open,
@@ -187,16 +187,16 @@ class PartLineBuilder:
         """Return whether the latest failures that an incident lists include this part, or the whole service."""
         affected = incident.affected_service(self._service)
         # A scope names a part under the key "table". One without that key is about the whole service.
-        return affected is None or any(each.get("table") in (None, self._name) for each in affected.failure_scopes)
+        return affected is None or any(each.get("table") in (None, str(self._part)) for each in affected.failure_scopes)
 
     def _planned_times(self, incident: Incident, since: float) -> list[Span]:
         """Return the times in which maintenance explains the part's failure, which began at ``since``."""
         at = self._situation.at
         until = incident.closed_at or inf
-        during = [each for each in self._windows.started[self._name] if each.start < until and since < each.end]
+        during = [each for each in self._windows.started[self._part] if each.start < until and since < each.end]
         planned = planned_spans(incident, self._service, during, self._situation.evaluator.triage.expand_scope, at)
         # When another tenant fails too, a window on this part no longer mutes the incident. It still excuses this part.
         for window in self._windows_on_all_of_it():
             if window.mute.severity == "page":
                 planned.append((window.start // 1, inf if window.contains(at) else ceil(window.end)))
-        return union([*planned, *self._windows.follow(incident, self._name)])
+        return union([*planned, *self._windows.follow(incident, self._part)])

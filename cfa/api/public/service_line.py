@@ -30,6 +30,7 @@ from fivenines_core.model.inventory import BUDGET_SECONDS
 from fivenines_core.model.spans import Span, clip, union
 from fivenines_core.wire import public_status as public
 from fivenines_core.wire.api_services import Service
+from fivenines_core.wire.part import WholeService
 from fivenines_core.wire.traffic import ALL_SOURCES
 
 AVAILABILITY_DAYS = 30
@@ -66,11 +67,11 @@ def service_line(
         impact = impact_of(
             incident,
             timeline,
-            windows.started[name],
+            windows.started[WholeService(name)],
             situation.evaluator.triage.expand_scope,
             situation.at,
             recovered_at=recovered_at(incident, jobs),
-            followed=windows.follow(incident, name),
+            followed=windows.follow(incident, WholeService(name)),
             known_failures=_failures_beside_stop(situation, incident, timeline),
         )
         impacts[incident.id] = replace(impact, is_limited_to_parts=incident.id in limited)
@@ -81,7 +82,7 @@ def service_line(
         counts,
         objective,
         list(impacts.values()),
-        windows.maintained_times(name),
+        windows.maintained_times(WholeService(name)),
         timeline=timeline if row.has_uptime else None,
         common=common,
         healthy=job.healthy_spans(situation.at) if job else (),

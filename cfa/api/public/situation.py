@@ -14,6 +14,7 @@ from cfa.services.catalogue import ServiceCatalogue
 from cfa.uptime.book import UptimeBook
 from cfa.uptime.ledger.part_counts import PartCounts
 from cfa.uptime.part_book import PartBook
+from fivenines_core.wire.part import SUM_OF_PARTS, Part
 
 
 def may_be_listed(incident: Incident) -> bool:
@@ -72,9 +73,10 @@ class StatusSituation:
         """Return the services that an operator has named, the worst first."""
         return [name for name, number in self.numbers.items() if self.board.is_configured(number)]
 
-    def is_slow(self, service: str, part: str) -> bool:
+    def is_slow(self, part: Part) -> bool:
         """Return whether a part's own responses are slow, or those to its service's checks."""
-        return f"{service}/{part}" in self._slow_names or f"{service}/" in self._slow_names
+        of_checks = Part(part.service, SUM_OF_PARTS)
+        return str(part) in self._slow_names or str(of_checks) in self._slow_names
 
     def parts_of(self, service: str) -> PartBook:
         """Return the parts of a configured service, for all days of the calendar."""

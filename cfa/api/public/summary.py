@@ -19,9 +19,9 @@ from cfa.api.public.situation import StatusSituation
 from cfa.api.public.windows import PageWindows
 from cfa.incidents.incident import Incident
 from cfa.incidents.public_updates import is_on_page
-from fivenines_core.model.status_page import StatusPage, is_concerned, is_part
-from fivenines_core.model.subject import owner_of, part_of
+from fivenines_core.model.status_page import StatusPage, is_concerned
 from fivenines_core.wire import public_status as public
+from fivenines_core.wire.part import Part, ServiceOrPart, WholeService
 from fivenines_core.wire.service_points import MAX_SERVICES
 
 MAX_INCIDENTS = 50
@@ -39,19 +39,20 @@ class PageContent(NamedTuple):
     open_alerts: frozenset[str]
 
 
-def names_on(page: StatusPage, situation: StatusSituation) -> list[str]:
+def names_on(page: StatusPage, situation: StatusSituation) -> list[ServiceOrPart]:
     """Return the services and parts of a page, or the worst :data:`MAX_SERVICES` services if it names none."""
     if page.services:
-        return list(page.services)
+        return page.shown
     worst = situation.configured_services()[:MAX_SERVICES]
-    return sorted(worst, key=lambda name: situation.config.inventory.title_of(name).casefold())
+    by_title = sorted(worst, key=lambda name: situation.config.inventory.title_of(name).casefold())
+    return [WholeService(name) for name in by_title]
 
 
 def page_content(page: StatusPage, situation: StatusSituation, counts: Mapping[str, CountsByDay]) -> PageContent:
     """Return a page's content. ``counts`` holds the days of each service whose history could be read."""
     names = names_on(page, situation)
     windows = PageWindows(situation, page.name, names)
-    lines = [_line(situation, windows, name, counts.get(name, {}), page.target) for name in names]
+    lines = {name: _line(situation, windows, name, counts.get(str(name), {}), page.target) for name in names}
 
     entries = []
     open_alerts = set()
@@ -85,48 +86,47 @@ def page_content(page: StatusPage, situation: StatusSituation, counts: Mapping[s
 
 
 def _line(
-    situation: StatusSituation, windows: PageWindows, name: str, counts: CountsByDay, target: float | None
+    situation: StatusSituation, windows: PageWindows, name: ServiceOrPart, counts: CountsByDay, target: float | None
 ) -> Line:
     """Return the line of a known service, or of a part of one. Any other name gets a line without data."""
     inventory = situation.config.inventory
-    service = owner_of(name)
-    if name in situation.numbers:
-        return service_line(situation, windows, name, counts, target)
-    if service in situation.numbers and inventory.has_traffic_alert(service):
-        return PartLineBuilder(situation, windows, name).build(target)
-    return Line(public.Service(name=name, title=inventory.title_of(service)), impacts={})
+    if name.service in situation.numbers:
+        if isinstance(name, WholeService):
+            return service_line(situation, windows, name.service, counts, target)
+        if inventory.has_traffic_alert(name.service):
+            return PartLineBuilder(situation, windows, name).build(target)
+    return Line(public.Service(name=str(name), title=inventory.title_of(name.service)), impacts={})
 
 
-def _services(lines: Sequence[Line], notices: Sequence[public.Notice]) -> Iterator[public.Service]:
+def _services(lines: Mapping[ServiceOrPart, Line], notices: Sequence[public.Notice]) -> Iterator[public.Service]:
     """Yield each line's service, marked if it has a notice.
 
     A part has its service's title. Its own name is added only if that service has several lines on the page.
     """
     with_notice = {name for notice in notices if notice.ended_at is None for name in notice.services}
-    lines_by_service = Counter(owner_of(line.service.name) for line in lines)
-    for service, _ in lines:
-        title = service.title
-        if is_part(service.name) and lines_by_service[owner_of(service.name)] > 1:
-            title = f"{title} ({part_of(service.name)})"
-        yield replace(service, title=title, has_notice=service.name in with_notice)
+    lines_by_service = Counter(name.service for name in lines)
+    for name, line in lines.items():
+        title = line.service.title
+        if isinstance(name, Part) and lines_by_service[name.service] > 1:
+            title = f"{title} ({name.name})"
+        yield replace(line.service, title=title, has_notice=str(name) in with_notice)
 
 
 def _impacts_by_incident(
-    page: StatusPage, situation: StatusSituation, lines: Sequence[Line]
+    page: StatusPage, situation: StatusSituation, lines: Mapping[ServiceOrPart, Line]
 ) -> dict[str, list[Impact]]:
     by_incident: dict[str, list[Impact]] = {}
-    for line in lines:
-        name = line.service.name
-        for incident in situation.incidents_of[owner_of(name)]:
+    for name, line in lines.items():
+        for incident in situation.incidents_of[name.service]:
             impact = line.impacts.get(incident.id)
             if impact is None and _has_update_for(incident, page, name):
-                impact = impact_without_outage(incident, name, is_open=has_open_alert(incident, owner_of(name)))
+                impact = impact_without_outage(incident, name, is_open=has_open_alert(incident, name.service))
             if impact is not None:
                 by_incident.setdefault(incident.id, []).append(impact)
     return by_incident
 
 
-def _has_update_for(incident: Incident, page: StatusPage, name: str) -> bool:
+def _has_update_for(incident: Incident, page: StatusPage, name: ServiceOrPart) -> bool:
     """Return whether an operator has told a part about an incident. An update without services is for the whole page."""
     updates = [update for update in incident.public_updates if is_on_page(update, page.name)]
     return any(not update.services or is_concerned(name, update.services) for update in updates)

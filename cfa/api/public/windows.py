@@ -17,9 +17,9 @@ from cfa.incidents.incident import Incident
 from cfa.incidents.maintenance import MaintenanceWindow
 from cfa.incidents.silence import Mute, matches
 from fivenines_core.model.spans import Span
-from fivenines_core.model.status_page import MAIN_PAGE, is_part
-from fivenines_core.model.subject import owner_of
+from fivenines_core.model.status_page import MAIN_PAGE
 from fivenines_core.wire import public_status as public
+from fivenines_core.wire.part import ServiceOrPart, WholeService
 
 MAX_PAST_WINDOWS = 20
 
@@ -27,56 +27,56 @@ MAX_PAST_WINDOWS = 20
 class PageWindows:
     """The maintenance of the page that has this name, and shows the services and parts in ``names``."""
 
-    def __init__(self, situation: StatusSituation, page: str, names: Sequence[str]) -> None:
+    def __init__(self, situation: StatusSituation, page: str, names: Sequence[ServiceOrPart]) -> None:
         self._situation = situation
         self._config = situation.config
         self._page = page
         self._names = names
-        self._names_by_mute: dict[tuple[int, int], list[str]] = {}
-        self._followers: dict[tuple[int, float], set[str]] = defaultdict(set)
+        self._names_by_mute: dict[tuple[int, int], list[ServiceOrPart]] = {}
+        self._followers: dict[tuple[int, float], set[ServiceOrPart]] = defaultdict(set)
         """The services that failed because they need one under a window, by the window's number and start."""
 
     @cached_property
-    def started(self) -> dict[str, list[MaintenanceWindow]]:
+    def started(self) -> dict[ServiceOrPart, list[MaintenanceWindow]]:
         """The pieces of windows that have started, for each name whose failures they may explain."""
-        started: dict[str, list[MaintenanceWindow]] = defaultdict(list)
+        started: dict[ServiceOrPart, list[MaintenanceWindow]] = defaultdict(list)
         for piece in self._situation.window_pieces:
             if piece.has_started(self._situation.at):
                 for name in self._names_in(piece):
                     started[name].append(piece)
         return started
 
-    def maintained_times(self, name: str) -> list[Span]:
+    def maintained_times(self, name: ServiceOrPart) -> list[Span]:
         """Return the times so far of the work on a service or part, except work that is only for a tenant to know of."""
         windows = self.started[name]
-        if self._config.has_customer_pages and name != self._situation.store_name:
+        if self._config.has_customer_pages and name.service != self._situation.store_name:
             windows = [window for window in windows if _includes_all_of(window.mute, name)]
         return [(window.start, min(window.end, self._situation.at)) for window in windows]
 
-    def _names_in(self, window: MaintenanceWindow) -> list[str]:
+    def _names_in(self, window: MaintenanceWindow) -> list[ServiceOrPart]:
         """Return :meth:`_names_under` the window's mute, computed only once for all its repetitions."""
         key = (window.number, window.mute.revision)
         if key not in self._names_by_mute:
             self._names_by_mute[key] = self._names_under(window.mute)
         return self._names_by_mute[key]
 
-    def _names_under(self, mute: Mute) -> list[str]:
+    def _names_under(self, mute: Mute) -> list[ServiceOrPart]:
         """Return the names that the work may affect. Work on a zone may affect all."""
         scope = self._situation.evaluator.triage.expand_scope(mute.scope)
         if not fnmatchcase(self._config.region, scope["region"]):
             return []
-        names = [name for name in self._names if not is_part(name) or _includes_all_of(mute, name)]
+        names = [name for name in self._names if isinstance(name, WholeService) or _includes_all_of(mute, name)]
         if "service" not in scope:
             return names
-        services = (name for name in names if name != self._situation.store_name)
-        return [name for name in services if matches("service", scope["service"], owner_of(name))]
+        services = (name for name in names if name.service != self._situation.store_name)
+        return [name for name in services if matches("service", scope["service"], name.service)]
 
-    def follow(self, incident: Incident, name: str) -> list[Span]:
+    def follow(self, incident: Incident, name: ServiceOrPart) -> list[Span]:
         """Return the times of a failure that maintenance on a needed service explains.
 
         This also adds ``name`` to the services that the window is announced for, so call it before :meth:`entries`.
         """
-        service = owner_of(name)
+        service = name.service
         start = incident.episodes[0].first_failure_at
         end = incident.closed_at or self._situation.at
         followed: list[Span] = []
@@ -108,7 +108,7 @@ class PageWindows:
         may_name_a_tenant = "table" in mute.scope and self._page != MAIN_PAGE
         return is_in_region and self._is_infrastructure(mute) and not may_name_a_tenant
 
-    def _announced_names(self, mute: Mute) -> list[str]:
+    def _announced_names(self, mute: Mute) -> list[ServiceOrPart]:
         if self._is_infrastructure(mute):
             return []
         names = self._names_under(mute)
@@ -117,7 +117,7 @@ class PageWindows:
             names = [name for name in names if _includes_all_of(mute, name)]
         # Work with a message for the public is also announced for the services that need the one being worked on.
         if mute.public_message:
-            names += [name for name in self._names if self._needs_under(mute, owner_of(name))]
+            names += [name for name in self._names if self._needs_under(mute, name.service)]
         return names
 
     def entries(self) -> tuple[public.Maintenance, ...]:
@@ -136,16 +136,16 @@ class PageWindows:
         at = self._situation.at
         # A team's window names the present services while it lasts, and afterwards all that it has covered.
         pieces = window.pieces() if window.is_over(at) else window.pieces()[-1:]
-        names: list[str] = []
+        names: list[ServiceOrPart] = []
         for piece in pieces:
             names += self._announced_names(piece.mute)
-            names += sorted(self._followers.get((piece.number, piece.start), ()))
+            names += sorted(self._followers.get((piece.number, piece.start), ()), key=str)
         if not names and not self._is_announced_as_infrastructure(window.mute):
             return None
-        return maintenance_entry(window, list(dict.fromkeys(names)), at, self._config.region)
+        return maintenance_entry(window, list(dict.fromkeys(map(str, names))), at, self._config.region)
 
 
-def _includes_all_of(mute: Mute, name: str) -> bool:
+def _includes_all_of(mute: Mute, name: ServiceOrPart) -> bool:
     """Return whether the work covers all of the service or part ``name``. A scope names parts under ``table``."""
     pattern = mute.scope.get("table", "*")
-    return matches("table", pattern, name) or matches("table", pattern, owner_of(name))
+    return matches("table", pattern, str(name)) or matches("table", pattern, name.service)

@@ -19,6 +19,7 @@ from cfa.reports.model.report import ServiceUptime
 from cfa.uptime.rows import DowntimeRow
 from fivenines_core.model.spans import clip
 from fivenines_core.wire import public_status as public
+from fivenines_core.wire.part import ServiceOrPart
 
 
 class LineFigures(msgspec.Struct, frozen=True):
@@ -45,12 +46,12 @@ def period_figures(contract: ContractPeriod, lines: Lines) -> PeriodFigures:
     """Return the figures of all the customer's services and parts."""
     period = contract.period
     days = public.ContractDays(period.local(contract.start).date(), period.local(period.end - 1).date())
-    by_name = {name: _line(name, contract, lines) for name in contract.customer.services}
+    by_name = {str(name): _line(name, contract, lines) for name in contract.customer.covered}
     has_recorded = any(line.has_records for line in by_name.values())
     return PeriodFigures(days, by_name, " ".join(_method(contract, lines, days, has_recorded=has_recorded)))
 
 
-def _line(name: str, contract: ContractPeriod, lines: Lines) -> LineFigures:
+def _line(name: ServiceOrPart, contract: ContractPeriod, lines: Lines) -> LineFigures:
     figure = lines.figure(name, contract)
     # A customer must not learn of the planned work on another tenant.
     of_everybody = lines.common_figure(name, contract)
@@ -100,7 +101,7 @@ def _method(contract: ContractPeriod, lines: Lines, days: public.ContractDays, *
     counting = sla.counting
     yield f"Uptime and downtime are counted as your contract defines them, for each {sla.every}."
     if counting.interval:
-        sources = {source for name in contract.customer.services for source in lines.sources(name, counting)}
+        sources = {source for name in contract.customer.covered for source in lines.sources(name, counting)}
         yield from method.interval_rule(counting, sources, has_recorded=has_recorded)
         yield method.NOT_COUNTED
     elif counting.uptime_from == ("checks",):

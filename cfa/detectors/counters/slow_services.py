@@ -20,8 +20,9 @@ from cfa.incidents.incident import Incident, IncidentEvent
 from cfa.incidents.lifecycle import AlarmSignal
 from cfa.statistics.count_evidence import Rows
 from cfa.statistics.count_recovery import QUIET_SECONDS
-from fivenines_core.model.subject import owner_of, part_of
+from fivenines_core.model.subject import owner_of, without_owner
 from fivenines_core.wire.incident import Severity
+from fivenines_core.wire.part import SUM_OF_PARTS
 
 
 class SlowServices(AlertTracker):
@@ -95,7 +96,7 @@ class SlowServices(AlertTracker):
 
 def _is_of_checks(name: str) -> bool:
     """Return whether a name is one such as ``api/``, under which a service's checks are counted."""
-    return not part_of(name)
+    return without_owner(name) == SUM_OF_PARTS
 
 
 def _service_of(alert: CounterAlert) -> str:

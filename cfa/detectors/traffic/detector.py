@@ -33,9 +33,10 @@ from cfa.detectors.traffic.service import ServiceTraffic
 from cfa.statistics.count_policy import TICK_SECONDS
 from fivenines_core.model.fault_barrier import FaultBarrier
 from fivenines_core.model.late_counts import GAP_SECONDS
-from fivenines_core.model.subject import counted_name, owner_of, part_of, service_of, subject_of
+from fivenines_core.model.subject import service_of, subject_of
 from fivenines_core.wire.marks import NEVER, ServiceName, Timestamp
 from fivenines_core.wire.observation import Level, Outcome, Vantage
+from fivenines_core.wire.part import SUM_OF_PARTS
 from fivenines_core.wire.series import COLLECTOR, FeedEntry, PartReadings, Reading, ScrapeState, TrafficTimes
 from fivenines_core.wire.traffic import NUMBER_SIGN, TrafficSource
 
@@ -187,7 +188,7 @@ class TrafficDetector:
         return {name: traffic.parts_counted_until(now) for name, traffic in self._state.services.items()}
 
     def _record_scrape(self, target: ScrapeState, at: float) -> ReadTime | None:
-        service = owner_of(target.target)
+        service = target.service
         source = _SOURCE_OF_ROLE.get(target.role)
         if source is None or not self._inventory.has_traffic_alert(service):
             return None
@@ -199,7 +200,7 @@ class TrafficDetector:
         return ReadTime(service, float(int(at)), float(int(at) + 1)) if target.up and not target.is_log else None
 
     def _record_state(self, writers: Writers, target: ScrapeState, at: float) -> None:
-        service = owner_of(target.target)
+        service = target.service
         has_wrong_clock = target.is_only_late and at - writers.backlog_at > MAX_RHYTHM_SECONDS
         is_read = {self._host_name(name, service): each for name, each in target.is_read_by_host.items()}
         readable = {name for name in is_read if is_read[name] or has_wrong_clock}
@@ -318,11 +319,12 @@ def _source_of(parts: PartReadings) -> TrafficSource:
 
 def _as_single_part(service: str, reading: Reading) -> PartReadings:
     """Give a count that was pushed the form of the scraped ones."""
-    part = part_of(counted_name(reading.series))
+    part = reading.series.part
+    name = part.name if part else SUM_OF_PARTS
     return PartReadings(
         series=replace(reading.series, table=service),
         at=reading.at,
-        counts={outcome: {part: count} for outcome, count in reading.counts.items() if count},
+        counts={outcome: {name: count} for outcome, count in reading.counts.items() if count},
         refusals=reading.refusals or {},
         covered_seconds=reading.covered_seconds,
         writer=f"{reading.series.host}{NUMBER_SIGN}{reading.replica}" if reading.replica else "",

@@ -11,12 +11,12 @@ from cfa.reports.contracts.periods import ContractPeriod
 from cfa.reports.model.report import ServiceUptime
 from cfa.uptime.service_gaps import could_miss
 from fivenines_core.model.spans import length
-from fivenines_core.model.status_page import is_part
+from fivenines_core.wire.part import WholeService
 
 
 def with_doubts(line: ServiceUptime, figure: Figure, contract: ContractPeriod, lines: Lines) -> ServiceUptime:
     """Return a line with its ``gaps``, and with its open or uncounted run, as far as they matter."""
-    gaps = figure.unexplained(lines.gaps(line.service, contract))
+    gaps = figure.unexplained(lines.gaps(line.about, contract))
     if _could_change(line, length(gaps), contract):
         watched_seconds = sum(figure.uptime(*gap, line.objective).watched_seconds for gap in gaps)
         line = replace(line, gaps=tuple(gaps), unwatched_gap_seconds=length(gaps) - watched_seconds)
@@ -29,7 +29,7 @@ def with_doubts(line: ServiceUptime, figure: Figure, contract: ContractPeriod, l
     if line.uptime_verdict == "missed":
         return line
     run = figure.longest_run(line.downtime_allowed_seconds or 0.0)
-    if run and not is_part(line.service):  # the number would tell a customer how busy the others are
+    if run and isinstance(line.about, WholeService):  # the number would tell a customer how busy the others are
         run = structs.replace(run, failed_requests=None)
     return replace(line, uncounted_run=run)
 

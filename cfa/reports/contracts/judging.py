@@ -11,7 +11,7 @@ from cfa.contracts.figure import Figure
 from cfa.reports.contracts.doubts import with_doubts
 from cfa.reports.contracts.lines import Lines
 from cfa.reports.contracts.periods import ContractPeriod
-from cfa.reports.figures.named_parts import own_row, part_title
+from cfa.reports.figures.named_parts import line_title, own_row
 from cfa.reports.figures.retention import late_parts, missing_records
 from cfa.reports.model.incidents import ReportedIncident
 from cfa.reports.model.period import SEALED_SECONDS
@@ -23,8 +23,7 @@ from cfa.uptime.timeline import MIN_WATCHED, ExclusionRow
 from fivenines_core.model.contracts import are_in_days
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.spans import subtract
-from fivenines_core.model.status_page import is_part
-from fivenines_core.model.subject import owner_of
+from fivenines_core.wire.part import Part, ServiceOrPart, parts_among
 
 ROUNDING_SECONDS = 0.001
 """A downtime is rounded to this, so rows can miss their total by as much each."""
@@ -52,7 +51,7 @@ def empty_report(contract: ContractPeriod, now: float) -> Report:
 
 def judged_by_contract(
     report: Report,
-    names: Sequence[str],
+    names: Sequence[ServiceOrPart],
     contract: ContractPeriod,
     lines: Lines,
     incidents: Mapping[str, ReportedIncident],
@@ -71,13 +70,13 @@ def judged_by_contract(
         line = with_doubts(judge_line(name, figure, contract, lines), figure, contract, lines)
         uptime.append(line)
         downtime += _downtime_rows(line, figure, contract, incidents, lines.book.at)
-        exclusions += [replace(row, service=name) for row in figure.exclusions()]
+        exclusions += [replace(row, service=str(name)) for row in figure.exclusions()]
         proof.append(figure.proof(name))
-        titles[name] = part_title(name, report, inventory) if is_part(name) else inventory.title_of(name)
+        titles[str(name)] = line_title(name, report, inventory)
 
     missing = (
-        *missing_records(lines.book, set(map(owner_of, names)), counted),
-        *late_parts(lines.counts, filter(is_part, names), counted),
+        *missing_records(lines.book, {name.service for name in names}, counted),
+        *late_parts(lines.counts, parts_among(names), counted),
     )
     terms = ContractTerms(
         customer=customer.title,
@@ -110,7 +109,7 @@ def _failure_rules(lines: Sequence[ServiceUptime], inventory: Inventory) -> tupl
     """Return the rules of the sources, each with the place where it applies, unless all sources have the same."""
     rules = {}
     for line in lines:
-        if service := inventory.services.get(owner_of(line.service)):
+        if service := inventory.services.get(line.about.service):
             for source in service.part_labels:
                 if source in line.uptime_from:
                     where = inventory.title_of(service.name)
@@ -122,7 +121,7 @@ def _failure_rules(lines: Sequence[ServiceUptime], inventory: Inventory) -> tupl
     return tuple(f"{where}: {rule}" for where, rule in rules.items() if rule)
 
 
-def judge_line(name: str, figure: Figure, contract: ContractPeriod, lines: Lines) -> ServiceUptime:
+def judge_line(name: ServiceOrPart, figure: Figure, contract: ContractPeriod, lines: Lines) -> ServiceUptime:
     """Return the verdict and the credit of one service or part."""
     sla = contract.customer.sla
     start = contract.start
@@ -136,19 +135,22 @@ def judge_line(name: str, figure: Figure, contract: ContractPeriod, lines: Lines
             planned_downtime_seconds=of_everybody.planned_downtime_seconds,
             excluded_downtime_seconds=of_everybody.excluded_downtime_seconds,
         )
+    requests = None
+    if isinstance(name, Part):
+        requests = figure.period_requests or lines.requests(name, sla.counting)
     line = ServiceUptime(
         **asdict(figures),
-        service=name,
+        service=str(name),
         objective=sla.target,
         planned=tuple(figure.planned),
         has_requests=None if sla.counting.uptime_from == ("checks",) else lines.has_requests(name),
-        requests=(figure.period_requests or lines.requests(name, sla.counting)) if is_part(name) else None,
+        requests=requests,
         uptime_from=tuple(lines.sources(name, sla.counting)),
         unwatched=tuple(subtract(contract.time.spans, figure.watched)),
     )
     # Later successes lower the failed share of a whole period, so no credit is certain before its end.
     may_improve = sla.counting.interval == "period" and line.uptime_from != ("checks",) and lines.book.at < end
-    if may_improve or not sla.credits or name not in contract.customer.services:
+    if may_improve or not sla.credits or name not in contract.customer.covered:
         return line
 
     downtime_seconds = figures.downtime_seconds or 0.0
@@ -175,12 +177,12 @@ def _downtime_rows(
 ) -> list[ReportedDowntime]:
     """Return the outages that count, and then one row for all scattered failures. They add up to the line's downtime."""
     outages = figure.outages()
-    with_updates = [incident for incident in incidents.values() if incident.updates_for(line.service)]
+    with_updates = [incident for incident in incidents.values() if incident.updates_for(line.about)]
     rows = []
     for row, own_incidents, _ in outages:
         # An incident may not list a quiet tenant, although the operator has addressed its updates to them too.
-        at_that_time = [each.id for each in with_updates if _is_during(each, row, owner_of(line.service))]
-        rows.append(own_row(line.service, row, [*own_incidents, *at_that_time], incidents))
+        at_that_time = [each.id for each in with_updates if _is_during(each, row, line.about.service)]
+        rows.append(own_row(line.about, row, [*own_incidents, *at_that_time], incidents))
     scattered_seconds = (line.downtime_seconds or 0.0) - sum(row.downtime_seconds for row in rows)
     if scattered_seconds >= ROUNDING_SECONDS * max(1, len(rows)):
         estimated_seconds = line.estimated_downtime_seconds - sum(row.estimated_downtime_seconds for row in rows)

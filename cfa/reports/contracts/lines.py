@@ -17,8 +17,7 @@ from cfa.uptime.service_gaps import gaps_of
 from cfa.uptime.timeline import Timeline
 from fivenines_core.model.contracts import Counting
 from fivenines_core.model.spans import Span, clip, intersect, length, subtract, union
-from fivenines_core.model.status_page import is_part
-from fivenines_core.model.subject import owner_of, part_of
+from fivenines_core.wire.part import Part, ServiceOrPart, WholeService
 from fivenines_core.wire.traffic import EvidenceSource
 
 
@@ -36,57 +35,57 @@ class Lines:
         self._silence = cache(self._longest_silence)
         self._gaps = cache(partial(gaps_of, book, period=self._span, zone=period.zone))
 
-    def parts(self) -> list[str]:
-        """Return the parts that had requests, with names such as ``api/acme``."""
-        return [f"{name}/{part}" for name in self.counts.services for part in self._parts(name, None).parts()]
+    def parts(self) -> list[Part]:
+        """Return the parts that had requests."""
+        return [Part(service, name) for service in self.counts.services for name in self._parts(service, None).parts()]
 
-    def timeline(self, name: str) -> Timeline:
+    def timeline(self, line: ServiceOrPart) -> Timeline:
         """Return the timeline of fivenines' own figure."""
-        return Timeline(self._evidence(name, None))
+        return Timeline(self._evidence(line, None))
 
-    def figure(self, name: str, contract: ContractPeriod) -> Figure:
+    def figure(self, line: ServiceOrPart, contract: ContractPeriod) -> Figure:
         """Return the figure under a contract."""
         counting = contract.customer.sla.counting
-        if is_part(name):
-            return self._figure(name, self._evidence(name, counting.uptime_from), counting, contract.time)
-        figure, _ = self._of_service(name, counting, contract.time)
+        if isinstance(line, Part):
+            return self._figure(line, self._evidence(line, counting.uptime_from), counting, contract.time)
+        figure, _ = self._of_service(line, counting, contract.time)
         return figure
 
-    def common_figure(self, name: str, contract: ContractPeriod) -> Figure | None:
+    def common_figure(self, line: ServiceOrPart, contract: ContractPeriod) -> Figure | None:
         """Return a whole service's figure without the excuses of single parts, if there are any."""
-        if is_part(name):
+        if isinstance(line, Part):
             return None
-        _, common = self._of_service(name, contract.customer.sla.counting, contract.time)
+        _, common = self._of_service(line, contract.customer.sla.counting, contract.time)
         return common
 
-    def sources(self, name: str, counting: Counting) -> Sequence[EvidenceSource]:
+    def sources(self, line: ServiceOrPart, counting: Counting) -> Sequence[EvidenceSource]:
         """Return the sources that a contract counts for a service or part."""
-        return counting.uptime_from or self.book.sources_of(owner_of(name))
+        return counting.uptime_from or self.book.sources_of(line.service)
 
-    def has_requests(self, name: str) -> bool | None:
+    def has_requests(self, line: ServiceOrPart) -> bool | None:
         """Return whether a part had requests, or None for a whole service."""
-        if not is_part(name):
+        if isinstance(line, WholeService):
             return None
-        return owner_of(name) in self.counts.services and self._parts(owner_of(name), None).has_requests(part_of(name))
+        return line.service in self.counts.services and self._parts(line.service, None).has_requests(line.name)
 
-    def requests(self, name: str, counting: Counting) -> int | None:
+    def requests(self, part: Part, counting: Counting) -> int | None:
         """Return the requests of the whole period at a part's busiest source, or None if none of them counts."""
-        by_source = self.counts.all_requests_of(owner_of(name), part_of(name))
-        sources = self.sources(name, counting)
+        by_source = self.counts.all_requests_of(part)
+        sources = self.sources(part, counting)
         return max((count for number, count in by_source.items() if TRAFFIC_SOURCES[number] in sources), default=None)
 
-    def gaps(self, name: str, contract: ContractPeriod) -> list[Span]:
+    def gaps(self, line: ServiceOrPart, contract: ContractPeriod) -> list[Span]:
         """Return the gaps of a line's service, in the time that a contract counts."""
-        sources = tuple(self.sources(name, contract.customer.sla.counting))
-        return intersect(self._gaps(owner_of(name), sources=sources), contract.time.spans)
+        sources = tuple(self.sources(line, contract.customer.sla.counting))
+        return intersect(self._gaps(line.service, sources=sources), contract.time.spans)
 
-    def longest_silence(self, name: str, contract: ContractPeriod) -> Span | None:
+    def longest_silence(self, line: ServiceOrPart, contract: ContractPeriod) -> Span | None:
         """Return the longest time that a contract takes to be up, only because the whole service had no requests."""
         counting = contract.customer.sla.counting
-        return self._silence(owner_of(name), counting, contract.time) if counting.interval else None
+        return self._silence(line.service, counting, contract.time) if counting.interval else None
 
     def _longest_silence(self, service: str, counting: Counting, time: CountedTime) -> Span | None:
-        sources = self.sources(service, counting)
+        sources = self.sources(WholeService(service), counting)
         counted = self.book.counts_of_requests(service, sources)
         if not counted:
             return None
@@ -100,19 +99,21 @@ class Lines:
     def _part_book(self, service: str, sources: tuple[EvidenceSource, ...] | None) -> PartBook:
         return PartBook(self.book, self.counts, service, self._span, sources)
 
-    def _evidence(self, name: str, sources: tuple[EvidenceSource, ...] | None) -> UptimeEvidence:
-        if not is_part(name):
-            return self.book.evidence(name, sources or self.book.sources_of(name))
-        if owner_of(name) not in self.counts.services:  # its service has left the configuration
-            return UptimeEvidence(service=name)
-        return self._parts(owner_of(name), sources).evidence(part_of(name))
+    def _evidence(self, line: ServiceOrPart, sources: tuple[EvidenceSource, ...] | None) -> UptimeEvidence:
+        if isinstance(line, WholeService):
+            return self.book.evidence(line.service, sources or self.book.sources_of(line.service))
+        if line.service not in self.counts.services:  # its service has left the configuration
+            return UptimeEvidence(service=str(line))
+        return self._parts(line.service, sources).evidence(line.name)
 
-    def _service_figures(self, service: str, counting: Counting, time: CountedTime) -> tuple[Figure, Figure | None]:
+    def _service_figures(
+        self, service: WholeService, counting: Counting, time: CountedTime
+    ) -> tuple[Figure, Figure | None]:
         evidence = self._evidence(service, counting.uptime_from)
         figure = self._figure(service, evidence, counting, time)
         common = evidence.common()
         return figure, self._figure(service, common, counting, time) if common else None
 
-    def _figure(self, name: str, evidence: UptimeEvidence, counting: Counting, time: CountedTime) -> Figure:
-        volumes = self._volumes.of(name) if counting.needs_healthy_counts else {}
+    def _figure(self, line: ServiceOrPart, evidence: UptimeEvidence, counting: Counting, time: CountedTime) -> Figure:
+        volumes = self._volumes.of(line) if counting.needs_healthy_counts else {}
         return figure_of(evidence, counting, time, volumes, self.book.at)

@@ -8,7 +8,7 @@ from cfa.contracts.counted_time import CountedTime, counted_time
 from cfa.reports.model.period import Period
 from cfa.uptime.terms import TermsHistory
 from fivenines_core.model.contracts import Customer
-from fivenines_core.model.status_page import is_part
+from fivenines_core.wire.part import ServiceOrPart, parts_among
 
 # The engine asks for the same few periods for each of a thousand customers, and a page may be waiting meanwhile.
 _period_containing = lru_cache(maxsize=256)(Period.containing)
@@ -83,14 +83,14 @@ def periods_for(
 
 
 def contract_of_report(
-    names: Collection[str], customers: Iterable[Customer], history: TermsHistory, period: Period
+    names: Collection[ServiceOrPart], customers: Iterable[Customer], history: TermsHistory, period: Period
 ) -> ContractPeriod | None:
     """Return the terms for a public report of these names, or None if no customer has any of its parts."""
-    parts = set(filter(is_part, names))
+    parts = set(parts_among(names))
     owners = []
     for customer in customers:
         at_the_time = history.customer_at(customer, period.end)
-        if parts.intersection((*customer.services, *at_the_time.services)):
+        if parts.intersection((*customer.covered, *at_the_time.covered)):
             owners.append(at_the_time)
     if not owners:
         return None

@@ -5,7 +5,6 @@ from math import inf
 from cfa.reports.contracts.lines import Lines
 from cfa.reports.contracts.periods import ContractPeriod
 from cfa.reports.model.report import Report, ServiceUptime
-from fivenines_core.model.subject import owner_of
 from fivenines_core.wire.api_customers import CustomerLine, CustomerRow, Silence
 
 AT_RISK = 0.75
@@ -31,7 +30,7 @@ def customer_row(contract: ContractPeriod, report: Report, lines: Lines) -> Cust
 
 
 def _longest_silence(contract: ContractPeriod, lines: Lines) -> Silence | None:
-    by_service = {owner_of(name): lines.longest_silence(name, contract) for name in contract.customer.services}
+    by_service = {line.service: lines.longest_silence(line, contract) for line in contract.customer.covered}
     silences = (Silence(service, *span) for service, span in by_service.items() if span)
     return max(silences, key=lambda silence: silence.end - silence.start, default=None)
 

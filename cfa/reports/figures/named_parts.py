@@ -20,7 +20,7 @@ from cfa.uptime.rows import DowntimeRow
 from cfa.uptime.service_gaps import decisive_gaps, unwatched_seconds
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.spans import clip
-from fivenines_core.model.subject import owner_of, part_of
+from fivenines_core.wire.part import ServiceOrPart, WholeService
 
 
 def add_named_parts(
@@ -31,27 +31,28 @@ def add_named_parts(
     books = {service: PartBook(book, counts, service, span) for service in counts.services}
     by_id = {incident.id: incident for incident in incidents}
     lines = list(report.uptime)
-    rows = [row for row in report.downtime if row.service not in report.named_parts]
-    exclusions = [row for row in report.exclusions if row.service not in report.named_parts]
-    for name in report.named_parts:
-        parts = books[owner_of(name)]
-        timeline = parts.timeline(part_of(name))
-        objective = book.inventory.services[owner_of(name)].objective
+    titles = {str(part): line_title(part, report, book.inventory) for part in report.named_parts}
+    rows = [row for row in report.downtime if row.service not in titles]
+    exclusions = [row for row in report.exclusions if row.service not in titles]
+    for part in report.named_parts:
+        parts = books[part.service]
+        timeline = parts.timeline(part.name)
+        objective = book.inventory.services[part.service].objective
         figures = timeline.uptime(*span, objective)
         gaps = decisive_gaps(book, timeline, span, report.time_zone, [figures])
         lines.append(
             ServiceUptime(
                 **asdict(figures),
-                service=name,
+                service=str(part),
                 objective=objective,
                 planned=tuple(clip(timeline.planned, *span)),
-                has_requests=parts.has_requests(part_of(name)),
+                has_requests=parts.has_requests(part.name),
                 gaps=tuple(gaps),
                 unwatched_gap_seconds=unwatched_seconds(timeline, gaps),
             )
         )
-        rows += own_rows(name, timeline.rows(*span), by_id)
-        exclusions += [replace(row, service=name) for row in timeline.exclusions(*span)]
+        rows += own_rows(part, timeline.rows(*span), by_id)
+        exclusions += [replace(row, service=str(part)) for row in timeline.exclusions(*span)]
     missing = (
         *report.missing,
         *missing_records(book, counts.services, report.span),
@@ -63,7 +64,7 @@ def add_named_parts(
         uptime=tuple(sorted(lines, key=least_budget_first)),
         downtime=tuple(rows),
         exclusions=tuple(exclusions),
-        titles=report.titles | {name: part_title(name, report, book.inventory) for name in report.named_parts},
+        titles=report.titles | titles,
         accounting=tuple(dict.fromkeys(notes)),
         missing=tuple(dict.fromkeys(missing)),
         provisional=report.provisional or book.at < report.end + SEALED_SECONDS,
@@ -71,7 +72,7 @@ def add_named_parts(
 
 
 def own_rows(
-    name: str, rows: Sequence[DowntimeRow], incidents: Mapping[str, ReportedIncident]
+    name: ServiceOrPart, rows: Sequence[DowntimeRow], incidents: Mapping[str, ReportedIncident]
 ) -> Iterator[ReportedDowntime]:
     """Yield the rows of a service or part, with nothing of their incidents but the updates that were addressed to it."""
     for row in rows:
@@ -79,19 +80,21 @@ def own_rows(
 
 
 def own_row(
-    name: str, row: DowntimeRow, incident_ids: Sequence[str], incidents: Mapping[str, ReportedIncident]
+    name: ServiceOrPart, row: DowntimeRow, incident_ids: Sequence[str], incidents: Mapping[str, ReportedIncident]
 ) -> ReportedDowntime:
     """Return one such row, with the updates of all the incidents that it belongs to."""
     own = [incidents[each] for each in incident_ids if each in incidents]
     unfolded = {each.id: each for each in (incidents.get(one.folded_into or "", one) for one in own)}
     updates = tuple(update for incident in unfolded.values() for update in incident.updates_for(name))
-    return replace(ReportedDowntime(**asdict(row)), service=name, incident=None, parts=(), updates=updates)
+    return replace(ReportedDowntime(**asdict(row)), service=str(name), incident=None, parts=(), updates=updates)
 
 
-def part_title(name: str, report: Report, inventory: Inventory) -> str:
-    """Return the service's title. The part's name is added where a reader could take it for another line."""
-    title = inventory.title_of(owner_of(name))
-    of_same_service = [other for other in report.services if owner_of(other) == owner_of(name)]
+def line_title(line: ServiceOrPart, report: Report, inventory: Inventory) -> str:
+    """Return the service's title. A part's name is added where a reader could take it for another line."""
+    title = inventory.title_of(line.service)
+    if isinstance(line, WholeService):
+        return title
+    of_same_service = [other for other in report.covered if other.service == line.service]
     if report.public and len(of_same_service) == 1:
         return title
-    return f"{title} ({part_of(name)})"
+    return f"{title} ({line.name})"

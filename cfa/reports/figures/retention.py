@@ -11,7 +11,7 @@ from cfa.uptime.book import UptimeBook, UptimeRecord
 from cfa.uptime.ledger.part_counts import PartCounts
 from cfa.uptime.record import RETENTION_SECONDS
 from fivenines_core.model.spans import clip, length
-from fivenines_core.model.subject import owner_of, part_of
+from fivenines_core.wire.part import Part
 
 MAX_IDLE_SECONDS = 7 * 86_400
 """A service may have no requests over the holidays. If its counts begin later than this, they may have expired."""
@@ -40,13 +40,13 @@ def missing_records(book: UptimeBook, services: Iterable[str], period: Period) -
         )
 
 
-def late_parts(counts: PartCounts, names: Iterable[str], period: Period) -> Iterator[str]:
+def late_parts(counts: PartCounts, parts: Iterable[Part], period: Period) -> Iterator[str]:
     """Yield a note for each part whose counts begin late, as when ``part`` was set during the period."""
-    for name in names:
-        first_at = counts.first_counted_at(owner_of(name), part_of(name))
+    for part in parts:
+        first_at = counts.first_counted_at(part)
         if period.start + MAX_IDLE_SECONDS < first_at < period.end:
             yield (
-                f"No requests for “{part_of(name)}” were counted before {_date(first_at, period)}, "
+                f"No requests for “{part.name}” were counted before {_date(first_at, period)}, "
                 "so the downtime has no failed requests of that time."
             )
 

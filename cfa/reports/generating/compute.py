@@ -49,8 +49,8 @@ from cfa.services.reading import add_totals, read_surroundings
 from cfa.uptime.book import UptimeBook, UptimeRecord
 from cfa.uptime.terms import TermsHistory
 from fivenines_core.model.part_detail import PartDetail
-from fivenines_core.model.status_page import is_part
 from fivenines_core.wire.counts import OUTCOMES
+from fivenines_core.wire.part import Part, WholeService
 from fivenines_core.wire.totals import TotalKey, Totals
 
 DAY_SECONDS = 86400
@@ -79,7 +79,7 @@ async def compute_report(
     audience = replace(audience, services=tuple(names))
     record = without_expired(record or UptimeRecord(), now)
     history = TermsHistory(record.terms, config.inventory.renames)
-    contract = contract_of_report(audience.services, config.customers, history, period) if audience.public else None
+    contract = contract_of_report(audience.covered, config.customers, history, period) if audience.public else None
     if contract:
         period = contract.period  # it may have a time zone of its own
     config = history.config_at(config, period.end)
@@ -93,8 +93,8 @@ async def compute_report(
     book_of_parts = UptimeBook(config.inventory, record, now, exclusions)
     if contract:
         with_uptime = {line.service for line in report.uptime}
-        judged = [name for name in audience.services if is_part(name) or name in with_uptime]
-        for_all = replace(contract, customer=replace(contract.customer, services=tuple(judged)))
+        judged = [name for name in audience.covered if isinstance(name, Part) or name.service in with_uptime]
+        for_all = replace(contract, customer=replace(contract.customer, services=tuple(map(str, judged))))
         lines = await read_lines(book_of_parts, ledger, period, judged, [for_all])
         report = judged_by_contract(report, judged, contract, lines, {each.id: each for each in incidents or ()})
     elif report.named_parts:
@@ -122,7 +122,7 @@ async def _report_of_services(
 ) -> Report:
     """Compute the report of the audience's whole services, which is empty if the audience has only parts."""
     if audience.services:
-        services = {name for name in audience.services if not is_part(name)}
+        services = {name.service for name in audience.covered if isinstance(name, WholeService)}
         terms = terms.limited_to(audience.services)
         selected = SelectedLedger(ledger, book.inventory, services)
         ledger = selected

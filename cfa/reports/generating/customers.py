@@ -24,9 +24,8 @@ from cfa.uptime.book import UptimeBook, UptimeRecord
 from cfa.uptime.ledger.part_counts import PartCounts
 from cfa.uptime.requests.runs import SURROUNDING_SECONDS
 from cfa.uptime.terms import TermsHistory
-from fivenines_core.model.status_page import is_part
-from fivenines_core.model.subject import owner_of
 from fivenines_core.wire.api_customers import CustomerRow
+from fivenines_core.wire.part import ServiceOrPart, parts_among
 
 
 def record_needed_from(config: CfaConfig, period: Period) -> int:
@@ -44,16 +43,16 @@ async def read_lines(
     book: UptimeBook,
     ledger: LedgerSource,
     period: Period,
-    names: Collection[str],
+    names: Collection[ServiceOrPart],
     contracts: Iterable[ContractPeriod] = (),
 ) -> Lines:
     """Read a period's counts of these services and parts, also for the ``contracts``. ``book`` must hold no counts yet."""
     inventory = book.inventory
-    selected = SelectedLedger(ledger, inventory, set(map(owner_of, names)))
+    selected = SelectedLedger(ledger, inventory, {name.service for name in names})
     until = min(period.end, ceil(book.at))
     await read_shares(book, selected, period.start, until)
-    parts = set(filter(is_part, names))
-    divided = set(map(owner_of, parts)).intersection(inventory.services)
+    parts = set(parts_among(names))
+    divided = {part.service for part in parts}.intersection(inventory.services)
     counts = PartCounts(divided, inventory.renames, only=parts)
     if divided:
         await add_part_counts(counts, selected, book, period.start, until)
@@ -65,7 +64,7 @@ async def read_volumes(
 ) -> Volumes:
     """Read all requests of the lines whose contracts count by the hour or by the period."""
     customers = [each.customer for each in contracts if each.customer.sla.counting.needs_healthy_counts]
-    volumes = Volumes({name for customer in customers for name in customer.services}, book.inventory.renames)
+    volumes = Volumes({name for customer in customers for name in customer.covered}, book.inventory.renames)
     until = min(period.end + SURROUNDING_SECONDS, book.at)
     await add_volumes(volumes, ledger, book, period.start - SURROUNDING_SECONDS, until)
     return volumes
@@ -92,7 +91,7 @@ class CustomerFigures:
         incidents = {incident.id: incident for incident in self.incidents}
         async for contract, lines in self.with_lines(ledger, contracts):
             empty = empty_report(contract, self.now)
-            judged = judged_by_contract(empty, empty.services, contract, lines, incidents)
+            judged = judged_by_contract(empty, empty.covered, contract, lines, incidents)
             report = public_report(judged, self.config.supplier)
             yield customer_row(contract, report, lines), report
 
@@ -108,7 +107,7 @@ class CustomerFigures:
         for period, of_period in by_period.items():
             inventory = self.history.config_at(self.config, period.end).inventory
             book = UptimeBook(inventory, record, self.now, exclusions)
-            names = {name for contract in of_period for name in contract.customer.services}
+            names = {name for contract in of_period for name in contract.customer.covered}
             lines = await read_lines(book, ledger, period, names, of_period)
             for contract in of_period:
                 yield contract, lines

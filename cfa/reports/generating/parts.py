@@ -4,7 +4,7 @@ The rest of the report reads the ledger with the small parts of large services a
 (:mod:`fivenines_core.model.part_detail`).
 """
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from dataclasses import asdict, replace
 
 from cfa.reports.figures.failing_parts import with_failing_parts
@@ -18,12 +18,11 @@ from cfa.uptime.book import UptimeBook
 from cfa.uptime.ledger.part_counts import PartCounts
 from cfa.uptime.part_book import PartBook, divided_services, part_uptimes
 from cfa.uptime.service_gaps import decisive_gaps, unwatched_seconds
-from cfa.uptime.timeline import ExclusionRow
+from cfa.uptime.timeline import ExclusionRow, Timeline
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.part_detail import small_parts_of
 from fivenines_core.model.spans import Span, clip, union
-from fivenines_core.model.status_page import is_part
-from fivenines_core.model.subject import owner_of, part_of
+from fivenines_core.wire.part import Part, parts_among
 
 
 async def separate_small_parts(ledger: LedgerSource, bins: ReportBins, inventory: Inventory) -> None:
@@ -70,22 +69,28 @@ def _with_gaps_of_parts(
 def _recorded_for_parts(book: UptimeBook, counts: PartCounts, period: Span) -> Iterator[ReportedDowntime]:
     """Yield the downtime that was recorded for single parts, which is in no row of their service."""
     recorded = (each for each in book.record.recorded_times if clip([(each.start, each.end)], *period))
-    names = sorted({book.inventory.renames.name(each.service) for each in recorded if is_part(each.service)})
-    services = set(map(owner_of, names)).intersection(counts.services)
-    books = {service: PartBook(book, counts, service, period) for service in services}
-    for name in names:
-        if parts := books.get(owner_of(name)):
-            own_times = union((each.start, each.end) for each in book.recorded_times(name, "downtime"))
-            rows = parts.timeline(part_of(name)).outage_rows(*period)
-            own = [row for row in rows if row.kind == "recorded" and clip(own_times, row.began_at, row.ended_at)]
-            yield from own_rows(name, own, incidents={})
+    parts = set(parts_among(book.inventory.renames.of(each.about) for each in recorded))
+    for part, timeline in _timelines(parts, book, counts, period):
+        own_times = union((each.start, each.end) for each in book.recorded_times(part, "downtime"))
+        rows = timeline.outage_rows(*period)
+        own = [row for row in rows if row.kind == "recorded" and clip(own_times, row.began_at, row.ended_at)]
+        yield from own_rows(part, own, incidents={})
 
 
 def _exclusions_of_parts(book: UptimeBook, counts: PartCounts, period: Span) -> Iterator[ExclusionRow]:
     """Yield the exclusions of the parts that have one of their own."""
-    names = sorted({excuse.note.part for excuse in book.excuses if excuse.note and excuse.note.part})
-    services = {owner_of(name) for name in names}.intersection(counts.services)
+    parts = {excuse.note.part for excuse in book.excuses if excuse.note and excuse.note.part}
+    for part, timeline in _timelines(parts, book, counts, period):
+        for row in timeline.exclusions(*period):
+            yield replace(row, service=str(part))
+
+
+def _timelines(
+    parts: Collection[Part], book: UptimeBook, counts: PartCounts, period: Span
+) -> Iterator[tuple[Part, Timeline]]:
+    """Yield those of the parts whose service is in ``counts``, each with its timeline, in the order of their names."""
+    services = {part.service for part in parts}.intersection(counts.services)
     books = {service: PartBook(book, counts, service, period) for service in services}
-    for name in names:
-        if parts := books.get(owner_of(name)):
-            yield from (replace(row, service=name) for row in parts.timeline(part_of(name)).exclusions(*period))
+    for part in sorted(parts, key=str):
+        if part.service in books:
+            yield part, books[part.service].timeline(part.name)

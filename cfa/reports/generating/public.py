@@ -10,7 +10,7 @@ from cfa.reports.model.incidents import ReportedIncident
 from cfa.reports.model.public_fields import DOWNTIME_FIELDS, EXCLUSION_FIELDS, PLACEHOLDERS, REPORT_FIELDS
 from cfa.reports.model.report import Report, ReportedDowntime, ServiceUptime
 from cfa.uptime.timeline import ExclusionRow
-from fivenines_core.model.status_page import is_part
+from fivenines_core.wire.part import Part
 
 
 def public_report(report: Report, supplier: Supplier) -> Report:
@@ -44,14 +44,14 @@ def public_report(report: Report, supplier: Supplier) -> Report:
 def _public_row(row: ReportedDowntime, incidents: Mapping[str, ReportedIncident]) -> ReportedDowntime:
     # A whole service's row has all updates of its incident. A part's row has no incident, and only its own updates.
     if incident := incidents.get(row.incident or ""):
-        row = replace(row, updates=incident.updates_for(row.service))
+        row = replace(row, updates=incident.updates_for(row.about))
     row = replace(row, failed_requests=_own_failures(row))
     return ReportedDowntime(**_values(row, DOWNTIME_FIELDS))
 
 
 def _own_failures(figures: ServiceUptime | ReportedDowntime) -> int | None:
     """Return a part's failed requests. Those of a whole service would tell a customer how busy the others are."""
-    return figures.failed_requests if is_part(figures.service) else None
+    return figures.failed_requests if isinstance(figures.about, Part) else None
 
 
 def _values(source: object, names: Iterable[str]) -> dict[str, Any]:

@@ -2,6 +2,8 @@
 
 from dataclasses import dataclass
 
+from fivenines_core.wire.part import ServiceOrPart, parse_name
+
 
 @dataclass(frozen=True, slots=True)
 class Audience:
@@ -13,6 +15,11 @@ class Audience:
     title: str = ""
     services: tuple[str, ...] = ()
     public: bool = False
+
+    @property
+    def covered(self) -> list[ServiceOrPart]:
+        """The services and parts that they see, or none if they see all."""
+        return list(map(parse_name, self.services))
 
 
 OPERATORS = Audience()

@@ -15,6 +15,7 @@ from fivenines_core.model.faults import healthy_seconds, page_time
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.subject import owner_of
 from fivenines_core.wire.incident import AffectedService, Episode, Fault, TimelineEntry
+from fivenines_core.wire.part import ServiceOrPart
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -219,7 +220,7 @@ class ReportedIncident:
             return self.earlier_titles[outage.episode]
         return self.title or self.summary
 
-    def updates_for(self, name: str) -> tuple[str, ...]:
+    def updates_for(self, name: ServiceOrPart) -> tuple[str, ...]:
         """Return the updates that the customers of a service or part may read."""
         return tuple(update.note for update in self.published if update.note and is_in_report(update, name))
 

@@ -19,8 +19,8 @@ from cfa.uptime.part_book import PartUptime
 from cfa.uptime.rows import DowntimeRow
 from cfa.uptime.timeline import ExclusionRow, Uptime
 from fivenines_core.model.contracts import Counting, CreditTier
-from fivenines_core.model.status_page import is_part
 from fivenines_core.wire.api_customers import CustomerLine, CustomerRow, LongRun
+from fivenines_core.wire.part import Part, ServiceOrPart, parse_name, parts_among
 from fivenines_core.wire.traffic import EvidenceSource
 
 View = Literal["sla", "requests", "customer"]
@@ -300,6 +300,11 @@ class ServiceUptime(Uptime):
     """Under a contract, the counted times that were not watched. The reports of releases up to 0.5.0 lack it."""
 
     @property
+    def about(self) -> ServiceOrPart:
+        """The service or part that it is about."""
+        return parse_name(self.service)
+
+    @property
     def credit(self) -> float | None:
         """The credit in its contract's unit, or None if the contract gives none."""
         return self.credit_percent if self.credit_days is None else self.credit_days
@@ -345,6 +350,11 @@ class ReportedDowntime(DowntimeRow):
     updates: tuple[str, ...] = ()
     failed_requests: int | None = None  # type: ignore[assignment]
     """None wherever that of its :class:`ServiceUptime` is."""
+
+    @property
+    def about(self) -> ServiceOrPart:
+        """The service or part that it is about."""
+        return parse_name(self.service)
 
     @property
     def is_recorded(self) -> bool:
@@ -514,14 +524,19 @@ class Report:
         return self.counted_seconds >= self.end - self.start
 
     @property
-    def named_parts(self) -> list[str]:
+    def covered(self) -> list[ServiceOrPart]:
+        """Its ``services``, parsed."""
+        return list(map(parse_name, self.services))
+
+    @property
+    def named_parts(self) -> list[Part]:
         """The parts among its ``services``. They have lines in ``uptime`` and ``downtime``, as services do."""
-        return [name for name in self.services if is_part(name)]
+        return parts_among(self.covered)
 
     @property
     def has_only_parts(self) -> bool:
         """True if it covers no whole service, and so has nothing on probes, locations or incidents."""
-        return bool(self.services) and all(map(is_part, self.services))
+        return bool(self.services) and all(isinstance(name, Part) for name in self.covered)
 
     @property
     def outages(self) -> list[Outage]:

@@ -19,9 +19,8 @@ from fivenines_core.model.customer_wording import NOTHING
 from fivenines_core.model.formatting import join_names
 from fivenines_core.model.gap_wording import time_range
 from fivenines_core.model.spans import intersect, union
-from fivenines_core.model.status_page import is_part
-from fivenines_core.model.subject import owner_of, part_of
 from fivenines_core.wire.api_customers import CustomerLine, CustomerRow
+from fivenines_core.wire.part import Part
 
 Standing = Literal["missed", "at_risk", "came_close"]
 """A customer who ``came_close`` is no longer at risk, because the contract's period is over."""
@@ -146,10 +145,11 @@ def _table(standing: Standing, entries: Sequence[CustomerEntry], report: Report)
 
 def _remarks(entry: CustomerEntry, report: Report) -> Iterator[str]:
     line = entry.line
-    service = owner_of(line.service)
-    title = report.title_of(service)
-    if is_part(line.service) and sum(owner_of(each.service) == service for each in entry.customer.lines) > 1:
-        title += f" ({part_of(line.service)})"
+    about = line.about
+    title = report.title_of(about.service)
+    of_same_service = [each for each in entry.customer.lines if each.about.service == about.service]
+    if isinstance(about, Part) and len(of_same_service) > 1:
+        title += f" ({about.name})"
     yield f"{title}, target {wording.percent(entry.customer.target)}"
     if line.has_only_failures:
         yield uptime_wording.all_failed(line.failed_requests)

@@ -13,8 +13,7 @@ from cfa.uptime.timeline import Uptime
 from fivenines_core.model.gap_wording import no_requests
 from fivenines_core.model.part_wording import common_label, plural_label
 from fivenines_core.model.spans import Span, length, union
-from fivenines_core.model.status_page import is_part
-from fivenines_core.model.subject import owner_of
+from fivenines_core.wire.part import Part
 
 MAX_SERVICES = 3
 
@@ -47,7 +46,7 @@ def gap_lines(report: Report) -> Iterator[tuple[str, str]]:
     by_service = defaultdict(list)
     for line in report.uptime:
         if line.gaps:
-            by_service[owner_of(line.service)].append(line)
+            by_service[line.about.service].append(line)
     services = list(by_service)
     for service in services[:MAX_SERVICES]:
         lines = by_service[service]
@@ -63,7 +62,7 @@ def gap_note(line: ServiceUptime, report: Report) -> str:
     """Return what a customer reads of a line's gaps, or "" if it has none."""
     if not line.gaps:
         return ""
-    subject = "The service as a whole" if is_part(line.service) else "The service"
+    subject = "The service as a whole" if isinstance(line.about, Part) else "The service"
     return f"{_described(subject, [line], report)} If it was an outage, it could change {_at_stake([line], report)}."
 
 

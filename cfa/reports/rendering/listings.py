@@ -11,7 +11,6 @@ from cfa.reports.rendering.heartbeats import job_lines
 from cfa.reports.rendering.part_lines import named_parts_lines, some_parts
 from cfa.uptime.timeline import ExclusionRow
 from fivenines_core.model.part_wording import common_label, plural_label
-from fivenines_core.model.subject import owner_of, part_of
 
 
 class Listing(NamedTuple):
@@ -78,7 +77,8 @@ def _recorded_for_parts(report: Report) -> Iterator[tuple[str, str]]:
     parts: dict[ReportedDowntime, list[str]] = defaultdict(list)
     for row in report.downtime:
         if row.service not in with_own_rows and row.downtime_seconds:
-            parts[replace(row, service=owner_of(row.service), failed_requests=None)].append(part_of(row.service))
+            of_service = replace(row, service=row.about.service, failed_requests=None)
+            parts[of_service].append(row.about.name)
     for row in sorted(parts, key=lambda row: row.began_at):
         text = f"{wording.exact(row.downtime_seconds)} for {some_parts(row.service, parts[row], report)}, {row.summary}"
         yield _labelled(row, text, report)

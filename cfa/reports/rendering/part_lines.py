@@ -10,9 +10,8 @@ from cfa.services.part_summary import MAX_NAMED, summary_of
 from cfa.uptime.timeline import worst_first
 from fivenines_core.model.formatting import join_names
 from fivenines_core.model.part_wording import common_label, plural_label
-from fivenines_core.model.status_page import is_part
-from fivenines_core.model.subject import owner_of, part_of
 from fivenines_core.model.uptime_wording import all_failed
+from fivenines_core.wire.part import parse_name, parts_among
 from fivenines_core.wire.traffic import OTHER
 
 MAX_SERVICES = 3
@@ -55,9 +54,9 @@ def _titles(service: str, parts: Sequence[str], report: Report) -> list[str]:
     """Return the parts' names for people. A part that is all that one customer has of a service gets their title."""
     owners = defaultdict(list)
     for customer in report.customers:
-        own = [name for name in customer.services if is_part(name) and owner_of(name) == service]
-        for name in own:
-            owners[part_of(name)].append(customer.title if len(own) == 1 else part_of(name))
+        own = [part for part in parts_among(map(parse_name, customer.services)) if part.service == service]
+        for part in own:
+            owners[part.name].append(customer.title if len(own) == 1 else part.name)
     titles = {part: names[0] for part, names in owners.items() if len(names) == 1}
     titles[OTHER] = "all others together"
     return [titles.get(part, part) for part in parts]
@@ -66,13 +65,13 @@ def _titles(service: str, parts: Sequence[str], report: Report) -> list[str]:
 def named_parts_lines(report: Report) -> Iterator[tuple[str, str]]:
     """Yield lines on what the figures of the report's named parts rest on. The summary has those without requests."""
     for line in report.uptime:
-        if line.service in report.named_parts and line.has_requests:
+        if line.about in report.named_parts and line.has_requests:
             yield report.title_of(line.service), basis_of_part(line, report)
 
 
 def basis_of_part(line: ServiceUptime, report: Report) -> str:
     """Return a sentence on what a part's figures rest on."""
-    part = part_of(line.service)
+    part = line.about.name
     if line.has_requests and not counts_checks(line):
         return f"Only the requests for “{part}” are considered."
     if line.has_requests:

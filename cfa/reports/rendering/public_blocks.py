@@ -9,7 +9,6 @@ from cfa.reports.rendering.gaps import gap_note
 from cfa.reports.rendering.public_days import Picture, picture_of
 from cfa.reports.rendering.public_durations import DurationFormat
 from cfa.reports.rendering.public_events import Event, counted_events, uncounted_events, why_counts_differ
-from fivenines_core.model.subject import part_of
 
 # "open" means that there is no verdict.
 Tone = Literal["met", "missed", "open"]
@@ -135,7 +134,7 @@ def _notes(report: Report, line: ServiceUptime, durations: DurationFormat) -> It
 
 
 def _basis_of_part(report: Report, line: ServiceUptime) -> str:
-    part = part_of(line.service)
+    part = line.about.name
     if line.has_requests:
         return f"These figures cover only your own requests (our reference: {part})."
     if line.uptime is None:

@@ -12,7 +12,6 @@ from fivenines_core.model.customer_wording import NOTHING
 from fivenines_core.model.formatting import join_names
 from fivenines_core.model.gap_wording import MAX_NAMED, time_range
 from fivenines_core.model.spans import clip, union
-from fivenines_core.model.subject import part_of
 from fivenines_core.wire.traffic import OTHER
 
 NO_VERDICT = "no verdict"
@@ -34,7 +33,7 @@ def tenant_rows(report: Report, most: int) -> list[TenantRow]:
     durations = DurationFormat(report)
     return [
         TenantRow(
-            name=part_of(line.service),
+            name=line.about.name,
             uptime=wording.uptime(line, *durations.limits(line)),
             verdict=_verdict(line, report),
             downtime=_downtime(line, durations),
@@ -47,7 +46,7 @@ def tenant_rows(report: Report, most: int) -> list[TenantRow]:
 
 def tenants_outcome(report: Report) -> str:
     """Return text such as ``Target 99.9 %, which allows 43 min 12 s: 1 missed, 139 met; 1 credit due``."""
-    lines = [line for line in report.uptime if part_of(line.service) != OTHER] or report.uptime
+    lines = [line for line in report.uptime if line.about.name != OTHER] or report.uptime
     verdicts = Counter(_verdict(line, report) for line in lines)
     counts = [
         f"{count:,} with {verdict}" if verdict == NO_VERDICT else f"{count:,} {verdict}"

@@ -30,9 +30,10 @@ from cfa.uptime.requests.counts import PartAtHost, Requests
 from cfa.uptime.requests.downtime import spans_of
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.spans import Span, Stretch, clip, insert
-from fivenines_core.model.subject import is_check, part_of, service_of_key
+from fivenines_core.model.subject import is_check, service_of_key, without_owner
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 from fivenines_core.wire.observation import Vantage
+from fivenines_core.wire.part import SUM_OF_PARTS
 from fivenines_core.wire.service_points import SOURCES
 from fivenines_core.wire.totals import TotalKey, Totals
 from fivenines_core.wire.traffic import UNSPLIT, TrafficSource
@@ -264,22 +265,24 @@ class LedgerShares:
             return
         lines = {series: line for line, series in enumerate(set(keys.values()))}
         line_of = {key: lines[series] for key, series in keys.items()}
-        # A service has slots of its own, under the empty part. Those of its parts repeat some of them.
-        rows = request_rows(counted, line_of, {key: line_of[key] for key in keys if not part_of(key.table or "")})
+        # A service has slots of its own. Those of its parts repeat some of them.
+        of_services = {key: line_of[key] for key in keys if key.part and key.part.name == SUM_OF_PARTS}
+        rows = request_rows(counted, line_of, of_services)
         successes = successful_intervals(counted.real, line_of)
         for series, line in lines.items():
             worked = spans_of(successes[line]) if line in successes else []
             self._counts(*series).request_chunks.append(replace(rows.of_line(line), worked=worked))
         for key, series in keys.items():
-            self._counts(*series).has_parts |= part_of(key.table or "") not in ("", UNSPLIT, key.table)
+            if key.part and key.part.name not in (SUM_OF_PARTS, UNSPLIT):
+                self._counts(*series).has_parts = True
 
     def add_places(self, service: str, counted: Counted) -> None:
         """Add the failures of a service's parts. Totals of the kind ``hosts`` give them for each host."""
         lines: dict[tuple[_Series, PartAtHost], int] = {}
         line_of = {}
         for key, series in self._traffic_keys([counted.totals, counted.slots]).items():
-            part = part_of(key.table or "")
-            if series.service == service and part:
+            part = without_owner(key.table or "")
+            if series.service == service and part != SUM_OF_PARTS:
                 place = PartAtHost(part, key.zone or "", key.host) if isinstance(key.host, str) else PartAtHost(part)
                 line_of[key] = lines.setdefault((series, place), len(lines))
         rows = request_rows(counted, line_of, line_of)

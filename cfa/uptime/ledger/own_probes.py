@@ -13,10 +13,11 @@ import numpy as np
 from cfa.uptime.ledger.interval_shares import are_inside
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.spans import Span
-from fivenines_core.model.subject import part_of, service_of_key
+from fivenines_core.model.subject import service_of_key
 from fivenines_core.wire.counts import OUTCOMES
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 from fivenines_core.wire.observation import Level, Outcome, Vantage
+from fivenines_core.wire.part import Part
 from fivenines_core.wire.totals import TotalKey, Totals
 from fivenines_core.wire.traffic import OTHER
 
@@ -34,7 +35,7 @@ def has_own_probes(totals: Totals, inventory: Inventory) -> bool:
         for service in inventory.services.values()
         if service.probed_parts
         for part in (OTHER, *service.probed_parts.values())
-        for table in inventory.renames.all_names(f"{service.name}/{part}")
+        for table in inventory.renames.all_names(str(Part(service.name, part)))
     }
     return any(key.table in probed_tables and key.vantage is Vantage.SERVER for key in totals.keys)
 
@@ -52,8 +53,8 @@ def without_own_probes(by_check: Totals, inventory: Inventory, refused_times: Re
             continue
         if _is_of_probes(key) and key.endpoint and key.endpoint in service.probed_parts:
             probe_keys[service.name, service.probed_parts[key.endpoint]].append(number)
-        elif key.vantage is Vantage.SERVER:
-            server_keys[service.name, part_of(key.table or "")].append(number)
+        elif key.vantage is Vantage.SERVER and key.part:
+            server_keys[service.name, key.part.name].append(number)
     if not probe_keys or not len(by_check.start):
         return by_check
 

@@ -20,10 +20,9 @@ from cfa.uptime.ledger.request_rows import UNUSED, Counted, request_rows, rows_b
 from cfa.uptime.requests.counts import NO_SLOTS, IntervalSums, Requests, Slots, in_order
 from cfa.uptime.requests.downtime import Array, spans_of
 from cfa.uptime.requests.runs import LASTING_UNITS, failed_slots
-from fivenines_core.model.part_detail import small_parts_of
 from fivenines_core.model.renames import Renames
 from fivenines_core.model.spans import Span, clip
-from fivenines_core.model.subject import part_of, service_of
+from fivenines_core.wire.part import SUM_OF_PARTS, Part
 from fivenines_core.wire.service_points import SOURCES
 from fivenines_core.wire.slots import SLOTS_PER_INTERVAL
 from fivenines_core.wire.totals import TotalKey, Totals
@@ -44,9 +43,9 @@ class PartSums(NamedTuple):
 
 
 class PartCounts:
-    """The counts of the parts of some ``services``. ``only`` limits them to some parts, named like ``api/acme``."""
+    """The counts of the parts of some ``services``. ``only`` limits them to some parts."""
 
-    def __init__(self, services: Collection[str], renames: Renames, only: Collection[str] | None = None) -> None:
+    def __init__(self, services: Collection[str], renames: Renames, only: Collection[Part] | None = None) -> None:
         self.services = services
         self.read_at = inf
         """The counts lack the requests after this time."""
@@ -76,9 +75,9 @@ class PartCounts:
         # The keys never change, and there may be tens of thousands.
         return deepcopy(self, {id(self._line_of_key): copy(self._line_of_key), id(self._renames): self._renames})
 
-    def includes(self, name: str) -> bool:
-        """Return whether the counts of a part such as ``api/acme`` are kept."""
-        return self._only is None or name in self._only
+    def includes(self, part: Part) -> bool:
+        """Return whether the counts of a part are kept."""
+        return self._only is None or part in self._only
 
     def parts_of(self, service: str) -> Collection[str]:
         """Return the parts that had requests in the period."""
@@ -93,9 +92,10 @@ class PartCounts:
                 by_source[source] = PartSums(good, bad)
         return by_source
 
-    def all_requests_of(self, service: str, part: str) -> dict[int, int]:
+    def all_requests_of(self, part: Part) -> dict[int, int]:
         """Return the number of a part's requests in the period, excluded or not, by source."""
-        return {source: int(self._sums[:, line].sum()) for source, line in self._lines[service].get(part, {}).items()}
+        lines = self._lines[part.service].get(part.name, {})
+        return {source: int(self._sums[:, line].sum()) for source, line in lines.items()}
 
     def requests_of(self, service: str, part: str) -> dict[int, Requests]:
         """Return a part's failing intervals, by source."""
@@ -117,9 +117,9 @@ class PartCounts:
             slots = in_order([Slots(rows["starts"].astype(float), rows["good"], rows["failed"], rows["is_late"])])
         return Requests(in_order([sums]), slots, worked=self.successes.possible(line))
 
-    def first_counted_at(self, service: str, part: str) -> float:
+    def first_counted_at(self, part: Part) -> float:
         """Return the time of a part's first counts to within a day, or infinity if it has none."""
-        lines = self._lines[service].get(part, {}).values()
+        lines = self._lines[part.service].get(part.name, {}).values()
         return min((float(self._first_counted_at[line]) for line in lines), default=inf)
 
     def parts_in_a_silence(self, service: str, period: Span) -> Iterator[str]:
@@ -206,16 +206,16 @@ class PartCounts:
         return np.array(lines, np.int64)
 
     def _line_of(self, key: TotalKey) -> int:
-        service = self._renames.name(service_of(key.table or "") or "")
-        part = part_of(key.table or "")
+        stored = key.part
         source = _TRAFFIC_SOURCE_OF.get((key.vantage, key.level))
+        if stored is None or source is None or key.recused or key.at_node:
+            return UNUSED
+        part = self._renames.of(stored)
         # These are no real parts: all requests of an undivided service, and a sum of parts.
-        is_a_sum = part == UNSPLIT or key.table == small_parts_of(key.table or "")
-        if service not in self.services or is_a_sum or source is None or key.recused or key.at_node:
+        is_a_sum = part.name in (UNSPLIT, SUM_OF_PARTS)
+        if is_a_sum or part.service not in self.services or not self.includes(part):
             return UNUSED
-        if not self.includes(f"{service}/{part}"):
-            return UNUSED
-        lines = self._lines[service][part]
+        lines = self._lines[part.service][part.name]
         if source not in lines:
             lines[source] = self.line_count
             self._failing.append(bytearray())

@@ -14,7 +14,7 @@ from fivenines.clients.ledger import CollectorUnreachable, LedgerClient, LedgerR
 from fivenines.commands.checking.check_counters import CounterCheckResult, format_totals
 from fivenines.config import Config
 from fivenines.embedded.wiring import resolve_monitoring
-from fivenines_core.model.subject import part_of, service_of
+from fivenines_core.model.subject import service_of, without_owner
 from fivenines_core.wire.codec import IntervalRow
 from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of
 from fivenines_core.wire.observation import Vantage
@@ -94,8 +94,8 @@ def _describe(source: PushedRequests | LoggedRequests, rows: list[IntervalRow]) 
 
 
 def _doubts(source: PushedRequests | LoggedRequests, rows: list[IntervalRow]) -> tuple[str, ...]:
-    # A part is a tenant or a route. If OTHER is the only one, the ``part`` setting has matched no request.
-    if {part_of(row.series.table) for row in rows} != {OTHER}:
+    # If OTHER is the only one, the ``part`` setting has matched no request.
+    if {without_owner(row.series.table) for row in rows} != {OTHER}:
         return ()
     noun = "field" if isinstance(source, LoggedRequests) else "attribute"
     return (f"no request has had a usable {noun} {source.part}, so all count as other",)

@@ -7,7 +7,6 @@ from fivenines.commands.display.plain_lines import wrapped
 from fivenines.commands.display.recorded_lines import recorded_in_short
 from fivenines.commands.display.run_notes import run_notes
 from fivenines.commands.shared.gap_lines import gaps_by_service, gaps_with_commands
-from fivenines_core.model.subject import owner_of
 from fivenines_core.wire.api_customers import CustomerList, CustomerRow
 from fivenines_core.wire.recorded_times import RecordedTime
 
@@ -27,4 +26,4 @@ def doubt_lines(listed: CustomerList, client: AlarmEngineClient) -> Iterator[str
 
 def _concerns(record: RecordedTime, row: CustomerRow) -> bool:
     is_in_period = record.start < row.end and row.start < record.end
-    return is_in_period and any(record.service in (line.service, owner_of(line.service)) for line in row.lines)
+    return is_in_period and any(record.about.covers(line.about) for line in row.lines)

@@ -19,10 +19,9 @@ from fivenines.commands.shared.output import fail, print_json
 from fivenines_core.model.outage_id import parse_outage_id
 from fivenines_core.model.part_name import counted_form
 from fivenines_core.model.plain_text import one_line
-from fivenines_core.model.status_page import is_part
-from fivenines_core.model.subject import owner_of
 from fivenines_core.wire.api_exclusions import ExcludeBody, Preview
 from fivenines_core.wire.api_outages import Outages
+from fivenines_core.wire.part import Part, parse_name
 
 
 def print_outages(response: dict[str, Any], *, as_json: bool) -> None:
@@ -36,7 +35,7 @@ def print_outages(response: dict[str, Any], *, as_json: bool) -> None:
         return f"{format_timestamp(start, found.time_zone)} to {format_timestamp(end, found.time_zone)}"
 
     typer.echo(one_line(f"{found.service}, {times(found.since, found.until)}: {outage_wording.total(found)}"))
-    for line in gaps_with_commands(owner_of(found.service), found.gaps, found.time_zone, MAX_LISTED):
+    for line in gaps_with_commands(found.about.service, found.gaps, found.time_zone, MAX_LISTED):
         typer.echo(line)
     for outage in found.outages:
         typer.echo(f"\n{times(outage.began_at, outage.ended_at)}: {one_line(part_wording.cause(outage))}")
@@ -84,7 +83,7 @@ def undo_exclusion(client: AlarmEngineClient, incident: str, body: ExcludeBody, 
 def _refuse_without_effect(incident: str, names: Sequence[str], preview: Preview) -> None:
     """Exit if nothing would change, also for one name of several. A misspelt tenant must not pass for excluded."""
     changed = {change.service for change in preview.changes}
-    changed |= set(map(owner_of, changed))
+    changed |= {parse_name(name).service for name in changed}
     unchanged = [name for name in names if counted_form(name) not in changed]
     if unchanged or not changed:
         whom = _whom(incident, unchanged) if unchanged else "anybody"
@@ -96,8 +95,8 @@ def _refuse_without_effect(incident: str, names: Sequence[str], preview: Preview
 
 def _whom(incident: str, names: Sequence[str]) -> str:
     outage = parse_outage_id(incident)
-    if outage and is_part(outage.name):
-        return one_line(outage.name)
+    if outage and isinstance(outage.about, Part):
+        return one_line(str(outage.about))
     return one_line(", ".join(names)) or "everybody"
 
 

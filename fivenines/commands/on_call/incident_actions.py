@@ -10,9 +10,9 @@ from fivenines.clients.instance import Instance
 from fivenines.commands.on_call.publishing import check_addressees, pages_of_latest_update, print_readers
 from fivenines.commands.shared.options_operators import escape_invalid_utf8, operator_name
 from fivenines.commands.shared.output import fail, print_json
-from fivenines_core.model.subject import owner_of
 from fivenines_core.wire.api_incidents import Incident
 from fivenines_core.wire.api_reading import read
+from fivenines_core.wire.part import parse_name
 
 CONFIRMATIONS = {
     "note": "note added to",
@@ -48,7 +48,7 @@ def act_on_incident(
 ) -> None:
     """Take an action, by its name in the API. ``services`` limits it to those services."""
     updated = client.update_incident(name, action, operator_name(by), escape_invalid_utf8(text), services)
-    whole_services = ",".join(dict.fromkeys(map(owner_of, services)))
+    whole_services = ",".join(dict.fromkeys(parse_name(name).service for name in services))
     _print_confirmation(updated, CONFIRMATIONS[action] + (f" {whole_services} in" if services else ""), as_json)
 
 

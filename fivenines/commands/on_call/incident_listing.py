@@ -14,10 +14,10 @@ from fivenines.commands.shared.flag_kinds import warn
 from fivenines.commands.shared.name_checks import suggest_names
 from fivenines.commands.shared.options_operators import escape_invalid_utf8
 from fivenines.commands.shared.output import FINDING, fail, print_json
-from fivenines_core.model.status_page import is_part
 from fivenines_core.wire.api_incidents import Incident, Incidents
 from fivenines_core.wire.api_reading import read
 from fivenines_core.wire.incident import Severity
+from fivenines_core.wire.part import parse_part
 
 
 def list_incidents(
@@ -56,7 +56,7 @@ def _warn_if_unknown(service: str, client: AlarmEngineClient, instance: Instance
 
     It is not an error, because the service may have existed and been removed.
     """
-    if not instance.services or is_part(service) or service in instance.services:
+    if not instance.services or parse_part(service) or service in instance.services:
         return
     try:
         client.service(service)  # the alarm engine also knows the store, and the services that only send counts

@@ -20,9 +20,9 @@ from fivenines.commands.shared.flag_kinds import names_option
 from fivenines.commands.shared.options_operators import ByOption, CfaOption, escape_invalid_utf8, operator_name
 from fivenines.commands.shared.output import JsonOption, fail
 from fivenines_core.model.outage_id import parse_outage_id
-from fivenines_core.model.status_page import is_part
 from fivenines_core.wire.api_exclusions import ExcludeBody
 from fivenines_core.wire.incident import Severity
+from fivenines_core.wire.part import parse_part
 
 API_ACTIONS = {"ack": "acknowledge", "retract": "retract", "resolve": "resolve"}
 USAGE_FORMS = (
@@ -182,7 +182,7 @@ def _refuse_misplaced_options(words: list[str], services: list[str], options: di
         fail("fivenines incidents exclude: say whose downtime with --for, and why with --reason.")
     if given & {"--for", "--reason", "--public-reason", "--undo"} and not (verb == "exclude" and has_only_id):
         fail("fivenines incidents: --for, --reason, --public-reason and --undo are only for exclude ID.")
-    if verb == "publish" and any(map(is_part, services)):
+    if verb == "publish" and any(map(parse_part, services)):
         # Ignoring the option would show everybody what is meant for one customer.
         fail("fivenines incidents: say whom the update is for with --to, not with --service.")
     if "--to" in given and not (verb == "publish" and has_id_and_text and "--team" not in given):

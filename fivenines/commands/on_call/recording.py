@@ -14,11 +14,10 @@ from fivenines.commands.shared.confirming import confirm_or_exit
 from fivenines.commands.shared.output import fail, print_warnings
 from fivenines.commands.shared.times import format_time_range
 from fivenines_core.model.formatting import duration
-from fivenines_core.model.part_name import counted_form
+from fivenines_core.model.part_name import typed_name
 from fivenines_core.model.plain_text import one_line
-from fivenines_core.model.status_page import is_part
-from fivenines_core.model.subject import owner_of, part_of
 from fivenines_core.wire.api_exclusions import Preview
+from fivenines_core.wire.part import Part, parts_among
 from fivenines_core.wire.recorded_times import RecordBody, RecordedTimes
 
 
@@ -31,9 +30,9 @@ def record_downtime(client: AlarmEngineClient, body: RecordBody, zone: str, *, y
     typer.echo(preview_text(preview), err=as_json)
     print_public_text("Recorded downtime", body.public_reason, as_json=as_json)
     print_warnings(
-        one_line(f"{name} is no customer's, and had no requests in the last 30 days; check its spelling")
-        for name in map(counted_form, body.services)
-        if is_part(name) and not _is_known(name, preview, client)
+        one_line(f"{part} is no customer's, and had no requests in the last 30 days; check its spelling")
+        for part in parts_among(map(typed_name, body.services))
+        if not _is_known(part, preview, client)
     )
     _confirm_and_record(client, body, preview, yes=yes, as_json=as_json)
 
@@ -73,12 +72,12 @@ def _confirm_and_record(
     print_outcome(response, preview, done, way_back, as_json=as_json)
 
 
-def _is_known(part: str, preview: Preview, client: AlarmEngineClient) -> bool:
+def _is_known(part: Part, preview: Preview, client: AlarmEngineClient) -> bool:
     """Return False for a tenant that may be misspelt. It would get the downtime too, since an idle one can be down."""
-    if any(change.customer and change.service == part for change in preview.changes):
+    if any(change.customer and change.service == str(part) for change in preview.changes):
         return True
     try:
-        client.part_json(owner_of(part), part_of(part))
+        client.part_json(part.service, part.name)
     except RequestRejected:
         return False
     return True

@@ -24,11 +24,11 @@ from fivenines.commands.shared.connecting import find_instance, reading_client
 from fivenines.commands.shared.gap_lines import gaps_with_commands
 from fivenines.commands.shared.output import FINDING, JsonOption, fail, print_json
 from fivenines_core.model.inventory import BUDGET_SECONDS
-from fivenines_core.model.subject import part_of, service_of
 from fivenines_core.wire.api_parts import Parts, PartWithOutages
 from fivenines_core.wire.api_services import ServiceDetail
 from fivenines_core.wire.by_location import ByLocation
 from fivenines_core.wire.fleet import Fleet
+from fivenines_core.wire.part import parse_part
 
 PARTS_WAIT_SECONDS = 3.0
 
@@ -92,8 +92,8 @@ def status(
 
 def _service_and_part(name: str) -> tuple[str, str]:
     """Split ``api/acme`` into the service and its part (a tenant or route). A plain service's part is empty."""
-    service = service_of(name)
-    return (service, part_of(name)) if service else (name, "")
+    part = parse_part(name)
+    return (part.service, part.name) if part else (name, "")
 
 
 def _connect(path: Path | None, url: str | None) -> tuple[AlarmEngineClient, ScreenBuilder | None]:

@@ -6,7 +6,6 @@ import typer
 
 from fivenines.config import Config
 from fivenines.log_report.service_options import COUNTING_FLAGS, Options, options_of
-from fivenines_core.model.subject import owner_of
 
 
 def print_commands_of_services(context: typer.Context, settings: Config, name: str | None) -> None:
@@ -17,7 +16,7 @@ def print_commands_of_services(context: typer.Context, settings: Config, name: s
     typed = _typed_options(context)
     if any(flag in typed for flag in COUNTING_FLAGS):
         return
-    services = {owner_of(line) for customer in settings.cfa.customers for line in customer.services}
+    services = {line.service for customer in settings.cfa.customers for line in customer.covered}
     for log in settings.collector.logs:
         own = options_of(log)
         counts_otherwise = any(flag in own for flag in COUNTING_FLAGS)

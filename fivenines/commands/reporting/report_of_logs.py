@@ -49,7 +49,6 @@ from fivenines.log_report.tenants import contracts_of_tenants, report_of_tenants
 from fivenines.log_report.terms import default_period
 from fivenines_core.model.contracts import Customer, Sla
 from fivenines_core.model.spans import union
-from fivenines_core.model.subject import owner_of
 from fivenines_core.wire.traffic import HIGHEST_PARTS_MAX, OTHER
 
 
@@ -178,7 +177,7 @@ def _print_gaps(report: Report, statements: Sequence[Statement]) -> None:
     """Print each gap once, although the customers' statements may have another name for the service."""
     lines = [*report.uptime, *(line for each in statements for line in each.report.uptime)]
     gaps = union(gap for line in lines for gap in line.gaps)
-    for text in gaps_with_options(owner_of(lines[-1].service), gaps, report.time_zone):
+    for text in gaps_with_options(lines[-1].about.service, gaps, report.time_zone):
         typer.echo(text, err=True)
 
 

@@ -13,7 +13,7 @@ from fivenines_core.model.formatting import duration
 from fivenines_core.model.gap_wording import MAX_NAMED, no_requests
 from fivenines_core.model.plain_text import one_line
 from fivenines_core.model.spans import Span, length, union
-from fivenines_core.model.subject import owner_of
+from fivenines_core.wire.part import ServiceOrPart
 
 MAX_LISTED = 20
 """The limit where gaps are the subject. Beside a verdict, only the ``MAX_NAMED`` longest are shown."""
@@ -25,7 +25,7 @@ _REMEDY = (
 
 class _WithGaps(Protocol):
     @property
-    def service(self) -> str: ...
+    def about(self) -> ServiceOrPart: ...
 
     @property
     def gaps(self) -> Sequence[Span]: ...
@@ -35,7 +35,7 @@ def gaps_by_service(lines: Iterable[_WithGaps]) -> dict[str, list[Span]]:
     """Return the gaps of each service that has any, since the lines of its parts and customers share them."""
     gaps: defaultdict[str, set[Span]] = defaultdict(set)
     for line in lines:
-        gaps[owner_of(line.service)].update(line.gaps)
+        gaps[line.about.service].update(line.gaps)
     return {service: union(own) for service, own in gaps.items() if own}
 
 

@@ -6,6 +6,7 @@ from cfa.reports.model.period import Period
 from cfa.uptime.book import UptimeBook, UptimeRecord
 from cfa.uptime.excuses import Excuse
 from fivenines_core.model.contracts import Customer, Sla
+from fivenines_core.wire.part import parse_name
 from tests.cfa.uptime.logged import DAY, WATCHED, ledger_of
 from tests.cfa.uptime.uptime_support import START, inventory_of
 
@@ -18,7 +19,8 @@ async def figure(counting, lines, *, name="shop/acme", period=(0, DAY), outages=
     book = UptimeBook(inventory_of(part_labels={"servers": "tenant"}, **settings or {}), record, START + DAY)
     customer = Customer(name="acme", title="", sla=Sla(name="sla", target=0.999, counting=counting), services=(name,))
     contract = ContractPeriod(customer, Period("2027-01-15", START + period[0], START + period[1]))
-    return (await read_lines(book, ledger_of(lines), contract.period, [name], [contract])).figure(name, contract)
+    line = parse_name(name)
+    return (await read_lines(book, ledger_of(lines), contract.period, [line], [contract])).figure(line, contract)
 
 
 def work(start, end, **fields):

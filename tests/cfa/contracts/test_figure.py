@@ -15,6 +15,7 @@ from cfa.uptime.excuses import ExclusionNote
 from cfa.uptime.record import WatchedTime
 from fivenines_core.model.contracts import Counting, CreditTier, Sla, Threshold
 from fivenines_core.wire.observation import Outcome
+from fivenines_core.wire.part import Part, WholeService, parse_name
 from tests.cfa.contracts.support import HOUR, REQUESTS, figure, work
 from tests.cfa.uptime.logged import DAY, failed, good, steady
 from tests.cfa.uptime.uptime_support import START, outage
@@ -26,7 +27,7 @@ async def uptime(counting, lines, *, name="shop/acme", **options):
     """Return the figures, and check that the proof adds up to them."""
     own = await figure(counting, lines, name=name, **options)
     figures = own.uptime(own.time.start, own.time.end, 0.999)
-    assert sum(row.downtime_seconds for row in own.proof(name).rows()) == pytest.approx(
+    assert sum(row.downtime_seconds for row in own.proof(parse_name(name)).rows()) == pytest.approx(
         figures.downtime_seconds, abs=0.001
     )
     assert sum(each.row.downtime_seconds for each in own.outages()) <= figures.downtime_seconds + 0.001
@@ -81,7 +82,7 @@ async def test_excluded_minutes_are_up_and_the_proof_gives_only_the_public_reaso
     windows = [work(600, 720, note=ExclusionNote(by="kim", reason="private", public_reason="load test"))]
     figures = await uptime(BY_MINUTES, down_in((600, 780)), windows=windows)
     assert (figures.downtime_seconds, figures.excluded_downtime_seconds) == (60, 120)
-    proof = (await figure(BY_MINUTES, down_in((600, 780)), windows=windows)).proof("shop/acme")
+    proof = (await figure(BY_MINUTES, down_in((600, 780)), windows=windows)).proof(Part("shop", "acme"))
     assert proof.excuse == ["Excluded: load test", "Excluded: load test", ""]
     assert (proof.failed_requests, proof.excused_requests) == ([6, 6, 6], [6, 6, 0])
 
@@ -104,7 +105,7 @@ async def test_what_hits_everybody_reaches_an_idle_customer_only_where_checks_co
 async def test_a_whole_services_proof_has_neither_counts_nor_work_on_another_tenant(counting):
     lines = down_in((600, 660)) + failed("birch", range(HOUR, HOUR + 60))
     windows = [work(HOUR, HOUR + 60, scope={"table": "shop/birch"})]
-    proof = (await figure(counting, lines, name="shop", windows=windows)).proof("shop")
+    proof = (await figure(counting, lines, name="shop", windows=windows)).proof(WholeService("shop"))
     assert (proof.start, proof.requests, proof.slots, proof.period_requests) == ([START + 600], (), (), None)
 
 
@@ -180,7 +181,7 @@ async def test_a_contract_on_checks_alone_has_a_verdict_for_a_customer_who_sent_
 
 @pytest.mark.parametrize("counting", [Counting(), BY_MINUTES])
 async def test_the_proof_does_not_call_a_healthy_customer_idle_during_an_outage_of_the_checks(counting):
-    proof = (await figure(counting, down_in(), outages=[outage("checks", 600, 660)])).proof("shop/acme")
+    proof = (await figure(counting, down_in(), outages=[outage("checks", 600, 660)])).proof(Part("shop", "acme"))
     assert (proof.requests, proof.failed_requests, proof.checks_seconds) == ([None], [0], [60])
 
 

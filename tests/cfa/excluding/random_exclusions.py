@@ -14,6 +14,7 @@ from cfa.reports.generating.customers import read_lines
 from cfa.reports.model.period import Period
 from cfa.uptime.book import UptimeBook
 from fivenines_core.model.outage_id import outage_id
+from fivenines_core.wire.part import parse_name
 from tests.cfa.uptime.true_story import PER_SECOND, SERVICE, Fault, TrueStory
 from tests.cfa.world import START
 
@@ -75,8 +76,8 @@ class ExclusionStory(TrueStory):
     async def timelines(self, exclusions=()):
         """Read the timelines afresh, as a report does."""
         book = UptimeBook(self.config.cfa.inventory, self.record(exclusions), NOW)
-        lines = await read_lines(book, self, MONTH, LINES)
-        return {name: lines.timeline(name) for name in LINES}
+        lines = await read_lines(book, self, MONTH, list(map(parse_name, LINES)))
+        return {name: lines.timeline(parse_name(name)) for name in LINES}
 
     async def figures(self, exclusions=()):
         """Return the month's figures of the service and of each tenant."""
@@ -109,7 +110,7 @@ class ExclusionStory(TrueStory):
         """Return the ids of the tenant's outages."""
         own = f"{SERVICE}/{self.tenant}"
         rows = (await self.timelines())[own].outage_rows(MONTH.start, MONTH.end)
-        return [outage_id(own, row.began_at, row.ended_at) for row in rows]
+        return [outage_id(parse_name(own), row.began_at, row.ended_at) for row in rows]
 
     def after(self, kind, ids, exclusions=()):
         """Return the exclusions once these incidents or outages are excluded for the tenant, or included again."""

@@ -6,6 +6,7 @@ import pytest
 from fivenines.commands.display.exclusion_preview import preview_text
 from fivenines_core.model.outage_id import outage_id
 from fivenines_core.wire.api_exclusions import Preview
+from fivenines_core.wire.part import Part
 from tests.cfa.customers.closed_month import SLAS, closed_month
 
 pytestmark = pytest.mark.slow
@@ -46,7 +47,7 @@ async def test_a_contracts_interval_can_be_excluded_where_our_own_figure_has_no_
     async with closed_month(tmp_path, slas=SLAS | {"premium": strict}) as site:
         report = await site.call("GET", f"/v1/customers/report?customer=cedar&period={site.month.name}&format=json")
         start = report["proof"][0]["start"][0]
-        name = outage_id("api/cedar", start, start + 300)
+        name = outage_id(Part("api", "cedar"), start, start + 300)
         assert (await site.call("GET", f"/v1/outages/{name}"))["outages"] == []
 
         change, *_ = (await site.call("GET", f"/v1/incidents/{name}/exclusions/preview"))["changes"]

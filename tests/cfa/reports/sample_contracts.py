@@ -44,6 +44,6 @@ async def report_under(
     book = UptimeBook(inventory_of(part_labels={"servers": "tenant", "clients": "tenant"}), record, now)
     customer = Customer(name="acme", title="Acme Inc.", sla=terms, services=names)
     contract = ContractPeriod(customer, Period("2027-01-15", START + period[0], START + period[1]))
-    lines = await read_lines(book, ledger, contract.period, names, [contract])
-    report = judged_by_contract(empty_report(contract, now), names, contract, lines, {})
+    lines = await read_lines(book, ledger, contract.period, customer.covered, [contract])
+    report = judged_by_contract(empty_report(contract, now), customer.covered, contract, lines, {})
     return unpack(pack(public_report(report, supplier)))

@@ -16,6 +16,7 @@ from collector.logs.verdicts import Verdict
 from fivenines.config import parse
 from fivenines.log_report.building import LogLedger
 from fivenines.log_report.record import record_of
+from fivenines_core.wire.part import parse_name
 from fivenines_core.wire.recorded_times import RecordedTime
 
 HOUR = 3_600
@@ -106,10 +107,11 @@ class QuietLog:
 
     async def lines(self, start, end, **record) -> Lines:
         """Read a period."""
-        return await read_lines(self.book(**record), self.ledger, Period("some days", start, end), self.names)
+        period = Period("some days", start, end)
+        return await read_lines(self.book(**record), self.ledger, period, list(map(parse_name, self.names)))
 
     async def downtime(self, start, end, **record):
         """Return the downtime of the service and of each tenant, from a reading of only this period."""
         lines = await self.lines(start, end, **record)
-        figures = {name: lines.timeline(name).uptime(start, end, 0.999) for name in ("api", *self.names)}
+        figures = {name: lines.timeline(parse_name(name)).uptime(start, end, 0.999) for name in ("api", *self.names)}
         return {name: each.downtime_seconds or 0.0 for name, each in figures.items()}

@@ -8,6 +8,7 @@ import pytest
 
 from cfa.uptime.excuses import Excuse
 from cfa.uptime.service_gaps import decisive_gaps, gaps_of
+from fivenines_core.wire.part import WholeService
 from tests.cfa.uptime.quiet_weeks import DAY, HOUR, QuietLog, recorded
 
 BERLIN = "Europe/Berlin"
@@ -101,7 +102,7 @@ async def test_random_visitors_leave_no_gap_but_a_dead_day_does(seed):
 )
 async def test_only_what_is_unexplained_and_could_miss_the_objective_is_named(record, expected):
     lines = await office_log(DEAD).lines(*OCTOBER, **record)
-    timeline = lines.timeline("api")
+    timeline = lines.timeline(WholeService("api"))
     assert decisive_gaps(lines.book, timeline, OCTOBER, BERLIN, [timeline.uptime(*OCTOBER, 0.999)]) == expected
 
 

@@ -5,6 +5,7 @@ from collections import Counter
 import pytest
 
 from cfa.uptime.excuses import Excuse
+from fivenines_core.wire.part import Part
 from tests.cfa.uptime.quiet_weeks import (
     DAY,
     HOUR,
@@ -46,7 +47,7 @@ async def test_a_day_without_a_request_is_down_if_a_run_bridges_it():
     log = QuietLog(with_neighbour(range(0, 5 * WEEK, 6 * DAY)))
     day = (MONDAY + 2 * DAY, MONDAY + 3 * DAY)
     assert (await log.downtime(*day))["api/elm"] == DAY
-    assert "api/elm" in (await log.lines(*day)).parts()
+    assert Part("api", "elm") in (await log.lines(*day)).parts()
 
 
 async def test_planned_work_weeks_before_a_period_ends_a_run():
@@ -70,7 +71,7 @@ async def test_planned_work_weeks_before_a_period_ends_a_run():
 async def test_an_open_run_may_still_add_the_rest_of_its_period(later_failures, later_successes, now, seconds):
     requests = with_neighbour([5 * DAY, 6 * DAY, *later_failures], [HOUR, *later_successes], until=MONDAY + now)
     lines = await QuietLog(requests, now=MONDAY + now).lines(MONDAY, MONDAY + WEEK)
-    assert lines.timeline("api/elm").open_run_seconds([(MONDAY, MONDAY + WEEK)], MONDAY + now) == seconds
+    assert lines.timeline(Part("api", "elm")).open_run_seconds([(MONDAY, MONDAY + WEEK)], MONDAY + now) == seconds
 
 
 async def test_scattered_errors_need_no_single_intervals_and_nothing_beyond_the_margins():
@@ -91,7 +92,7 @@ async def test_a_tenant_is_wholly_down_in_its_lasting_runs_and_never_long_after_
     for tenant in PAUSES:
         in_runs = slots_in_lasting_runs(requests, tenant)
         failed = {at // 10 * 10 for at, name, works in requests if name == tenant and not works}
-        stretches = lines.timeline(f"api/{tenant}").stretches(MONDAY, END)
+        stretches = lines.timeline(Part("api", tenant)).stretches(MONDAY, END)
         wholly_down = {each.start for each in stretches if each.share > 0.999}
         near_failures = {at + seconds for at in failed for seconds in range(-300, 300, 10)}
         assert in_runs <= wholly_down

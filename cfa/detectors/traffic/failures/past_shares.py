@@ -17,7 +17,6 @@ from cfa.statistics.counting import good_and_bad, is_counted
 from cfa.statistics.paging_limits import DEAD_SHARE, NEVER_USUAL_SHARE
 from fivenines_core.model.renames import Renames
 from fivenines_core.model.spans import Span
-from fivenines_core.model.subject import part_of, service_of
 from fivenines_core.wire.observation import Level, Vantage
 from fivenines_core.wire.totals import Totals
 from fivenines_core.wire.traffic import EvidenceSource, TrafficSource
@@ -64,12 +63,15 @@ class PastCounts:
         attempts: dict[tuple[str, TrafficSource], _ByPart] = defaultdict(dict)
         calls: dict[tuple[str, TrafficSource], _ByPart] = defaultdict(dict)
         for key, own_good, own_bad in zip(totals.keys, good, bad, strict=True):
-            service = self._renames.name(service_of(key.table or "") or "")
-            if service in self._sources and key.vantage in _SOURCES and is_counted(key) and own_good + own_bad:
-                by_part = (calls if key.level is Level.CALL else attempts)[service, _SOURCES[key.vantage]]
-                part = part_of(key.table or "")
-                requests, failed = by_part.get(part, (0, 0))
-                by_part[part] = (requests + own_good + own_bad, failed + own_bad)
+            has_requests = is_counted(key) and own_good + own_bad > 0
+            if key.part is None or key.vantage not in _SOURCES or not has_requests:
+                continue
+            part = self._renames.of(key.part)
+            if part.service in self._sources:
+                by_source = calls if key.level is Level.CALL else attempts
+                by_part = by_source[part.service, _SOURCES[key.vantage]]
+                requests, failed = by_part.get(part.name, (0, 0))
+                by_part[part.name] = (requests + own_good + own_bad, failed + own_bad)
         # Where clients count their single attempts, their whole calls only repeat those.
         return {source: calls[source] | attempts[source] for source in calls.keys() | attempts.keys()}
 

@@ -10,6 +10,7 @@ from cfa.customers.subscriptions.topics import topics_of
 from cfa.incidents.public_updates import is_in_report
 from dashboards.status.feed import atom_feed
 from dashboards.status.wording import headline
+from fivenines_core.wire.part import Part, WholeService
 from tests.cfa.detectors.checks.story import down
 from tests.cfa.detectors.traffic.story import COUNTED, failing
 from tests.cfa.status_story import CountedStory, second_of
@@ -126,7 +127,8 @@ def test_with_only_the_main_page_an_update_needs_no_choice_and_is_in_no_tenants_
     story.publish("Birch's shard")
     (update,) = story.stored[story.incident_id].public_updates
     assert story.showing("shard") == ["/status"]
-    assert (is_in_report(update, "api"), is_in_report(update, "api/acme")) == (True, False)
+    assert is_in_report(update, WholeService("api"))
+    assert not is_in_report(update, Part("api", "acme"))
 
 
 @pytest.mark.slow

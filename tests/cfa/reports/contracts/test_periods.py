@@ -9,6 +9,7 @@ from cfa.reports.model.period import Period
 from cfa.uptime.terms import CustomerTerms, TermsHistory
 from fivenines_core.model.contracts import Customer, Sla
 from fivenines_core.model.renames import NO_RENAMES
+from fivenines_core.wire.part import Part
 
 DAY = 86_400
 
@@ -40,7 +41,7 @@ def test_a_quarter_does_not_count_a_finished_month_again():
     customer, history = changed_on("2026-11-15", "month", "quarter")
     quarter = period_at(customer, history, at("2026-12"), "UTC")
     assert (quarter.period.name, quarter.start) == ("2026-Q4", at("2026-11"))
-    assert contract_of_report(["api/acme"], [customer], history, quarter.period) == quarter
+    assert contract_of_report([Part("api", "acme")], [customer], history, quarter.period) == quarter
 
 
 @pytest.mark.slow
