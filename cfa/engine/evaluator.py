@@ -310,8 +310,8 @@ class Evaluator(EvaluatorState):
         events = self._with_current_figures(run("operator actions", self.triage.apply_action, action, self.at))
         closed: list[IncidentEvent] = []
         if action.kind == "resolve":
-            incident_id = action.subject
-            closed = run("operator actions", self._resolve, incident_id, RESOLVED)
+            closed = run("operator actions", self._resolve, action.subject, RESOLVED)
+            self.triage.record_manual_close(action, closed)
         return events + self._triage(closed, self.at)
 
     def _resolve(self, incident_id: str, reason: str) -> list[IncidentEvent]:

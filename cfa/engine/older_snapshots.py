@@ -21,6 +21,7 @@ from cfa.detectors.rules import archive, no_canaries
 from cfa.detectors.traffic.older_releases import as_version_15, upgrade_service
 from cfa.engine.check_upgrade import move_check_incidents
 from cfa.engine.evaluator_state import EvaluatorState
+from cfa.incidents.older_releases import number_timelines
 from cfa.statistics.cube import AttemptPath
 from cfa.uptime.older_releases import note_log_files
 from fivenines_core.model.inventory import Inventory
@@ -39,6 +40,7 @@ def upgrade(state: dict[str, Any], inventory: Inventory) -> dict[str, Any]:
     default.
     """
     state["scalars"].setdefault("gap_ended_at", NEVER)
+    number_timelines(state)
     if state["version"] == 14:
         _upgrade_from_v14(state, inventory)
     if state["version"] >= 14:

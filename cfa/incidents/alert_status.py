@@ -11,7 +11,7 @@ has been paged for the same cause.
 
 from collections.abc import Iterable
 from dataclasses import dataclass, replace
-from typing import Literal, Self
+from typing import Literal, NamedTuple, Self
 
 from fivenines_core.wire.marks import NEVER, ServiceName, Timestamp
 
@@ -30,6 +30,16 @@ WORSE = "worse"
 """The reason of a page or an update for an alert that has got worse (:mod:`cfa.incidents.worsening`)."""
 RESTORED = "restored"
 """The reason of a message for an alert that came from a backup, and still fails."""
+
+
+class OutageId(NamedTuple):
+    """Tells an alert's outages apart: the number of the incident's episode, and that of the service's outage in it."""
+
+    episode: int = 0
+    in_episode: int = 0
+
+
+FIRST_OUTAGE = OutageId()
 
 
 @dataclass(frozen=True, slots=True)
@@ -57,11 +67,8 @@ class AlertStatus:
 
     service: ServiceName = WHOLE_INCIDENT
     phase: Phase = "firing"
-    outage: tuple[int, int] = (0, 0)
-    """Identifies one of the service's outages within the incident. When it changes, a new outage has begun.
-
-    The first number is how often the incident was reopened, and the second how often the service failed in it before.
-    """
+    outage: OutageId = FIRST_OUTAGE
+    """The outage that the pages, the acknowledgement and the mutes below belong to."""
     pages: int = 0
     """How often it has called for a page."""
     changes: int = 0

@@ -1,15 +1,10 @@
 """Define the engine's incident and its change events (pure).
 
 An :class:`Incident` is immutable: each change creates a new one with one more timeline entry. Its public fields are in
-:mod:`fivenines_core.wire.incident`. These terms are used below:
+:mod:`fivenines_core.wire.incident`.
 
-* The *scope* says where the problem is, such as ``{"zone": "az1"}``.
-* Services whose checks fail together share an incident. Each has an entry in its ``affected``.
-* An *alert* is the paging status of one entry, or of the whole incident if it has no entries. Alerts are added by
-  *triage*, the step after the detectors that applies silences and acknowledgements.
-* A closed incident can reopen. Each period from opening to closing is an *episode*.
-* A *return* is a failure that comes back soon after its recovery.
-* A *job* is a scheduled task that is watched through the pings that it sends.
+Services that fail together share an incident, and each has an entry in its ``affected``. Triage adds an alert for each
+entry, or a single alert if the incident has no entries.
 """
 
 from collections.abc import Mapping
@@ -19,7 +14,7 @@ from typing import Any, Self
 
 import msgspec
 
-from cfa.incidents.alert_status import FIRST_FAILURE, WHOLE_INCIDENT, AlertStatus, Phase
+from cfa.incidents.alert_status import FIRST_FAILURE, WHOLE_INCIDENT, AlertStatus, OutageId, Phase
 from cfa.incidents.older_releases import infer_source
 from cfa.incidents.source import DetectorKind
 from fivenines_core.model.faults import healthy_seconds
@@ -82,6 +77,12 @@ class Incident(IncidentRecord):
     def affected_service(self, service: str | None) -> AffectedService | None:
         """Return a service's entry in it, or None if it has none."""
         return _affected_in(self, service)
+
+    def outage_id(self, affected: AffectedService | None) -> OutageId:
+        """Return the id of the latest outage of an affected service, or else of the incident as a whole."""
+        if affected is None:
+            return OutageId(self.episode_number)
+        return OutageId(self.episode_number, affected.outage_number)
 
     def returns_of(self, affected: AffectedService | None) -> Returns | None:
         """Return the record of a service's returns or, without ``affected``, of the job's; None if there were none."""
@@ -203,6 +204,11 @@ class IncidentEvent:
     at: float
     reason: str
 
+    @property
+    def entry(self) -> TimelineEntry:
+        """The timeline's entry for an event that always has one, such as ``paged`` or ``closed``."""
+        return next(entry for entry in reversed(self.incident.timeline) if entry.event == self.event)
+
 
 def alerts_of(incident: Incident) -> tuple[AlertStatus, ...]:
     """Return an incident's alerts. If triage has added none, they are derived from the incident's own fields."""
@@ -244,8 +250,7 @@ def _derived_alert(incident: Incident, affected: AffectedService | None) -> Aler
     return AlertStatus(
         service=affected.service if affected else WHOLE_INCIDENT,
         phase=_phase_of(incident, affected),
-        # An outage is identified by the number of earlier episodes, and of the service's earlier failures.
-        outage=(len(incident.earlier), len(affected.earlier) if affected else 0),
+        outage=incident.outage_id(affected),
         pages=1 if has_paged else 0,
         reason=incident.reason,
         paged_for=FIRST_FAILURE if has_paged else None,

@@ -20,7 +20,7 @@ from typing import Any, NamedTuple, NotRequired, TypedDict
 
 from cfa.incidents.incident import FIRE_DRILL_PREFIX, Incident, IncidentEvent
 from cfa.incidents.source import DetectorKind
-from cfa.incidents.timeline import with_entry
+from cfa.incidents.timeline import next_id, with_entry
 from fivenines_core.model.formatting import duration, time_of_day
 from fivenines_core.wire.incident import (
     SEVERITY_ORDER,
@@ -205,7 +205,9 @@ def append_event(
     incident: Incident, event: EventName, at: float, reason: str, *, by: str | None = None, note: str | None = None
 ) -> IncidentEvent:
     """Add a timeline entry, update the fields that it implies, and return the event with the changed incident."""
-    entry = TimelineEntry(at=at, event=event, severity=incident.severity, reason=reason, by=by, note=note)
+    entry = TimelineEntry(
+        id=next_id(incident.timeline), at=at, event=event, severity=incident.severity, reason=reason, by=by, note=note
+    )
     changes: dict[str, Any] = {}
     if event == "paged":
         changes = {"paged_at": incident.paged_at or at}

@@ -1,10 +1,13 @@
 """Convert the incidents and the triage state that older releases stored to today's shapes (pure)."""
 
+from collections.abc import Sequence
+from dataclasses import replace
 from typing import Any
 
 from cfa.incidents.fleet_reasons import FLEET_REASONS
 from cfa.incidents.source import DetectorKind
-from fivenines_core.wire.incident import IncidentRecord
+from cfa.incidents.timeline import as_held_back
+from fivenines_core.wire.incident import IncidentRecord, TimelineEntry
 
 _RULE_REASONS = ("certificate_expires_soon", "replica_stale")
 _ENGINE_SCOPE_KEYS = ("destination", "task", "fire_drill", "trouble")
@@ -37,3 +40,32 @@ def status_of_whole_incident(stored_triage: dict[str, Any]) -> dict[str, Any]:
         "acknowledged_by": stored_triage.get("acknowledged_by"),
         "muted_by": tuple(stored_triage.get("muted_by", ())),
     }
+
+
+def number_timelines(stored: Any) -> None:
+    """Give ids to the timeline entries of every incident in a decoded snapshot up to format 16, or checkpoint up to 3.
+
+    A detector and triage each have a copy of an incident. Both copies get the same ids, which are the positions.
+    """
+    if isinstance(stored, dict):
+        if isinstance(stored.get("timeline"), list):
+            for number, entry in enumerate(stored["timeline"], start=1):
+                entry["id"] = number
+        stored = list(stored.values())
+    if isinstance(stored, list):
+        for value in stored:
+            number_timelines(value)
+
+
+def amendments_by_time(stored_triage: dict[str, Any], timeline: Sequence[TimelineEntry]) -> list[TimelineEntry]:
+    """Return the amended entries of those formats, which had only the times of held-back pages and manual closes."""
+    held_back_at = stored_triage.get("hushed", ())
+    closes_by_time = {close["at"]: close for close in stored_triage.get("signatures", ())}
+    amended = []
+    for entry in timeline:
+        if entry.event == "paged" and entry.at in held_back_at:
+            amended.append(as_held_back(entry))
+        elif entry.event == "closed" and entry.at in closes_by_time:
+            close = closes_by_time[entry.at]
+            amended.append(replace(entry, by=close["by"], note=close["note"]))
+    return amended

@@ -1,12 +1,23 @@
-"""Bound the length of an incident's timeline (pure)."""
+"""Number and amend the entries of an incident's timeline, and bound its length (pure)."""
 
 from collections.abc import Sequence
+from dataclasses import replace
 
 from fivenines_core.wire.incident import TimelineEntry
 
 MAX_ENTRIES = 500
 FIRST_ENTRIES = 20
 """The number of entries at the start of a timeline that are never dropped."""
+
+
+def next_id(timeline: Sequence[TimelineEntry]) -> int:
+    """Return the id for a detector's next entry. The newest entry is never dropped, so no id is used twice."""
+    return 1 + max((entry.id for entry in timeline if entry.id is not None), default=0)
+
+
+def as_held_back(paged: TimelineEntry) -> TimelineEntry:
+    """Return what is shown in place of a detector's page that reached nobody, as under a silence."""
+    return replace(paged, event="muted", note="a page was held back")
 
 
 def with_entry(timeline: Sequence[TimelineEntry], entry: TimelineEntry) -> list[TimelineEntry]:

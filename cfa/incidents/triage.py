@@ -5,7 +5,7 @@ Services whose checks fail together share an incident, in which each has an entr
 one entry, or of the whole incident if it has no entries. :mod:`cfa.incidents.review` has the rules for *reviewing* one
 alert, which brings its mutes and pages up to date. This module keeps the state, and turns changes into events.
 
-Triage knows nothing of destinations, and only counts pages. An alert *has paged* once a page was counted for it.
+Triage knows nothing of destinations, and only counts pages. An alert has paged once a page was counted for it.
 Delivery may still send only an update, for example if the service depends on another one that has already paged.
 
 Triage's state depends only on the order of the results and operator actions, so a replay reproduces it.
@@ -117,11 +117,12 @@ class Triage:
         if has_news:
             triaged.alerts = [alert.with_change(event.reason) for alert in triaged.alerts]
 
-        reviewed = self._review(triaged, event.at)
+        asks_for_page = event.event == "paged"
+        reviewed = self._review(triaged, event.at, detector_has_paged=asks_for_page)
         # The detector asked for a page but the review counted none, as under a silence. The timeline shows "muted".
-        is_page_held_back = event.event == "paged" and not any(each.event == "paged" for each in reviewed)
+        is_page_held_back = asks_for_page and not any(each.event == "paged" for each in reviewed)
         if is_page_held_back:
-            triaged.held_back_pages.append(event.at)
+            triaged.record_held_back_page(event.entry)
             event = replace(event, event="muted")
 
         # The detector's event is returned with the reviewed alerts, so it already carries the review's changes. Of the
@@ -148,7 +149,7 @@ class Triage:
                 del self.mutes[mute_id]
         return events
 
-    def _review(self, triaged: TriagedIncident, at: float) -> list[IncidentEvent]:
+    def _review(self, triaged: TriagedIncident, at: float, *, detector_has_paged: bool = False) -> list[IncidentEvent]:
         """Bring an incident's alerts up to date, and return the one event that says what has changed, if anything."""
         review = Review(
             incident=triaged.incident,
@@ -166,7 +167,9 @@ class Triage:
             return []
 
         if page := _page_for_timeline(triaged, changes):
-            return [triaged.record_page(at, page.after.reason, page.before.muted_by)]
+            return [
+                triaged.record_page(at, page.after.reason, page.before.muted_by, has_detector_entry=detector_has_paged)
+            ]
         if triaged.muted_by and not was_muted_by:
             reason = mute_reason(triaged.muted_by, self.mutes)
             return [triaged.record("muted", at, reason, note=", ".join(triaged.muted_by))]
@@ -200,9 +203,14 @@ class Triage:
             # An acknowledgement that is read from a pager does not cover what has got worse since it was given there.
             triaged.take_back_worsenings(action.worse_since)
             return [triaged.acknowledge(at, action.by, note, action.services, action.given_at)]
-        if action.kind == "resolve":
-            triaged.record_manual_close(at, action.by, note)
         return []
+
+    def record_manual_close(self, action: OperatorAction, events: Iterable[IncidentEvent]) -> None:
+        """Record who has resolved an incident. ``events`` are those with which its detector has then closed it."""
+        triaged = self.incidents.get(action.subject)
+        for event in events:
+            if triaged and event.incident.id == action.subject and event.event == "closed":
+                triaged.record_manual_close(event.entry, action.by, action.text or None)
 
     def record_restore(self, at: float) -> None:
         """Mark the firing alerts as restored from a backup.

@@ -1,10 +1,7 @@
 """Keep what triage adds to one incident, and merge it into the view that people and delivery get (pure).
 
-A detector opens and closes incidents. *Triage* is the next step: it applies acknowledgements and mutes (silences,
-maintenance windows and broader incidents), and decides whether a page is really due.
-
-An incident about checks has one entry for each affected service, and triage keeps one *alert* for each entry. Any other
-incident has a single alert, whose service is ``WHOLE_INCIDENT``.
+The detector owns the incident, and knows nothing of acknowledgements and mutes. Triage never changes the detector's
+version. It keeps its alerts and its own timeline entries beside it.
 """
 
 from collections.abc import Sequence
@@ -15,26 +12,15 @@ import msgspec
 
 from cfa.incidents.alert_status import WHOLE_INCIDENT, AlertStatus, last_acknowledged
 from cfa.incidents.incident import Incident, IncidentEvent, alerts_of
-from cfa.incidents.older_releases import status_of_whole_incident
-from cfa.incidents.timeline import with_entry
+from cfa.incidents.older_releases import amendments_by_time, status_of_whole_incident
+from cfa.incidents.timeline import as_held_back, with_entry
 from cfa.incidents.worsening import without_worsening
 from fivenines_core.wire.incident import AffectedService, EventName, TimelineEntry
 from fivenines_core.wire.marks import NEVER, Timestamp
 
 
-class ManualClose(msgspec.Struct, kw_only=True):
-    """The time, operator and note of a manual close."""
-
-    at: Timestamp
-    by: str
-    note: str | None
-
-
 class TriagedIncident(msgspec.Struct, kw_only=True):
-    """The triage state of one incident.
-
-    Three fields have a different ``name`` in snapshots, because earlier releases stored them under that name.
-    """
+    """The triage state of one incident."""
 
     incident: Incident
     """The detector's latest version, without anything that operators added."""
@@ -42,17 +28,16 @@ class TriagedIncident(msgspec.Struct, kw_only=True):
     """One alert for each entry of the incident, in the same order, or a single alert if the incident has no entries."""
     paged_at: Timestamp | None = msgspec.field(default=None, name="told_at")
     """The time of the latest page. The detector's own ``paged_at`` only says when the detector asked for a page."""
-    held_back_pages: list[Timestamp] = msgspec.field(default_factory=list, name="hushed")
-    """The times at which the detector asked for a page and triage held it back. ``cfa.incidents.triage`` adds them."""
     entries: list[TimelineEntry] = []
     """The timeline entries added by triage."""
-    manual_closes: list[ManualClose] = msgspec.field(default_factory=list, name="signatures")
-    """Each time that an operator resolved the incident by hand."""
+    amended: list[TimelineEntry] = []
+    """Entries that are shown in place of the detector's entries with the same ``id``."""
 
     @classmethod
     def load(cls, stored: dict[str, Any]) -> Self:
         """Restore the triage state from a decoded snapshot."""
         triaged = msgspec.convert(stored, cls)
+        triaged.amended += amendments_by_time(stored, triaged.incident.timeline)
         # Older releases stored no alerts, but one status for the whole incident. The alerts are derived from that.
         is_from_older_release = not triaged.alerts
         if is_from_older_release:
@@ -67,8 +52,7 @@ class TriagedIncident(msgspec.Struct, kw_only=True):
         known = {alert.service: alert for alert in self.alerts}
         # For a detector's incident, ``alerts_of`` derives the alerts from the incident's own fields.
         alerts = [_updated_alert(known.get(detected.service), detected, at) for detected in alerts_of(incident)]
-        # Each reopening adds an entry to ``earlier``. The outage that begins then has not paged yet.
-        was_reopened = len(incident.earlier) != len(self.incident.earlier)
+        was_reopened = incident.episode_number != self.incident.episode_number
         if was_reopened:
             self.paged_at = None
         self.incident = incident
@@ -119,15 +103,19 @@ class TriagedIncident(msgspec.Struct, kw_only=True):
         """Make it news again that these services have got worse, because whoever acknowledged them did not know."""
         self.alerts = [without_worsening(alert) if alert.service in services else alert for alert in self.alerts]
 
-    def record_manual_close(self, at: float, by: str, note: str | None) -> None:
-        """Record who resolves the incident by hand, to show in the timeline's closing entry."""
-        self.manual_closes.append(ManualClose(at=at, by=by, note=note))
+    def record_manual_close(self, closed: TimelineEntry, by: str, note: str | None) -> None:
+        """Show in the detector's closing entry who has resolved the incident by hand."""
+        self.amended.append(replace(closed, by=by, note=note))
 
-    def record_page(self, at: float, reason: str, was_muted_by: tuple[str, ...]) -> IncidentEvent:
-        """Record a page and return its event. The timeline gets an entry unless the detector has just made one."""
+    def record_held_back_page(self, paged: TimelineEntry) -> None:
+        """Show in the detector's entry for a page that nobody was paged."""
+        self.amended.append(as_held_back(paged))
+
+    def record_page(
+        self, at: float, reason: str, was_muted_by: tuple[str, ...], *, has_detector_entry: bool
+    ) -> IncidentEvent:
+        """Record a page and return its event. The timeline gets an entry unless the detector has made one for it."""
         self.paged_at = at
-        timeline = self.incident.timeline
-        has_detector_entry = bool(timeline) and timeline[-1].event == "paged" and timeline[-1].at == at
         if has_detector_entry:
             return self.event("paged", at, reason)
         note = f"was muted by {', '.join(was_muted_by)}" if was_muted_by else None
@@ -172,7 +160,8 @@ class TriagedIncident(msgspec.Struct, kw_only=True):
         ``incident`` is the detector's version. It is passed in because it may be more recent than ``self.incident``.
         """
         acknowledged = self._last_acknowledged_alert()
-        timeline = [self._annotated(entry) for entry in incident.timeline] + self.entries
+        amended = {entry.id: entry for entry in self.amended}
+        timeline = [amended.get(entry.id, entry) for entry in incident.timeline] + self.entries
         return replace(
             incident,
             cause=self._current_cause(incident),
@@ -202,10 +191,7 @@ class TriagedIncident(msgspec.Struct, kw_only=True):
         return incident.cause
 
     def _related_services(self, incident: Incident) -> tuple[str, ...]:
-        """Return the incident's related services, and add the causes that are still failing in other incidents.
-
-        An alert's *cause* is a service that the alert's service depends on, and whose page explains its failure.
-        """
+        """Return the incident's related services, and add the causes that are still failing in other incidents."""
         related = list(incident.related)
         for alert in self.alerts:
             for cause in alert.causes:
@@ -221,22 +207,11 @@ class TriagedIncident(msgspec.Struct, kw_only=True):
             for each in incident.affected
         )
 
-    def _annotated(self, entry: TimelineEntry) -> TimelineEntry:
-        """Return a detector's timeline entry, amended if triage held its page back or an operator made its close."""
-        if entry.event == "paged" and entry.at in self.held_back_pages:
-            return replace(entry, event="muted", note="a page was held back")
-        if entry.event == "closed":
-            for manual_close in self.manual_closes:
-                if manual_close.at == entry.at:
-                    return replace(entry, by=manual_close.by, note=manual_close.note)
-        return entry
-
 
 def _updated_alert(known: AlertStatus | None, detected: AlertStatus, at: float) -> AlertStatus:
     """Return triage's ``known`` alert, updated from the alert that the detector reports now.
 
     The detector supplies the phase and ``returns``, which is how often the service failed again soon after recovering.
-    An alert's ``outage`` tells one outage of its service from the next.
     """
     if known is None:
         known = AlertStatus(service=detected.service, outage=detected.outage)

@@ -55,7 +55,7 @@ def page_labels(incident: Incident, region: str, page_number: int, cause: str | 
     labels = alert_labels(incident, region)
     if page_number > 1:
         labels["page"] = str(page_number)
-    earlier_outages = max((len(each.earlier) for each in incident.affected), default=0)
+    earlier_outages = max((each.outage_number for each in incident.affected), default=0)
     if earlier_outages:
         labels["outage"] = str(earlier_outages + 1)
     if cause:

@@ -161,6 +161,8 @@ class TimelineEntry:
     any of them at that time. ``pages`` is None in all other entries, and in the updates of older releases.
 
     A ``retracted`` entry ``retracts`` the update with that number, or else the newest one that was still standing.
+
+    The entries that a detector makes have an ``id``, which is unique within the incident.
     """
 
     at: Timestamp
@@ -172,6 +174,7 @@ class TimelineEntry:
     services: tuple[ServiceName, ...] = ()
     pages: tuple[str, ...] | None = None
     retracts: int | None = None
+    id: int | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -240,6 +243,11 @@ class AffectedService:
     traffic: FailingTraffic | None = None
     failing: tuple[Scope, ...] = ()
     acknowledged_by: str | None = None
+
+    @property
+    def outage_number(self) -> int:
+        """The number of its latest outage in this episode, counting from 0."""
+        return len(self.earlier)
 
     @property
     def failure_scopes(self) -> list[Scope]:
@@ -389,6 +397,11 @@ class IncidentRecord:
     job: JobRuns | None = None
     related: tuple[ServiceName, ...] = ()
     faults: tuple[Fault, ...] = ()
+
+    @property
+    def episode_number(self) -> int:
+        """The number of its latest episode, counting from 0. Each reopening begins another."""
+        return len(self.earlier)
 
     @property
     def main_reason(self) -> str:

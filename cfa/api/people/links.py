@@ -12,6 +12,7 @@ from cfa.delivery.planning.tracked import TrackedIncident
 from cfa.incidents.alert_status import AlertStatus
 from cfa.incidents.notification import Notification
 from fivenines_core.model.renames import Renames
+from fivenines_core.wire.marks import NEVER
 
 LINK_SECONDS = 86_400
 
@@ -60,26 +61,31 @@ def covered_alerts(
     These are the alerts in the message, and any that are routed to the same destination and have since joined the same
     page. A failure that has come back since the message is another outage, and is not covered.
     """
-    record, incident = tracked.records.get(destination), tracked.incident
-    # ``record`` is what the destination has been told. ``earlier`` grows each time that the incident reopens.
-    if record is None or len(incident.earlier) != len(sent.incident.earlier):
+    record = tracked.records.get(destination)
+    if record is None or tracked.incident.episode_number != sent.incident.episode_number:
         return []
-    reported = [told for told in sent.told if told.stage != "resolved"]
-    # Alerts that share a page have the same ``page_sent_at``. It is 0.0 for an alert without a page.
-    named, pages = {renames.name(told.service) for told in reported}, {told.page_sent_at for told in reported} - {0.0}
-    earlier = {renames.name(affected.service): len(affected.earlier) for affected in sent.incident.affected}
-    own, covered = tracked.routed.get(destination, {}), []
+    in_message = [told for told in sent.told if told.stage != "resolved"]
+    named = {renames.name(told.service) for told in in_message}
+    # The alerts of one page share the time at which it was sent.
+    page_times = {told.page_sent_at for told in in_message} - {NEVER}
+    routed_here = tracked.routed.get(destination, {})
+
+    covered = []
     for told in record.open:
-        alert, affected = tracked.alerts.get(told.service), tracked.affected_services.get(told.service)
-        returns = incident.returns_of(affected)
-        has_come_back = (returns and returns.since > sent.at) or (
-            affected and len(affected.earlier) > earlier.get(affected.service, 0)
-        )
-        if (
-            alert
-            and alert.phase == "firing"
-            and not has_come_back
-            and (told.service in named or (told.service in own and told.page_sent_at in pages))
-        ):
+        alert = tracked.alerts.get(told.service)
+        if alert is None or alert.phase != "firing" or _has_come_back(told.service, sent, tracked, renames):
+            continue
+        has_joined_page = told.service in routed_here and told.page_sent_at in page_times
+        if told.service in named or has_joined_page:
             covered.append(alert)
     return covered
+
+
+def _has_come_back(service: str, sent: Notification, tracked: TrackedIncident, renames: Renames) -> bool:
+    """Return whether a service has recovered and failed again since the message was sent."""
+    affected = tracked.affected_services.get(service)
+    returns = tracked.incident.returns_of(affected)
+    if returns and returns.since > sent.at:
+        return True
+    outages_in_message = {renames.name(each.service): each.outage_number for each in sent.incident.affected}
+    return affected is not None and affected.outage_number > outages_in_message.get(service, 0)

@@ -99,9 +99,13 @@ class CounterTriage:
 
     def apply_action(self, recorded: RecordedAction) -> list[IncidentEvent]:
         """Apply an action, dated at the latest tick so that the next tick's events are newer."""
-        action, at = recorded.action, float(self._counter_set.at or 0)
+        action = recorded.action
+        at = float(self._counter_set.at or 0)
         self.triage.applied = recorded.number
-        closed = self._incidents.resolve(action.subject, self._counter_set) if action.kind == "resolve" else []
+        closed = []
+        if action.kind == "resolve":
+            closed = self._incidents.resolve(action.subject, self._counter_set)
+            self.triage.record_manual_close(action, closed)
         return [*self.triage.apply_action(action, at), *self.process_events(closed, at)]
 
     def process_events(self, events: Iterable[IncidentEvent], at: float) -> list[IncidentEvent]:

@@ -21,9 +21,11 @@ from cfa.detectors.counters.columns import PackedColumn
 from cfa.detectors.counters.counter_set import CounterSet
 from cfa.detectors.counters.rings import SlotChunk, Slots
 from cfa.engine.bulk.array_file import read_arrays, write_arrays
+from cfa.incidents.older_releases import number_timelines
 
-VERSION = 3
-"""The format version. Versions 1 and 2 have the same files, and can still be read."""
+VERSION = 4
+OLDER_VERSIONS = (1, 2, 3)
+"""The older formats have the same files, and can still be read."""
 MANIFEST = "manifest.bin"
 
 
@@ -163,7 +165,9 @@ class CheckpointFolder:
 
     def _read_manifest(self) -> _Manifest:
         values, _ = read_arrays(self._folder / MANIFEST)
-        if values.get("version") not in (1, 2, VERSION):
+        if values.get("version") in OLDER_VERSIONS:
+            number_timelines(values["incidents"])
+        elif values.get("version") != VERSION:
             raise ValueError(f"a checkpoint of version 1 to {VERSION} is needed")
         return msgspec.convert(values, _Manifest)
 
