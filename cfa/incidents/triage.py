@@ -1,9 +1,7 @@
 """Apply mutes and operator actions to the detectors' incidents, and add each alert's status (pure).
 
-Every event from the detectors passes through triage before delivery. A *mute* is a silence or a maintenance window.
-Services whose checks fail together share an incident, in which each has an entry. An *alert* is the paging status of
-one entry, or of the whole incident if it has no entries. :mod:`cfa.incidents.review` has the rules for *reviewing* one
-alert, which brings its mutes and pages up to date. This module keeps the state, and turns changes into events.
+Every event from the detectors passes through triage before delivery. :mod:`cfa.incidents.review` has the rules that
+bring one alert's mutes and pages up to date. This module keeps the state, and turns changes into events.
 
 Triage knows nothing of destinations, and only counts pages. An alert has paged once a page was counted for it.
 Delivery may still send only an update, for example if the service depends on another one that has already paged.

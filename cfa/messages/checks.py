@@ -9,16 +9,7 @@ from dataclasses import replace
 
 from cfa.incidents.incident import Incident, outages_in
 from cfa.incidents.removal import NO_LONGER_WATCHED
-from cfa.messages.description import (
-    Description,
-    Situation,
-    example_of,
-    failure_and_request,
-    latest_start,
-    response_facts,
-    some_of,
-    went_down_at,
-)
+from cfa.messages.description import Description, Situation, latest_start, response_facts, went_down_at
 from cfa.messages.leads import lead_facts
 from cfa.messages.message import Fact, ServiceRow
 from cfa.messages.stops import is_plain_stop, stop_lead, stop_recovery, stop_step
@@ -31,6 +22,8 @@ from cfa.messages.traffic import (
     traffic_remarks,
     who_sees_it,
 )
+from cfa.phrases.failures import example_of, failure_and_request
+from cfa.phrases.names import some_of
 from fivenines_core.model.formatting import duration, failed_percent, join_names
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.reasons import phrase_of, step_of

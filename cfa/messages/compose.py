@@ -10,10 +10,11 @@ from cfa.incidents.removal import NO_RECENT_RESULTS
 from cfa.messages.changes import WhatChanged, what_changed
 from cfa.messages.checks import MAX_ROWS
 from cfa.messages.cost import cost_facts
-from cfa.messages.description import MAX_NAMES, Description, Situation, latest_start, some_of
+from cfa.messages.description import Description, Situation, latest_start
 from cfa.messages.endings import describe_ending
 from cfa.messages.message import MAX_QUOTE_CHARS, MAX_QUOTE_WORDS, Fact, Link, Message, MessageContext, ServiceRow
 from cfa.messages.titles import describe
+from cfa.phrases.names import MAX_NAMES, some_of
 from fivenines_core.model.formatting import duration
 from fivenines_core.model.plain_text import one_line, shorten
 from fivenines_core.wire.incident import LEARNED_LATE

@@ -2,8 +2,9 @@
 
 from collections.abc import Iterator, Sequence
 
-from cfa.messages.description import MAX_NAME_CHARS, Description, Situation
+from cfa.messages.description import Description, Situation
 from cfa.messages.message import Fact
+from cfa.phrases.names import MAX_NAME_CHARS
 from fivenines_core.model.formatting import budget_percent, duration
 from fivenines_core.model.inventory import BUDGET_SECONDS
 from fivenines_core.model.plain_text import shorten

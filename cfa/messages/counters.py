@@ -4,9 +4,10 @@ A *part* is a tenant or route of a service. Incidents list it among their tables
 ``STORE`` is the service name for the database tables that belong to no configured service.
 """
 
-from cfa.messages.description import MAX_NAME_CHARS, MAX_NAMES, Description, Situation, some_of
+from cfa.messages.description import Description, Situation
 from cfa.messages.message import Fact
 from cfa.messages.store import dependent_facts, operations_text, services_in
+from cfa.phrases.names import MAX_NAME_CHARS, MAX_NAMES, some_of
 from fivenines_core.model.formatting import failed_percent
 from fivenines_core.model.plain_text import shorten
 from fivenines_core.model.requests import short_request

@@ -1,20 +1,19 @@
 """Define the description of an incident, and the phrases that all kinds of incident share (pure)."""
 
 import re
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
 from cfa.incidents.incident import Incident
 from cfa.messages.message import MAX_QUOTE_CHARS, MAX_QUOTE_WORDS, Fact, Link, ServiceRow
+from cfa.phrases.failures import failure_phrase
+from cfa.phrases.names import MAX_NAME_CHARS, MAX_NAMES
 from fivenines_core.model.formatting import duration, join_names, local_time
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.plain_text import shorten
-from fivenines_core.model.reasons import REASONS, phrase_of
-from fivenines_core.model.requests import short_request
+from fivenines_core.model.reasons import REASONS
 from fivenines_core.wire.incident import AffectedService, FailureExample
 
-MAX_NAMES = 3
-MAX_NAME_CHARS = 40
 _ERRNO = re.compile(r"\[Errno -?\d+\] *| *\(_ssl\.c:\d+\)")
 
 
@@ -72,11 +71,6 @@ class Situation:
         return join_names(titles) if is_short else f"{len(titles)} services"
 
 
-def some_of(names: Sequence[str], limit: int = MAX_NAMES) -> str:
-    """List the first few names and count the rest: ``a, b and 4 more``."""
-    return join_names(names if len(names) <= limit else [*names[: limit - 1], f"{len(names) - limit + 1} more"])
-
-
 def went_down_at(affected_services: Sequence[AffectedService]) -> float | None:
     """Return the start of a total outage that followed other failures, or None unless every service had one."""
     starts = [
@@ -89,33 +83,6 @@ def latest_start(affected: AffectedService, incident: Incident) -> float:
     """Return when a service's latest outage began. If the service flaps, its alert has begun with an earlier one."""
     since = affected.since or incident.first_failure_at
     return max(since, affected.returns.since) if affected.returns else since
-
-
-def on_request(failures: Collection[FailureExample]) -> str:
-    """Return " on <request>" if all failures are of one request, or else " on <n> checks"."""
-    requests = {failure.asked or failure.endpoint for failure in failures}
-    if len(requests) != 1:
-        return f" on {len(requests)} checks" if requests else ""
-    return f" on {shorten(short_request(min(requests)), MAX_NAME_CHARS)}"
-
-
-def example_of(reason: str, examples: Collection[FailureExample]) -> FailureExample | None:
-    """Return the first example that failed for this reason."""
-    return next((example for example in examples if example.reason == reason), None)
-
-
-def failure_phrase(reason: str, examples: Collection[FailureExample]) -> str:
-    """Say how requests failed, with the HTTP status of an example if the reason needs one, or in a check's own words."""
-    example = example_of(reason, examples)
-    if example and example.detail and reason == "check_failed":
-        return shorten(example.detail, MAX_NAME_CHARS)
-    return phrase_of(reason, example.status if example else None)
-
-
-def failure_and_request(reason: str, examples: Collection[FailureExample]) -> str:
-    """Return a text such as ``HTTP 500 on POST /orders``. It names only requests that failed in that way."""
-    phrase = failure_phrase(reason, examples)
-    return phrase + on_request([each for each in examples if failure_phrase(each.reason, [each]) == phrase])
 
 
 def response_facts(example: FailureExample | None) -> Iterator[Fact]:

@@ -1,8 +1,9 @@
 """Describe incidents about the monitoring itself, and test pages (pure)."""
 
 from cfa.incidents.incident import Incident
-from cfa.messages.description import Description, Situation, some_of
+from cfa.messages.description import Description, Situation
 from cfa.messages.message import Fact
+from cfa.phrases.names import some_of
 from fivenines_core.model.formatting import duration
 from fivenines_core.model.plain_text import shorten
 from fivenines_core.wire.own_faults import OWN_FAULTS

@@ -4,9 +4,10 @@ import re
 from datetime import datetime
 from zoneinfo import ZoneInfo
 
-from cfa.messages.description import Description, Situation, some_of
+from cfa.messages.description import Description, Situation
 from cfa.messages.message import Fact
 from cfa.messages.store import place_of, services_in
+from cfa.phrases.names import some_of
 from fivenines_core.model.reasons import REASONS
 from fivenines_core.model.subject import STORE
 

@@ -4,7 +4,7 @@ A *stop* is any of the ways in which they go missing; its ``stop_kind`` says whi
 neither a kind nor a ``missing_share``. A *writer* is a server, a log's file, a shipper or a replica that pushes counts.
 """
 
-from cfa.messages.description import MAX_NAME_CHARS, some_of
+from cfa.phrases.names import MAX_NAME_CHARS, some_of
 from fivenines_core.model.formatting import failed_percent, join_names
 from fivenines_core.model.part_wording import plural_label
 from fivenines_core.model.plain_text import shorten

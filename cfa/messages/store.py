@@ -6,9 +6,10 @@ from typing import NamedTuple
 
 from cfa.incidents.incident import Incident
 from cfa.incidents.needed_tables import owner_of_table
-from cfa.messages.description import Description, Situation, example_of, failure_phrase, response_facts
+from cfa.messages.description import Description, Situation, response_facts
 from cfa.messages.gaps import is_state_unknown
 from cfa.messages.message import Fact
+from cfa.phrases.failures import example_of, failure_phrase
 from fivenines_core.model.formatting import failed_percent
 from fivenines_core.model.reasons import step_of
 from fivenines_core.model.subject import STORE, service_of

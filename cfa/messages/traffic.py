@@ -7,10 +7,11 @@ fraction of requests that fail. ``traffic.sources`` and ``traffic.worst_parts`` 
 
 from collections.abc import Iterator, Sequence
 
-from cfa.messages.description import MAX_NAME_CHARS, MAX_NAMES, Description, Situation, some_of
+from cfa.messages.description import Description, Situation
 from cfa.messages.leads import lead_facts, robot_facts
 from cfa.messages.message import Fact
 from cfa.messages.stops import named_writers, stop_title
+from cfa.phrases.names import MAX_NAME_CHARS, MAX_NAMES, some_of
 from fivenines_core.model.formatting import budget_percent, failed_percent, join_names
 from fivenines_core.model.inventory import BUDGET_SECONDS
 from fivenines_core.model.part_wording import plural_label

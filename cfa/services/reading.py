@@ -21,13 +21,13 @@ from cfa.services.request_reading import add_requests
 from cfa.state.action_rows import read_actions
 from cfa.state.customer_rows import read_terms
 from cfa.state.outage_rows import read_failing_times, read_outages
+from cfa.statistics.run_tally import RunTally
 from cfa.uptime.book import UptimeBook, UptimeRecord
 from cfa.uptime.excuses import excluded_windows
 from cfa.uptime.older_releases import LAST_VERSION_WITHOUT_LOG_FILES, note_log_files
 from cfa.uptime.record import RecordedOutage, WatchedTime
 from cfa.uptime.requests.everybody import possible_total_outages
 from cfa.uptime.requests.runs import DAYS, MINUTES, REACH_SECONDS, SURROUNDING_SECONDS
-from cfa.uptime.run_tally import RunTally
 from cfa.uptime.service_gaps import compared_time
 from fivenines_core.io.read_only_database import connect_read_only
 from fivenines_core.model.inventory import Inventory

@@ -12,6 +12,6 @@ A figure is made in three stages.
    source's counts into downtime, without the failures that ``masks`` cover. ``charges`` puts the two together.
 3. **Sum.** ``timeline`` adds that up for any period, and lists it in ``rows``, with one for each of the ``episodes``.
 
-``sources`` does the same for one source alone. A job has no uptime, but a ``run_tally``. ``gaps`` finds the
+``sources`` does the same for one source alone. ``gaps`` finds the
 silences that may hide an outage, which change no figure.
 """

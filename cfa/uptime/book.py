@@ -19,6 +19,7 @@ import msgspec
 
 from cfa.config.policy import SNAPSHOT_REST_SECONDS
 from cfa.incidents.silence import matches
+from cfa.statistics.run_tally import RunTally
 from cfa.uptime.evidence import UptimeEvidence
 from cfa.uptime.excuses import Excuse, excused_incident, excused_times
 from cfa.uptime.ledger.estimate import CHECKS, CLIENTS, TABLE_PROBES, TRAFFIC_SOURCES, LedgerShares, SourceCounts
@@ -26,7 +27,6 @@ from cfa.uptime.ledger.interval_shares import NO_SHARES, IntervalShares
 from cfa.uptime.masks import Mask
 from cfa.uptime.older_releases import failing_times_of
 from cfa.uptime.record import FailingTime, RecordedOutage, WatchedTime
-from cfa.uptime.run_tally import RunTally
 from cfa.uptime.terms import Terms
 from cfa.uptime.timeline import Timeline
 from cfa.uptime.traffic_book import TrafficBook, read_back_by

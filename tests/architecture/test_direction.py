@@ -31,8 +31,8 @@ def within(names, *modules):
     return {name for name in names if f"{name}.".startswith(prefixes)}
 
 
-def test_no_detector_imports_the_services_alerts_or_the_recorder_of_uptime():
-    assert not within(imported_by("detectors"), "alerts", "uptime.recorder")
+def test_no_detector_imports_what_comes_after_it():
+    assert not within(imported_by("detectors", "phrases"), "alerts", "messages", "delivery", "uptime")
 
 
 @pytest.mark.slow

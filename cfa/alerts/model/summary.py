@@ -9,8 +9,8 @@ from collections.abc import Iterable, Sequence
 
 from cfa.alerts.model.alert import MAX_EXAMPLES, Alert
 from cfa.incidents.recovery_reasons import RECOVERY_REASONS
-from cfa.messages.description import example_of, failure_phrase, on_request
 from cfa.messages.traffic import how_requests_fail
+from cfa.phrases.failures import example_of, failure_phrase, on_request
 from fivenines_core.model.faults import healthy_seconds
 from fivenines_core.model.formatting import duration, join_names, percent, time_of_day
 from fivenines_core.wire.incident import FailureExample, Fault, IncidentEvidence

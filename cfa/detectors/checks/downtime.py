@@ -17,9 +17,9 @@ from collections.abc import Mapping
 import msgspec
 
 from cfa.config.policy import BLIND_SECONDS, GRACE_SECONDS
+from cfa.detectors.checks.ended_stretches import EndedStretches
 from cfa.detectors.checks.target import Target
 from cfa.detectors.checks.vote import Timing
-from cfa.uptime.ended_stretches import EndedStretches
 from fivenines_core.model.spans import Stretch, whole_second, worst_of
 from fivenines_core.wire.marks import NEVER, Scope, Timestamp
 

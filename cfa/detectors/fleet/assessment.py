@@ -7,7 +7,7 @@ import msgspec
 from cfa.detectors.fleet.location import Location
 from cfa.incidents.fleet_reasons import LOCATION_RECOVERED, LOCATION_REMOVED, FleetReason
 from cfa.incidents.removal import NO_LONGER_WATCHED
-from cfa.messages.locations import clock_phrase, faults_phrase, unusable_phrase, unwatched_phrase
+from cfa.phrases.locations import clock_phrase, faults_phrase, unusable_phrase, unwatched_phrase
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.placement import wanted_locations
 from fivenines_core.wire.marks import Timestamp

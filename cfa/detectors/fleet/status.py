@@ -6,7 +6,7 @@ from typing import Literal
 from cfa.detectors.fleet.assessment import Problem
 from cfa.detectors.fleet.detector import FleetDetector
 from cfa.incidents.fleet_reasons import FleetReason
-from cfa.messages.locations import problem_sentence
+from cfa.phrases.locations import problem_sentence
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.wire.fleet import Fleet, LocationProblem, LocationStatus
 

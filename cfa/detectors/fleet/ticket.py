@@ -6,7 +6,7 @@ from cfa.detectors.fleet.assessment import FleetAssessment, Problem
 from cfa.incidents.fleet_reasons import FleetReason
 from cfa.incidents.lifecycle import IncidentDetails
 from cfa.incidents.source import DetectorKind
-from cfa.messages.locations import headline
+from cfa.phrases.locations import headline
 from fivenines_core.model.formatting import time_of_day
 from fivenines_core.wire.incident import BlastRadius, FailureExample
 

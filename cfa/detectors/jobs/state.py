@@ -22,7 +22,7 @@ from cfa.detectors.jobs.runs import (
     JobRun,
     RunsById,
 )
-from cfa.uptime.run_tally import HALF_DAY_SECONDS, RunTally
+from cfa.statistics.run_tally import HALF_DAY_SECONDS, RunTally
 from fivenines_core.model.inventory import BUDGET_SECONDS
 from fivenines_core.model.job_schedule import EARLY_SECONDS, JobSchedule
 from fivenines_core.wire.api_services import JobStatus

@@ -22,7 +22,7 @@ from cfa.incidents.lifecycle import (
     open_incident,
     warning_example,
 )
-from cfa.messages.troubles import WORDING
+from cfa.phrases.troubles import TROUBLE_WORDING
 from fivenines_core.wire.incident import BlastRadius, RecoveryEvidence
 from fivenines_core.wire.troubles import UNREADABLE_SECONDS, Trouble, TroubleKind, service_component, service_in
 
@@ -212,7 +212,7 @@ def _close_as_over(incident: Incident, over_since: dict[str, float], now: float)
 def _details(troubles: Sequence[Trouble], unwatched: Sequence[str], idle: Sequence[str]) -> IncidentDetails:
     """Return an incident's details, with one example for each component."""
     first = troubles[0]
-    summary = f"{WORDING[first.kind].title}: " + "; ".join(f"{t.component}: {t.detail}" for t in troubles)
+    summary = f"{TROUBLE_WORDING[first.kind].title}: " + "; ".join(f"{t.component}: {t.detail}" for t in troubles)
     details = internal_problem_details({"trouble": first.kind.value}, _began_at(first), summary)
     if service := _service_of(first):
         details["scope"]["service"] = service

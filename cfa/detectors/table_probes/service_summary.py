@@ -5,7 +5,7 @@ For example: ``orders, az1 (10.0.1.5): HTTP 500 on orders``. The incident summar
 
 from collections.abc import Collection, Iterable, Mapping
 
-from cfa.messages.description import failure_and_request
+from cfa.phrases.failures import failure_and_request
 from cfa.statistics.cube import AttemptPath
 from fivenines_core.model.subject import service_of
 from fivenines_core.wire.incident import FailureExample

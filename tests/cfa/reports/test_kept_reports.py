@@ -18,10 +18,10 @@ from cfa.reports.generating.job_process import Output
 from cfa.reports.generating.order import Order
 from cfa.reports.model.incidents import ReportedIncident
 from cfa.reports.model.period import Period
+from cfa.statistics.run_tally import RunTally
 from cfa.uptime.book import UptimeRecord
 from cfa.uptime.excuses import Excuse
 from cfa.uptime.record import FailingTime, RecordedOutage, WatchedTime
-from cfa.uptime.run_tally import RunTally
 from collector.config import CollectorConfig
 from fivenines.config import parse
 from fivenines_core.model.spans import Stretch

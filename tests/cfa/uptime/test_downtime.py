@@ -5,6 +5,7 @@ import random
 import pytest
 
 from cfa.detectors.checks.downtime import DowntimeMeter
+from cfa.detectors.checks.ended_stretches import MAX_STRETCHES
 from cfa.incidents.actions import OperatorAction, RecordedAction
 from cfa.incidents.maintenance import MaintenanceLog
 from cfa.incidents.silence import Mute
@@ -12,7 +13,6 @@ from cfa.services.open_incidents import is_note
 from cfa.services.reading import read_record
 from cfa.state.database import Commit, EngineDatabase, Snapshot
 from cfa.uptime.book import UptimeBook
-from cfa.uptime.ended_stretches import MAX_STRETCHES
 from cfa.uptime.excuses import Excuse, excluded_windows
 from fivenines_core.model.spans import Stretch
 from fivenines_core.wire.exclusion import LedgerExclusion

@@ -9,7 +9,7 @@ FAULTS = {
         "",
     ),
     "a_return_replaces_the_earlier_downtime": Fault(
-        "cfa.uptime.ended_stretches:EndedStretches.add",
+        "cfa.detectors.checks.ended_stretches:EndedStretches.add",
         "self.ended.append(stretch)",
         "self.ended = [stretch]",
     ),

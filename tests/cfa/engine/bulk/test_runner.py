@@ -49,9 +49,10 @@ async def test_each_destination_gets_one_page_and_one_resolve(tmp_path: Path) ->
 
 
 @pytest.mark.slow
-async def test_a_page_in_a_checkpoint_of_version_2_is_not_sent_again(tmp_path: Path) -> None:
-    """Release 7a433890 wrote the checkpoint and the database after 15 entries of the story, with the page open."""
-    shutil.unpack_archive(Path(__file__).parents[3] / "recordings/engine_snapshots/counters.2.zip", tmp_path)
+@pytest.mark.parametrize("version", [2, 3])
+async def test_a_page_in_an_older_checkpoint_is_not_sent_again(tmp_path: Path, version: int) -> None:
+    """Releases 7a433890 and a50135cf wrote a checkpoint and a database after 15 entries, with the page open."""
+    shutil.unpack_archive(Path(__file__).parents[3] / f"recordings/engine_snapshots/counters.{version}.zip", tmp_path)
     entries, feeding = story()
     found = outcome(tmp_path, await run_pipeline(tmp_path, Collector(entries[14:], feeding)))
     assert [(event, n) for _, event, n, place in found["told"] if place == "webhook"] == [

@@ -4,7 +4,7 @@ import msgspec
 import pytest
 
 from cfa.reports.model.period import Period
-from cfa.uptime.run_tally import RunTally
+from cfa.statistics.run_tally import RunTally
 from tests.cfa.detectors.jobs.story import DAILY, DAY, FIRST, HOUR, NIGHTLY, SECOND, JobStory, after_first_run
 
 

@@ -1,0 +1,1 @@
+"""The phrases that both a detector's summary and the text of a message need."""

@@ -1,0 +1,144 @@
+"""Name each trouble of fivenines itself, with its consequence and its remedy (pure)."""
+
+from typing import NamedTuple
+
+from fivenines_core.wire.troubles import TroubleKind
+
+
+class TroubleWording(NamedTuple):
+    """The fixed parts of the message about one kind of trouble."""
+
+    subject: str
+    title: str
+    consequence: str
+    remedy: str
+    recovery: str = "working again"
+
+
+TROUBLE_WORDING = {
+    TroubleKind.CANNOT_STORE: TroubleWording(
+        "storage of fivenines",
+        "fivenines cannot write to its disk",
+        "It works from memory, so a restart now may lose data.",
+        "free some space, or repair the disk; fivenines then catches up",
+    ),
+    TroubleKind.DISK_NEARLY_FULL: TroubleWording(
+        "disk of fivenines",
+        "the disk of fivenines is nearly full",
+        "Nothing is lost yet.",
+        "delete other files on that disk, or enlarge it",
+        "enough space again",
+    ),
+    TroubleKind.OUT_OF_FILES: TroubleWording(
+        "probing by fivenines",
+        "fivenines has run out of open files",
+        "Some probes cannot be sent. An outage could go unnoticed.",
+        "raise the limit (ulimit -n, or LimitNOFILE in systemd), and restart fivenines",
+    ),
+    TroubleKind.OVERLOADED: TroubleWording(
+        "load of a canary",
+        "a canary of fivenines is short of CPU",
+        "Some checks get no result. An outage could go unnoticed.",
+        "give its machine more CPU, or probe less often",
+        "keeping up again",
+    ),
+    TroubleKind.BACKUP_FAILED: TroubleWording(
+        "backup of fivenines",
+        "the backup of fivenines failed",
+        "Monitoring goes on, but recent data has no copy.",
+        "check the backup's destination, its free space and its credentials",
+    ),
+    TroubleKind.EVALUATION_FAILED: TroubleWording(
+        "evaluation by fivenines",
+        "fivenines cannot evaluate some results",
+        "An outage could go unnoticed.",
+        "check your services by hand, and report the error in the log of fivenines",
+    ),
+    TroubleKind.ENGINE_NAME_TAKEN: TroubleWording(
+        "pair of alarm engines",
+        "both alarm engines have the same name",
+        "Only one of them notifies, but their metrics and heartbeats look alike.",
+        "change cfa.pair.name on one of them, and restart it",
+        "named differently",
+    ),
+    TroubleKind.COMPONENT_FAILED: TroubleWording(
+        "component of fivenines",
+        "a component of fivenines failed and is restarted",
+        "Its work pauses until it runs again.",
+        "read the error in the log of fivenines, and report it if the cause is not on your machine",
+    ),
+    TroubleKind.REPLICAS_INDISTINCT: TroubleWording(
+        "counting of requests",
+        "replicas behind one address cannot be told apart",
+        "Their requests are not counted. An outage could go unnoticed.",
+        "have each replica scraped at its own address, or let workers share their counters",
+        "counted again",
+    ),
+    TroubleKind.COUNTERS_UNREADABLE: TroubleWording(
+        "reading of request counters or logs",
+        "fivenines cannot read a service's request counters or log",
+        "An outage could go unnoticed.",
+        "check that the service runs; `fivenines config check --ask` shows what cannot be read, and why",
+        "readable again",
+    ),
+    TroubleKind.FAILURES_COUNT_AS_GOOD: TroubleWording(
+        "counting of server errors",
+        "a service's 5xx responses count as good",
+        "Its uptime is too high, and an outage could go unnoticed.",
+        "add these statuses to bad, or to excluded if they are no failures; `fivenines config check --ask` lists them",
+        "no longer seen to count as good",
+    ),
+    TroubleKind.RELOAD_REJECTED: TroubleWording(
+        "configuration of fivenines",
+        "fivenines has rejected its changed configuration",
+        "The old settings still run, but a restart would read the rejected file.",
+        "correct the file, or undo the change; `fivenines config check` lists its mistakes",
+        "accepted again",
+    ),
+    TroubleKind.TOKENS_UNUSABLE: TroubleWording(
+        "folder of location tokens",
+        "fivenines cannot use the declared token of a location",
+        "A new location cannot join, and an existing one keeps its old token.",
+        "correct or delete the file in gateway.tokens_dir",
+        "usable again",
+    ),
+    TroubleKind.DESTINATION_UNUSABLE: TroubleWording(
+        "destination of fivenines",
+        "fivenines cannot use a destination",
+        "Until it is repaired, its pages may wait, or acknowledgements made there go unseen.",
+        "supply or correct its file, address or key; `fivenines config check --ask` then tests it",
+        "usable again",
+    ),
+    TroubleKind.SUBSCRIBER_MAIL_FAILED: TroubleWording(
+        "mail to customers",
+        "fivenines cannot mail your customers",
+        "Subscribers' updates and customers' reports may be late or missing.",
+        "check the mail server, its login and quota, and that it relays to outside addresses",
+    ),
+    TroubleKind.REPORT_REFUSED: TroubleWording(
+        "refused reports to customers",
+        "a customer's report was refused",
+        "It is not tried again until you send it.",
+        "correct or remove the address, then send the report again under Customers, which lists every refusal",
+        "no recent one is left",
+    ),
+    TroubleKind.REPORT_NOT_MADE: TroubleWording(
+        "failed reports to customers",
+        "fivenines cannot make a customer's report",
+        "It is tried again, and holds up no other customer's.",
+        "remove the cause; if that is in the report itself, run `fivenines customers cancel NAME` and send it anew",
+        "none is left",
+    ),
+    TroubleKind.DATA_DAMAGED: TroubleWording(
+        "damaged data of fivenines",
+        "fivenines has set damaged data aside",
+        "Monitoring goes on with what was readable.",
+        "check the disk; restore a backup if you need what is missing",
+    ),
+    TroubleKind.STATE_LOST: TroubleWording(
+        "lost state of fivenines",
+        "fivenines has lost stored state",
+        "Monitoring goes on without it.",
+        "restore a backup, or check that your silences and maintenance windows still exist",
+    ),
+}
