@@ -10,20 +10,24 @@ from fivenines_core.model.reasons import CHECK_REASONS, NETWORK_REASONS, STORE_R
 
 DOCS = Path(__file__).resolve().parents[3] / "docs"
 REASONS = {"reference/reasons.md": [NETWORK_REASONS, CHECK_REASONS], "dynamodb/probes.md": [STORE_REASONS]}
-HEAD = "| Reason | Outcome | A page says | First step |\n| --- | --- | --- | --- |\n"
+PAGES_WITH_STEPS = {"dynamodb/probes.md"}
+TABLE = re.compile(r"\| Reason \| Outcome \| A page says \|.*\n(?:\|.*\n)*")
 
 
-def table(reasons) -> str:
-    rows = (f"| `{code}` | {r.outcome.replace('_', ' ')} | {r.phrase} | {r.step} |\n" for code, r in reasons.items())
-    return HEAD + "".join(rows)
+def table(reasons, has_steps: bool) -> str:
+    rows = [["Reason", "Outcome", "A page says", "First step"], ["---"] * 4]
+    for code, reason in reasons.items():
+        rows.append([f"`{code}`", reason.outcome.replace("_", " "), reason.phrase, reason.step])
+    if not has_steps:
+        rows = [row[:-1] for row in rows]
+    return "".join(f"| {' | '.join(row)} |\n" for row in rows)
 
 
 @pytest.mark.parametrize("name", REASONS)
-def test_the_page_has_every_reason_with_its_outcome_phrase_and_step(name: str) -> None:
+def test_the_page_has_every_reason_as_the_catalogue_has_it(name: str) -> None:
     page = DOCS / name
-    tables = [table(reasons) for reasons in REASONS[name]]
-    pattern = re.compile(rf"{re.escape(HEAD)}(?:\|.*\n)*")
+    tables = [table(reasons, name in PAGES_WITH_STEPS) for reasons in REASONS[name]]
     if os.environ.get("REWRITE_SCRIPTS"):
         remaining = iter(tables)
-        page.write_text(pattern.sub(lambda _: next(remaining), page.read_text(encoding="utf-8")), encoding="utf-8")
-    assert pattern.findall(page.read_text(encoding="utf-8")) == tables
+        page.write_text(TABLE.sub(lambda _: next(remaining), page.read_text(encoding="utf-8")), encoding="utf-8")
+    assert TABLE.findall(page.read_text(encoding="utf-8")) == tables
