@@ -1,6 +1,5 @@
 """Write docs/reference/programs.md from the table of known programs: ``python -m tools.known_programs``."""
 
-import re
 from pathlib import Path
 
 from collector.config.selector import Matcher
@@ -37,24 +36,26 @@ _INTRODUCTION = """\
 [`fivenines watch --counters` and `--clients`](../guide/traffic.md) recognise these programs, and write the settings \
 below. Copy them yourself if the page needs a [login](servers.md#logins-tenants-and-certificates).
 
-*Run* says whether `make prove` starts the real program and compares the counts with a caller's log. The other rows \
-follow the program's source and documentation. A server that [pushes OpenTelemetry](opentelemetry.md#what-is-counted) is \
-run too. Plain nginx and AWS' load balancers have no counter by status.
+Unless a section says otherwise, the tenant is {usual_tenant}. Plain nginx and AWS' load balancers have no counter by \
+status.
 
-| Program | The tenant is | It cannot see | Run |
-| --- | --- | --- | --- |
+The counts are tested with the real {tried}, and a server that \
+[pushes OpenTelemetry](opentelemetry.md#what-is-counted). The other settings follow each program's source and documentation.
 """
+_USUAL_TENANT = "in a label that your code adds"
 
 
 def page() -> str:
     """Return the text of the page."""
-    return _INTRODUCTION + "".join(map(_row, PROGRAMS)) + "".join(map(_recipe, PROGRAMS))
+    tried = ", ".join(program.name for program in PROGRAMS if program.is_tried)
+    return _INTRODUCTION.format(usual_tenant=_USUAL_TENANT, tried=tried) + "".join(map(_recipe, PROGRAMS))
 
 
-def _row(program: Program) -> str:
-    anchor = re.sub(r"[^\w -]", "", program.name.lower()).replace(" ", "-")
-    cells = (f"[{program.name}](#{anchor})", program.tenant, program.cannot_see, "yes" if program.is_tried else "no")
-    return f"| {' | '.join(cells)} |\n"
+def _description(program: Program) -> str:
+    setting_up = program.set_up
+    if program.tenant != _USUAL_TENANT:
+        setting_up += f" The tenant is {program.tenant}."
+    return f"{setting_up}\n\nThe counter cannot see {program.cannot_see}."
 
 
 def _recipe(program: Program) -> str:
@@ -64,7 +65,7 @@ def _recipe(program: Program) -> str:
     sample = (dict.fromkeys(program.route_labels, "/orders"), 1.0)
     settings = {"scrape": "10.0.1.5:9090", **Candidate(program, program.counters[0], matchers, [sample]).settings()}
     text = add_to_config("", {}, [], {"api": {key: settings}})
-    return f"\n## {program.name}\n\n{program.set_up}\n\n```yaml\n{text}```\n"
+    return f"\n## {program.name}\n\n{_description(program)}\n\n```yaml\n{text}```\n"
 
 
 if __name__ == "__main__":
