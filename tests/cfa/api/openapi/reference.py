@@ -3,28 +3,17 @@
 import re
 from pathlib import Path
 
-from cfa.api.openapi.description import JSON, describe
 from cfa.api.openapi.routes import ROUTES, Route
 
 PAGE = Path(__file__).parents[4] / "docs/reference/api.md"
-HEADER = "| Request | Purpose | Parameters or body | Access |\n| --- | --- | --- | --- |\n"
+HEADER = "| Request | Purpose |\n| --- | --- |\n"
 
 
 def row(route: Route) -> str:
-    method, path = route.request.split()
-    operation = describe()["paths"][path][method.lower()]
-    inputs = {each["name"]: each["schema"] for each in operation["parameters"] if each["in"] == "query"}
-    required = [route.required]
-    if route.body:
-        name = operation["requestBody"]["content"][JSON]["schema"]["$ref"].rpartition("/")[2]
-        body = describe()["components"]["schemas"][name]
-        inputs, required = body["properties"], body["required"]
-    names = (
-        (f"**`{name}`**" if name in required else f"`{name}`")
-        + (f" ({'/'.join(schema['enum'])})" if "enum" in schema else "")
-        for name, schema in inputs.items()
-    )
-    return f"| `{route.request}` | {route.summary} | {', '.join(names)} | {route.access} |\n"
+    """Return the route's row. It names who has access only if that differs from the rule above the table."""
+    usual_access = "reader" if route.request.startswith("GET ") else "operator"
+    purpose = route.summary if route.access == usual_access else f"{route.summary} ({route.access})"
+    return f"| `{route.request}` | {purpose} |\n"
 
 
 def current_page() -> str:
