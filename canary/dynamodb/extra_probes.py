@@ -8,7 +8,7 @@ A *cell* is one recurring probe: a combination of endpoint, operation and connec
 
 The probes of ``CloseWatch`` help to raise and clear alarms. They do not count towards availability,
 because they are aimed at failures and would skew it (:attr:`~fivenines_core.wire.observation.Level.CONFIRM`). See
-``docs/internals/decisions/0025-confirm-burst.md``.
+``docs/internals/decisions/confirming-probes-are-only-evidence.md``.
 """
 
 from collections.abc import Sequence

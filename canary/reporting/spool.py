@@ -6,7 +6,7 @@ results go to B. A batch that was never sent, or was certainly not stored, may g
 
 The batches for one collector form a *stream*. Each stream has its own id for this process run (``boot``) and its own
 sequence numbers, so that no collector sees gaps. Results that cannot be delivered are reported as *unobserved*: neither
-good nor bad. See ``docs/internals/decisions/0016-lanes-and-the-spool.md`` for the reasons.
+good nor bad. See ``docs/internals/decisions/each-result-is-counted-once.md`` for the reasons.
 """
 
 from collections import deque

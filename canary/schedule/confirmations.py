@@ -3,7 +3,7 @@
 A *cell* is one recurring probe: a combination of endpoint, operation and connection type.
 
 Such *confirmations* help to raise and clear alarms. They do not count towards availability, because they are aimed at
-failures and would skew it. See ``docs/internals/decisions/0025-confirm-burst.md``.
+failures and would skew it. See ``docs/internals/decisions/confirming-probes-are-only-evidence.md``.
 """
 
 from collections import deque

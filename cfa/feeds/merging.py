@@ -7,7 +7,7 @@ case that feed delivers an earlier entry. It does not wait for a feed that is do
 The order therefore depends on network timing, and must be recorded to be reproducible. The order A1 A2 B1 is journaled
 as two :class:`FeedRun` records: "feed A up to cursor 2" and "feed B up to cursor 1". They are stored in the same
 transaction as the entries' effects. After a restart, the merger first replays the runs recorded since the last
-snapshot. See ``docs/internals/decisions/0016-lanes-and-the-spool.md``.
+snapshot. See ``docs/internals/decisions/each-result-is-counted-once.md``.
 """
 
 from collections import deque

@@ -5,7 +5,7 @@ A *cell* is one combination of endpoint, operation and connection type. A cell's
 
 Old failures create no request, and neither do those of tables that an untrusted host has seen. Failed
 confirmation probes of tables create none either, so such a request never triggers another. The reasons are in
-``docs/internals/decisions/0025-confirm-burst.md``.
+``docs/internals/decisions/confirming-probes-are-only-evidence.md``.
 """
 
 from collections import deque
