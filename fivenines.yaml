@@ -196,7 +196,7 @@ cluster:
 
 # Where canaries run, what they probe, how often, and where they report.
 canary:
-  # Has no effect.
+  # Begins the sort keys of the canaries' items, so that regions can share a global table.
   region: local
   zones: [az1, az2, az3]
   hosts_per_zone: 2

@@ -25,7 +25,7 @@ from cfa.engine.operator_actions import ActionQueue
 from cfa.incidents.actions import OperatorAction, RecordedAction, validate_action, validate_fields
 from cfa.incidents.evidence import Evidence
 from cfa.incidents.incident import IncidentEvent
-from cfa.incidents.lifecycle import incident_id
+from cfa.incidents.lifecycle import append_event, incident_id
 from cfa.incidents.silence import Mute, expand_scope, validate_mute
 from cfa.incidents.triage import Triage
 from cfa.state.database import Commit, EngineDatabase
@@ -111,6 +111,8 @@ EARLIER = (
 
 def event(name: str, at: float, **changes: Any) -> IncidentEvent:
     one = incident(at=EPOCH, **({"closed_at": EPOCH + at} if name == "closed" else {}), **changes)
+    if name == "paged":
+        return append_event(one, "paged", EPOCH + at, "r")
     return IncidentEvent(incident=one, event=name, at=EPOCH + at, reason="r")  # type: ignore[arg-type]
 
 

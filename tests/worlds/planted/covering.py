@@ -34,7 +34,7 @@ FAULTS = {
         "False",
     ),
     "a_service_joins_a_team_in_its_window": Fault(
-        "cfa.incidents.maintenance:Window._mute_at",
+        "cfa.incidents.maintenance:MaintenanceWindow._mute_at",
         "revision.at <= at",
         "True",
     ),
@@ -44,7 +44,7 @@ FAULTS = {
         "return False",
     ),
     "a_hanging_api_holds_back_no_escalation": Fault(
-        "cfa.pagerduty.schedule:Schedule.hold_back",
+        "cfa.pagerduty.schedule:QuestionSchedule.hold_back",
         "not has_fresh_answer and now - since < ANSWER_SECONDS",
         "now - since < ASK_SECONDS",
     ),

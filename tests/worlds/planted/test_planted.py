@@ -1,5 +1,8 @@
 """The saved worlds find faults that are planted in triage, delivery, votes, retries, reloads, jobs and downtime."""
 
+import inspect
+import pkgutil
+
 import pytest
 
 from tests.worlds.planted import covering, delivery, downtime, evidence, follow_ups, traffic, words, writers
@@ -29,6 +32,15 @@ def test_the_worlds_with_writers_find_a_planted_fault(fault, seed):
     with planted(fault):
         violations = WRITERS.judge(play(WRITERS.generate(seed)))
     assert {each.rule for each in violations} - {"no_exception"}
+
+
+def test_the_text_of_every_fault_is_still_in_its_function():
+    """This tells within seconds of a rewrite what the proofs above would tell only after minutes."""
+    gone = []
+    for fault in (*ALL_FAULTS.values(), *writers.SEEDS_BY_FAULT):
+        if inspect.getsource(pkgutil.resolve_name(fault.function)).count(fault.right) != 1:
+            gone.append(fault)
+    assert gone == []
 
 
 def test_a_fault_whose_text_is_gone_is_refused():

@@ -10,6 +10,7 @@ from msgspec import structs
 
 from fivenines.clients.alarm_engine import AlarmEngineClient
 from fivenines.commands.shared.gap_lines import gaps_by_service, gaps_with_commands
+from fivenines_core.wire.part import parse_name
 from tests.cfa.customers.closed_month import DAY, closed_month
 from tests.cfa.excluding.logged_month import LoggedMonth, starting_month
 from tests.collector.logs.stored_log import append, lines
@@ -21,7 +22,8 @@ NOON = 1_709_553_600
 def test_gaps_are_named_once_for_each_service_and_many_are_summed_up():
     gaps = [(NOON + day * DAY, NOON + day * DAY + 600 * (day + 1)) for day in range(5)]
     judged = [
-        SimpleNamespace(service=name, gaps=gaps[first:]) for name, first in (("api/a", 0), ("api", 2), ("shop", 5))
+        SimpleNamespace(about=parse_name(name), gaps=gaps[first:])
+        for name, first in (("api/a", 0), ("api", 2), ("shop", 5))
     ]
     assert gaps_by_service(judged) == {"api": gaps}
 
