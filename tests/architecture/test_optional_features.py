@@ -15,7 +15,7 @@ OPTIONAL = {
     "cluster": "api contract node storage",
     "collector": "audit bulk.storage clients.metric_receivers export gateway.routes history jetstream logs scrape",
     "dashboards": "boards rules subscribing",
-    "fivenines": "analysis backup discovery importing log_report practice simulation",
+    "fivenines": "analysis backup discovery importing log_report practice",
 }
 PROGRAM = """
 import asyncio, json, sys

@@ -1,6 +1,6 @@
 """Drills on the running stack: hard faults page with the right scope, and transient ones do not page.
 
-The time limits here only end a test that hangs. The real ones are checked in virtual time, in tests/fivenines/simulation.
+The time limits here only end a test that hangs. The real ones are checked in virtual time, in tests/simulation.
 """
 
 import itertools

@@ -13,7 +13,7 @@ from cluster.faults.fault import Fault
 from cluster.storage.table import TableDamaged
 from fivenines.practice.simulated_store.clocks import RATE_BOUND
 from fivenines.practice.simulated_store.world import WALL_CLOCK_EPOCH, World
-from fivenines.simulation.store.nemesis import PlannedFault, PlannedFaultKind
+from tests.simulation.store.nemesis import PlannedFault, PlannedFaultKind
 
 UndoFault = Callable[[], Awaitable[None]]
 

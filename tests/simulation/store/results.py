@@ -116,7 +116,7 @@ def _format_counts(counts: Counter[str]) -> str:
 def replay_command(seed: int, mutation: str | None = None) -> str:
     """Return the command that reproduces a seed's failure."""
     extra = f" --mutation {mutation}" if mutation else ""
-    return f".venv/bin/python -m fivenines.simulation --seed {seed}{extra}"
+    return f".venv/bin/python -m tests.simulation --seed {seed}{extra}"
 
 
 def format_failure(seed: int, broken: Sequence[Violation], mutation: str | None = None) -> str:

@@ -24,7 +24,7 @@ from cluster.storage import snapshot
 from cluster.transactions import intents
 from fivenines.practice.checkers.history import OperationKind, OperationOutcome
 from fivenines.practice.simulated_store.world import TABLE, InlineWorker
-from tests.fivenines.simulation.support import gap, simulated_test
+from tests.simulation.support import gap, simulated_test
 
 
 async def routes(s):

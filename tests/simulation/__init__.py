@@ -1,4 +1,4 @@
-"""Randomised tests of the bundled store in virtual time. They run in a checkout, and are not in the wheel.
+"""Randomised tests of the bundled store in virtual time.
 
 A seed determines the whole run, so any failure can be replayed. ``store`` has the workloads and faults, and ``checkers``
 verifies their results. The simulated store itself is in :mod:`fivenines.practice.simulated_store`. Read

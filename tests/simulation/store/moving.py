@@ -21,8 +21,8 @@ from cluster.replication.membership import storage
 from cluster.storage import snapshot
 from fivenines.practice.checkers.history import History, OperationKind, OperationOutcome
 from fivenines.practice.simulated_store.world import TABLE, World
-from fivenines.simulation.checkers import consistency
-from fivenines.simulation.store.clients import SLOTS, SimulatedClient, TrafficProfile
+from tests.simulation.checkers import consistency
+from tests.simulation.store.clients import SLOTS, SimulatedClient, TrafficProfile
 
 KEYS = 12
 GAP_SECONDS = 0.1

@@ -9,11 +9,11 @@ from fivenines.practice.checkers.verdict import RunVerdict
 from fivenines.practice.simulated_store.runner import RunRecorder, run_recorded
 from fivenines.practice.simulated_store.trace import Trace
 from fivenines.practice.simulated_store.world import TABLE, RegionOptions, World
-from fivenines.simulation.checkers.consistency import check_history
-from fivenines.simulation.store import convergence
-from fivenines.simulation.store.clients import SLOTS, SimulatedClient, TrafficProfile
-from fivenines.simulation.store.faults import FaultExecutor
-from fivenines.simulation.store.nemesis import PlannedFault, PlannedFaultKind
+from tests.simulation.checkers.consistency import check_history
+from tests.simulation.store import convergence
+from tests.simulation.store.clients import SLOTS, SimulatedClient, TrafficProfile
+from tests.simulation.store.faults import FaultExecutor
+from tests.simulation.store.nemesis import PlannedFault, PlannedFaultKind
 
 LONGEST_SECONDS = 600.0
 ANSWERED = (OperationOutcome.OK, OperationOutcome.CONDITION_FALSE)

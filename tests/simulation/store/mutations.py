@@ -1,7 +1,7 @@
 """Deliberate bugs for mutation testing, which prove that the simulation's checkers can find real ones (shell).
 
 Each function below returns the patches for one bug in the store's code, and its docstring describes the wrong
-behaviour. ``apply_mutation`` installs the patches temporarily. ``tests/fivenines/simulation`` checks that each bug is detected.
+behaviour. ``apply_mutation`` installs the patches temporarily. ``tests/simulation`` checks that each bug is detected.
 """
 
 import contextlib

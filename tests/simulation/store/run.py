@@ -15,14 +15,14 @@ from fivenines.practice.simulated_store.regions import Mode
 from fivenines.practice.simulated_store.runner import RunRecorder, run_recorded
 from fivenines.practice.simulated_store.trace import Trace
 from fivenines.practice.simulated_store.world import TABLE, RegionOptions, World
-from fivenines.simulation.checkers.consistency import check_history
-from fivenines.simulation.store import convergence, deployment
-from fivenines.simulation.store.clients import SLOTS, SimulatedClient, TrafficProfile
-from fivenines.simulation.store.faults import FaultExecutor
-from fivenines.simulation.store.global_run import GlobalRun, mode_of
-from fivenines.simulation.store.nemesis import FaultTargets, PlannedFault, plan_faults
-from fivenines.simulation.store.results import RunReport
-from fivenines.simulation.store.workloads import choose_workloads
+from tests.simulation.checkers.consistency import check_history
+from tests.simulation.store import convergence, deployment
+from tests.simulation.store.clients import SLOTS, SimulatedClient, TrafficProfile
+from tests.simulation.store.faults import FaultExecutor
+from tests.simulation.store.global_run import GlobalRun, mode_of
+from tests.simulation.store.nemesis import FaultTargets, PlannedFault, plan_faults
+from tests.simulation.store.results import RunReport
+from tests.simulation.store.workloads import choose_workloads
 
 WARM_UP_SECONDS = 4.0
 FAULTY_SECONDS = 42.0

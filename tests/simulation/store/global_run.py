@@ -13,13 +13,13 @@ from fivenines.practice.simulated_store.network import NetworkConditions
 from fivenines.practice.simulated_store.regions import INTER_REGION_DELAY, Mode, SimulatedRegions
 from fivenines.practice.simulated_store.runner import RunRecorder
 from fivenines.practice.simulated_store.world import TABLE
-from fivenines.simulation.checkers import consistency, last_writer
-from fivenines.simulation.store import convergence
-from fivenines.simulation.store.clients import SLOTS, SimulatedClient, TrafficProfile
-from fivenines.simulation.store.faults import FaultExecutor
-from fivenines.simulation.store.nemesis import DAMAGE, FaultTargets, PlannedFault, PlannedFaultKind, plan_faults
-from fivenines.simulation.store.results import RunReport
-from fivenines.simulation.store.splitting import SplitWorkload
+from tests.simulation.checkers import consistency, last_writer
+from tests.simulation.store import convergence
+from tests.simulation.store.clients import SLOTS, SimulatedClient, TrafficProfile
+from tests.simulation.store.faults import FaultExecutor
+from tests.simulation.store.nemesis import DAMAGE, FaultTargets, PlannedFault, PlannedFaultKind, plan_faults
+from tests.simulation.store.results import RunReport
+from tests.simulation.store.splitting import SplitWorkload
 
 MODES: dict[int, Mode] = {19: "eventual", 39: "strong"}
 """The seeds that get a multi-region run, and the consistency mode of the global table in that run.

@@ -4,12 +4,12 @@ from collections.abc import Callable
 from typing import Protocol
 
 from fivenines.practice.simulated_store.world import World
-from fivenines.simulation.store.bank import BankWorkload
-from fivenines.simulation.store.cold_caches import ColdCacheWorkload
-from fivenines.simulation.store.indexing import IndexWorkload
-from fivenines.simulation.store.moving import ReplicaMoveWorkload
-from fivenines.simulation.store.splitting import SplitWorkload
-from fivenines.simulation.store.throttling import ThrottlingWorkload
+from tests.simulation.store.bank import BankWorkload
+from tests.simulation.store.cold_caches import ColdCacheWorkload
+from tests.simulation.store.indexing import IndexWorkload
+from tests.simulation.store.moving import ReplicaMoveWorkload
+from tests.simulation.store.splitting import SplitWorkload
+from tests.simulation.store.throttling import ThrottlingWorkload
 
 
 class Workload(Protocol):

@@ -14,7 +14,7 @@ from cluster.replication.roles import Kept
 from cluster.storage.table import CorruptItem
 from fivenines.practice.checkers.history import History, Operation, OperationKind, OperationOutcome
 from fivenines.practice.simulated_store.world import InlineWorker, World
-from fivenines.simulation.store.clients import SLOTS, SimulatedClient
+from tests.simulation.store.clients import SLOTS, SimulatedClient
 
 GRACE_SECONDS = 10.0
 """Time allowed after the last fault, enough for a full restart, a lease expiry, an election and a leader search."""

@@ -19,7 +19,7 @@ class ColdCacheWorkload:
     def __init__(self, world: World) -> None:
         self._world, self._rng = world, world.rng_for("cold caches")
 
-    async def run(self, until: float) -> None:  # noqa: ARG002 (the fault stays until the check)
+    async def run(self, until: float) -> None:
         """Install the cold-cache fault. The region's other clients provide the traffic."""
         self._world.faults.add(_FAULT, Fault(kind=FaultKind.COLD_CACHE, ms=self._rng.choice([0.0, 100.0, 1000.0])))
 

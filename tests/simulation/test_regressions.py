@@ -4,7 +4,7 @@ import pytest
 
 from cluster.archive.store import ArchiveUnavailable
 from cluster.storage.table import ItemTable
-from tests.fivenines.simulation.support import simulated_test
+from tests.simulation.support import simulated_test
 
 
 @simulated_test(archived=True)

@@ -10,8 +10,8 @@ import itertools
 from cluster.contract.formats import NEWEST
 from fivenines.practice.checkers.history import OperationKind, OperationOutcome
 from fivenines.practice.simulated_store.world import World
-from fivenines.simulation.store import gating
-from fivenines.simulation.store.clients import SLOTS, SimulatedClient
+from tests.simulation.store import gating
+from tests.simulation.store.clients import SLOTS, SimulatedClient
 
 DEPLOYMENT_PROBABILITY = 0.1
 """The fraction of runs that end with a deployment."""

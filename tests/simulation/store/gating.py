@@ -14,10 +14,10 @@ from cfa.statistics.versions import SLOT_SECONDS, VersionHistory
 from cluster.faults.fault import Fault
 from fivenines.practice.checkers.history import OperationKind, OperationOutcome
 from fivenines.practice.simulated_store.world import TABLE, World
-from fivenines.simulation.store.clients import SLOTS, SimulatedClient
 from fivenines_core.wire import observation
 from fivenines_core.wire.counts import BUCKETS
 from fivenines_core.wire.series import LATENCY_BOUNDS_MS, FeedEntry, Reading, Series
+from tests.simulation.store.clients import SLOTS, SimulatedClient
 
 ZONE = "az1"
 GAP_SECONDS = 0.05

@@ -7,7 +7,7 @@ import pytest
 from cluster.contract.store import ItemKey
 from cluster.faults.fault import Fault, FaultKind
 from fivenines.practice.simulated_store.world import TABLE
-from tests.fivenines.simulation.support import simulated_test
+from tests.simulation.support import simulated_test
 
 COLD = Fault(kind=FaultKind.COLD_CACHE, ms=0)
 

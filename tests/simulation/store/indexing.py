@@ -36,7 +36,7 @@ from cluster.scrub import indexes as upkeep
 from cluster.storage import index_rows
 from cluster.storage.table import PAGE_BYTES, CorruptItem, TableDamaged
 from fivenines.practice.simulated_store.world import World
-from fivenines.simulation.checkers.indexes import index_difference
+from tests.simulation.checkers.indexes import index_difference
 
 NAME = "indexed"
 TIMEOUT_SECONDS = 30.0

@@ -8,8 +8,8 @@ import pytest
 from cluster.contract.store import Bounds, ItemKey
 from cluster.node.read_barrier import WAIT_SECONDS
 from fivenines.practice.simulated_store.world import TABLE
-from fivenines.simulation.store.nemesis import PlannedFaultKind
-from tests.fivenines.simulation.support import simulated_test
+from tests.simulation.store.nemesis import PlannedFaultKind
+from tests.simulation.support import simulated_test
 
 
 async def get(router, table, *, strong=False, pk=b"k0"):

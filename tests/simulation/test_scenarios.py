@@ -8,8 +8,8 @@ from cluster.contract.messages import Refused, Routes, WhatRoutes
 from cluster.control import catalogue
 from cluster.replication.roles import Kept
 from fivenines.practice.checkers.history import OperationKind, OperationOutcome
-from fivenines.simulation.store.nemesis import PlannedFaultKind
-from tests.fivenines.simulation.support import ANSWERED, gap, simulated_test
+from tests.simulation.store.nemesis import PlannedFaultKind
+from tests.simulation.support import ANSWERED, gap, simulated_test
 
 
 def failed(operations):

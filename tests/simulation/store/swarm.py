@@ -5,9 +5,9 @@ from collections.abc import Iterator
 from concurrent.futures import FIRST_COMPLETED, ProcessPoolExecutor, wait
 from itertools import chain, zip_longest
 
-from fivenines.simulation.store.mutations import apply_mutation
-from fivenines.simulation.store.results import RunReport
-from fivenines.simulation.store.run import run
+from tests.simulation.store.mutations import apply_mutation
+from tests.simulation.store.results import RunReport
+from tests.simulation.store.run import run
 
 BATCH_SEEDS = 4
 

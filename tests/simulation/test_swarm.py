@@ -7,12 +7,12 @@ import json
 
 import pytest
 
-from fivenines.simulation.__main__ import main
-from fivenines.simulation.store.mutations import MUTATIONS, apply_mutation
-from fivenines.simulation.store.nemesis import PlannedFaultKind
-from fivenines.simulation.store.results import RunTotals, format_failure
-from fivenines.simulation.store.run import RUN_SECONDS, draw_options, run
-from fivenines.simulation.store.swarm import run_seeds
+from tests.simulation.__main__ import main
+from tests.simulation.store.mutations import MUTATIONS, apply_mutation
+from tests.simulation.store.nemesis import PlannedFaultKind
+from tests.simulation.store.results import RunTotals, format_failure
+from tests.simulation.store.run import RUN_SECONDS, draw_options, run
+from tests.simulation.store.swarm import run_seeds
 
 SEEDS, SEEDS_IN_CI, SEEDS_PER_TEST = 60, 10, 5
 FOUND_WITHIN_SEEDS = 200
@@ -132,7 +132,7 @@ def test_the_command_finds_and_replays(capsys):
     """A failure exits with 1 and prints one command; that command finds the same again."""
     assert main(["--seeds", "5", "--processes", "1", "--mutation", "one_fsync"]) == 1
     command = next(line for line in capsys.readouterr().err.splitlines() if "replay:" in line)
-    arguments = command.split("fivenines.simulation ")[1].split()
+    arguments = command.split("tests.simulation ")[1].split()
     assert main([*arguments, "--json"]) == 1
     found = json.loads(capsys.readouterr().out)
     assert found["failures"][0]["broken"][0]["promise"] == "two_copies"

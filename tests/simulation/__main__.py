@@ -1,4 +1,4 @@
-"""``python -m fivenines.simulation``: run the store simulation for many seeds, or replay a single seed."""
+"""``python -m tests.simulation``: run the store simulation for many seeds, or replay a single seed."""
 
 import argparse
 import json
@@ -6,15 +6,15 @@ import os
 import sys
 import time
 
-from fivenines.simulation.store.mutations import MUTATIONS, apply_mutation
-from fivenines.simulation.store.results import RunReport, RunTotals, format_failure
-from fivenines.simulation.store.run import run
-from fivenines.simulation.store.swarm import run_seeds
+from tests.simulation.store.mutations import MUTATIONS, apply_mutation
+from tests.simulation.store.results import RunReport, RunTotals, format_failure
+from tests.simulation.store.run import run
+from tests.simulation.store.swarm import run_seeds
 
 EPILOG = """
-Example: .venv/bin/python -m fivenines.simulation --seeds 200
-Example: .venv/bin/python -m fivenines.simulation --seed 17 --trace > seed-17.txt
-Example: .venv/bin/python -m fivenines.simulation --seeds 200 --mutation one_fsync
+Example: .venv/bin/python -m tests.simulation --seeds 200
+Example: .venv/bin/python -m tests.simulation --seed 17 --trace > seed-17.txt
+Example: .venv/bin/python -m tests.simulation --seeds 200 --mutation one_fsync
 Exit status: 0 all invariants held, 1 one was violated, 2 usage error.
 """
 
@@ -22,7 +22,7 @@ Exit status: 0 all invariants held, 1 one was violated, 2 usage error.
 def build_parser() -> argparse.ArgumentParser:
     """Build the command-line parser."""
     argument_parser = argparse.ArgumentParser(
-        prog="python -m fivenines.simulation",
+        prog="python -m tests.simulation",
         description="Run the bundled store in virtual time under faults drawn from a seed, and check its invariants.",
         epilog=EPILOG,
         formatter_class=argparse.RawDescriptionHelpFormatter,

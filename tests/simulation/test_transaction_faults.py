@@ -14,9 +14,9 @@ from cluster.routing.coordinator import Coordinator
 from cluster.routing.leaders import Leaders
 from cluster.transactions import intents, records
 from fivenines.practice.simulated_store.world import InlineWorker
-from fivenines.simulation.store.bank import BankWorkload, build_balance_update, locate_account, parse_account
-from fivenines.simulation.store.nemesis import PlannedFaultKind
-from tests.fivenines.simulation.support import simulated_test
+from tests.simulation.store.bank import BankWorkload, build_balance_update, locate_account, parse_account
+from tests.simulation.store.nemesis import PlannedFaultKind
+from tests.simulation.support import simulated_test
 
 
 class Transfer:

@@ -14,7 +14,7 @@ from cluster.contract.transactions import TransactionCancelled
 from cluster.routing.router import RouterBack
 from cluster.transactions import intents
 from fivenines.practice.simulated_store.world import World
-from fivenines.simulation.checkers.bank import Account, BankModel
+from tests.simulation.checkers.bank import Account, BankModel
 
 T = TypeVar("T")
 TABLES = ("bank0", "bank1")
