@@ -48,6 +48,9 @@ def reloading_context(
             context.verify_mode = ssl.CERT_NONE
         if certificate_file is not None:
             load_certificate(context, certificate_file, key_file or certificate_file)
+            # A server that wants a certificate only for some paths asks for it after a TLS 1.3 handshake. HTTP/2, which
+            # gRPC uses, forbids that request (RFC 8740, section 3).
+            context.post_handshake_auth = "h2" not in alpn
         if alpn:
             context.set_alpn_protocols(alpn)
         return context

@@ -22,6 +22,8 @@ def client_tls(
         context = verifying_context(ca_file)
         if certificate_file is not None:
             load_certificate(context, certificate_file, key_file or certificate_file)
+            # A server that wants a certificate only for some paths asks for it after a TLS 1.3 handshake.
+            context.post_handshake_auth = True
         return context
 
     return ReloadingTlsContext(make, ca_file, certificate_file, key_file)
