@@ -13,6 +13,7 @@ from cfa.feeds.rebuilding import EntrySequencer, rebuild_interval
 from cfa.incidents.incident import Incident
 from fivenines_core.wire.codec import FailureRow, IntervalRow
 from fivenines_core.wire.counts import collect, counts_of
+from fivenines_core.wire.incident import BlastRadius
 from fivenines_core.wire.observation import Outcome, Vantage
 from fivenines_core.wire.series import FeedEntry
 from tests.cfa.backtest_samples import OUTAGE, SECONDS, refused
@@ -172,3 +173,17 @@ def test_entries_rebuilt_from_intervals_add_up_and_page_with_the_recorded_delay(
     paged = [one for one in found.incidents if one.delay_seconds is not None]
     assert paged
     assert all(abs((one.delay_seconds or 0) - (one.recorded_delay_seconds or 0)) <= 10 for one in paged)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "difference",
+    [{"scope": {"endpoint": "another"}}, {"blast_radius": BlastRadius(tables=("another",))}, {"category": "latency"}],
+    ids=["scope", "tables", "category"],
+)
+def test_a_page_about_tables_does_not_stand_for_another_failure_at_the_same_time(
+    recorded: list[Incident], today: Backtest, difference: dict
+) -> None:
+    paged = next(one for one in recorded if one.paged_at is not None)
+    found = today.result([*recorded, replace(paged, id="i-other", **difference)])
+    assert [one.incident for one in found.missed] == ["i-other"]

@@ -18,7 +18,15 @@ import aiohttp
 import msgspec
 import typer
 
-from cfa.backtest import WARM_SECONDS, Backtest, BacktestPage, BacktestResult
+from cfa.backtest import (
+    WARM_SECONDS,
+    Backtest,
+    BacktestPage,
+    BacktestResult,
+    IncidentComparison,
+    LeftOut,
+    LeftOutReason,
+)
 from cfa.config import CfaConfig
 from cfa.feeds.port import FeedUnavailable
 from cfa.feeds.rebuilding import EntrySequencer
@@ -45,6 +53,12 @@ from fivenines_core.io.text_file import read_text_file
 PROGRESS_SECONDS = 2.0
 DEFAULT_FROM = Time("--from", "6h ago")
 DEFAULT_TO = Time("--to", "now")
+WHY_LEFT_OUT: dict[LeftOutReason, str] = {
+    "job": "a job, whose pings are not in the feed",
+    "test_page": "a test page",
+    "fivenines_itself": "a problem of fivenines itself",
+    "bulk_counters": "tables whose bulk counters are not in the feed",
+}
 
 
 def backtest(
@@ -93,7 +107,7 @@ def backtest(
     with exit_on_error("backtest", OSError, ValueError, aiohttp.ClientError, FeedUnavailable):
         recorded = _recorded_incidents(settings, since, until, offline=offline)
         original_ratio = asyncio.run(_replay(settings, backtests, since, until, offline=offline))
-    results = [run.result(recorded) for run in backtests]
+    results = [run.result(recorded, current=backtests[0]) for run in backtests]
     if not results[0].entries:
         fail("fivenines backtest: the ledger has no data for that time")
     _print_findings(results, since, until, original_ratio, zone, as_json=as_json)
@@ -110,12 +124,16 @@ def _load_policy(current: CfaConfig, path: Path) -> CfaConfig:
 
 
 def _recorded_incidents(settings: Config, since: float, until: float, *, offline: bool) -> list[Incident]:
-    from fivenines.commands.reporting.backtest_sources import read_recorded_incidents  # noqa: PLC0415
+    from fivenines.commands.reporting.backtest_sources import fetch_incidents, read_incidents  # noqa: PLC0415
 
-    if offline:
-        return read_recorded_incidents(settings.cfa.data_dir, since, until)
-    client = AlarmEngineClient.from_config(settings.cfa)
-    return [Incident.from_json(incident) for incident in client.incidents_json(since=since)]
+    renames = settings.cfa.inventory.renames
+    if not offline:
+        return fetch_incidents(AlarmEngineClient.from_config(settings.cfa), since, until, renames)
+    path = settings.cfa.data_dir / "cfa.sqlite"
+    if not path.exists():
+        typer.echo(f"fivenines backtest: {path} does not exist, so no missed page can be found", err=True)
+        return []
+    return read_incidents(path, since, renames)
 
 
 async def _replay(
@@ -209,16 +227,21 @@ def _print_findings(
         )
         for page in result.pages:
             out(f"  {_format_page(page, zone, is_false=page in result.false_pages)}\n")
+        for missed in result.missed:
+            services = f" ({', '.join(missed.missed_services)})" if missed.missed_services else ""
+            out(f"  MISSED: {missed.incident}{services}\n")
+    _print_left_out(results[0].left_out)
 
 
-def _format_verdict(row: Any) -> str:
-    return (
-        _format_delay(row.delay_seconds)
-        if row.verdict == "paged"
-        else "MISSED"
-        if row.verdict == "missed"
-        else "no page"
-    )
+def _print_left_out(left_out: Sequence[LeftOut]) -> None:
+    if left_out:
+        typer.echo("\nThese incidents paged, but cannot be replayed. The result says nothing about them:")
+    for each in left_out:
+        typer.echo(f"  {each.incident}: {WHY_LEFT_OUT[each.reason]}")
+
+
+def _format_verdict(row: IncidentComparison) -> str:
+    return "MISSED" if row.verdict == "missed" else _format_delay(row.delay_seconds)
 
 
 def _format_delay(value: float | None) -> str:

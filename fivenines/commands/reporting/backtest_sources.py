@@ -6,10 +6,11 @@ ledger, the collector's database of request counts per five-minute interval and 
 host, endpoint and operation).
 """
 
+import itertools
 import sqlite3
 from collections.abc import AsyncIterator, Sequence
 from pathlib import Path
-from typing import Protocol
+from typing import Any, Protocol
 
 import aiohttp
 import msgspec
@@ -19,14 +20,18 @@ from cfa.feeds.collector_client import CollectorClient
 from cfa.feeds.port import FeedGap
 from cfa.feeds.rebuilding import rebuild_interval
 from cfa.incidents.incident import Incident
+from cfa.incidents.renaming import with_current_names
 from collector.history.reading import History
 from collector.queries.ledger import LedgerReader
+from fivenines.clients.alarm_engine import AlarmEngineClient
 from fivenines_core.io.secret_file import bearer_header
+from fivenines_core.model.renames import Renames
 from fivenines_core.wire.codec import FailureRow, HealthSpan, IntervalRow, decode_feed, decode_intervals
 from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of
 from fivenines_core.wire.series import FeedEntry
 
 READ_ENTRIES = 1000
+INCIDENTS_PER_REQUEST = 1000
 FAILURES_MAX = 10_000
 HTTP_SECONDS = 120.0
 
@@ -160,14 +165,30 @@ async def merge_entries(
         heads[index] = await anext(streams[index], None)
 
 
-def read_recorded_incidents(folder: Path, since: float, until: float) -> list[Incident]:
-    """Return the incidents of the period from the alarm engine's data directory; empty if it has no database."""
-    path = folder / "cfa.sqlite"
-    if not path.exists():
-        return []
+def fetch_incidents(client: AlarmEngineClient, since: float, until: float, renames: Renames) -> list[Incident]:
+    """Return all incidents of the period from a running alarm engine, whose plain list ends after the newest 1,000."""
+    query: dict[str, str | int] = {"since": f"{since:.3f}", "until": f"{until:.3f}", "limit": INCIDENTS_PER_REQUEST}
+    # An incident that opens meanwhile shifts the others, so that one may come twice.
+    by_id: dict[str, dict[str, Any]] = {}
+    for offset in itertools.count(step=INCIDENTS_PER_REQUEST):
+        batch = client.search_json(query | {"offset": offset})["incidents"]
+        by_id |= {stored["id"]: stored for stored in batch}
+        if len(batch) < INCIDENTS_PER_REQUEST:
+            break
+    return [_incident_from(stored, renames) for stored in by_id.values()]
+
+
+def read_incidents(path: Path, since: float, renames: Renames) -> list[Incident]:
+    """Return the incidents that were open at ``since`` or later, from the alarm engine's database."""
     database = sqlite3.connect(f"{path.absolute().as_uri()}?mode=ro", uri=True)
     try:
-        query = "SELECT body FROM incidents WHERE opened_at < ? AND (closed_at IS NULL OR closed_at >= ?)"
-        return [msgspec.json.decode(body, type=Incident) for (body,) in database.execute(query, (until, since))]
+        # There is no upper limit, because ``opened_at`` says nothing of a reopened incident's earlier episodes.
+        rows = database.execute("SELECT body FROM incidents WHERE closed_at IS NULL OR closed_at >= ?", (since,))
+        return [_incident_from(msgspec.json.decode(body), renames) for (body,) in rows]
     finally:
         database.close()
+
+
+def _incident_from(stored: dict[str, Any], renames: Renames) -> Incident:
+    # The replay uses the current names. The alarm engine puts them into its database only at its next start.
+    return Incident.from_json(with_current_names(stored, Incident, renames))

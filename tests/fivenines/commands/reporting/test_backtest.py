@@ -1,8 +1,10 @@
 """``fivenines backtest`` compares two policies on a ledger's folder, offline."""
 
 import json
+import shutil
 import sqlite3
 import time
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
@@ -12,6 +14,8 @@ from typer.testing import CliRunner
 from cfa.config import CfaConfig
 from cfa.engine.evaluator import Evaluator
 from cfa.feeds.collector_client import CollectorClient
+from cfa.incidents.incident import Incident
+from cfa.incidents.source import DetectorKind
 from cfa.state.database import Commit, EngineDatabase
 from collector.config import CollectorConfig
 from collector.ingest.submission import ScrapeSubmission
@@ -19,7 +23,8 @@ from collector.ledger.file import database_path
 from collector.ledger.ledger import Ledger
 from fivenines.cli import app
 from fivenines.commands.reporting.backtest_policy import apply_policy
-from fivenines.commands.reporting.backtest_sources import HttpSource, merge_entries
+from fivenines.commands.reporting.backtest_sources import HttpSource, fetch_incidents, merge_entries, read_incidents
+from fivenines_core.model.renames import Renames
 from fivenines_core.wire.codec import Batch
 from fivenines_core.wire.observation import Vantage
 from tests.cfa.backtest_samples import OUTAGE, SECONDS, refused
@@ -101,6 +106,69 @@ def test_usage_errors_exit_with_2(stack: Path, tmp_path: Path) -> None:
     assert run(stack, "--from", "1h", "--to", "2h")[0] == 2
     (stack / "bad.yaml").write_text("objektives: {}\n")
     assert run(stack, *SPAN, "--policy", str(stack / "bad.yaml"))[0] == 2
+
+
+def paged_incident(incident_id: str, **fields) -> Incident:
+    incident = Incident(
+        id=incident_id,
+        severity="page",
+        scope={"service": "nightly"},
+        operations=(),
+        side="client",
+        opened_at=START + 10,
+        first_failure_at=START + 10,
+        paged_at=START + 10,
+        reason="failed",
+        summary="it fails",
+    )
+    return replace(incident, **fields)
+
+
+def store(path: Path, *incidents: Incident) -> None:
+    with EngineDatabase(path) as database:
+        database.apply(Commit(cursor=2, received_at=START, incidents=tuple((START, one) for one in incidents)), START)
+
+
+def config_with_engine_folder(stack: Path, folder: Path) -> None:
+    paths = {"collector": {"data_dir": str(stack / "collector")}, "cfa": {"data_dir": str(folder / "cfa")}}
+    (folder / "fivenines.yaml").write_text(yaml.safe_dump({"state_dir": str(folder / "none"), **paths}))
+
+
+@pytest.mark.slow
+def test_jobs_and_test_pages_are_named_but_not_missed(stack: Path, tmp_path: Path) -> None:
+    shutil.copytree(stack / "cfa", tmp_path / "cfa")
+    config_with_engine_folder(stack, tmp_path)
+    job, test_page = paged_incident("i-job", source=DetectorKind.JOB), paged_incident("t-1", category="fire_drill")
+    store(tmp_path / "cfa" / "cfa.sqlite", job, test_page)
+    status, out = run(tmp_path, *SPAN)
+    assert status == 0
+    assert "current: 1 pages, 0 missed, 0 false" in out
+    assert "i-job: a job, whose pings are not in the feed" in out
+    assert "t-1: a test page" in out
+
+
+@pytest.mark.slow
+def test_a_missing_database_of_incidents_is_pointed_out(stack: Path, tmp_path: Path) -> None:
+    config_with_engine_folder(stack, tmp_path)
+    done = CliRunner().invoke(app, ["backtest", "--offline", "--config", str(tmp_path / "fivenines.yaml"), *SPAN])
+    assert "no missed page can be found" in done.stderr
+
+
+def test_recorded_incidents_get_the_current_names_of_their_services(tmp_path: Path) -> None:
+    store(tmp_path / "cfa.sqlite", paged_incident("i-1", scope={"service": "shop"}))
+    (incident,) = read_incidents(tmp_path / "cfa.sqlite", START, Renames({"shop": "market"}))
+    assert incident.scope == {"service": "market"}
+
+
+@pytest.mark.slow
+def test_more_incidents_are_fetched_than_one_response_holds() -> None:
+    stored = [paged_incident(f"i-{number}").to_json() for number in range(1001)]
+
+    class Engine:
+        def search_json(self, query):
+            return {"incidents": stored[query["offset"] :][: query["limit"]], "total": len(stored)}
+
+    assert len(fetch_incidents(Engine(), START, START + 60, Renames())) == 1001
 
 
 def test_a_policy_file_changes_only_what_it_says() -> None:
