@@ -16,7 +16,6 @@ PAGES = [ROOT / "README.md", ROOT / "CHANGELOG.md", *sorted((ROOT / "docs").rglo
 PAGES_OUTSIDE_THE_MANUAL = [
     ROOT / "CONTRIBUTING.md",
     ROOT / "benchmarks/README.md",
-    ROOT / "tests/simulation/README.md",
     ROOT / "tests/README.md",
     *sorted(ROOT.glob("tests/*/README.md")),
     *sorted(ROOT.glob("release-notes/*.md")),
