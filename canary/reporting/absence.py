@@ -1,8 +1,7 @@
 """Count the probes that a canary host missed while it was down, so that the gap does not look healthy (pure).
 
 The schedule depends only on the configuration and the time, so a restarted host can compute what it missed. The missed
-probes are reported as *unobserved*: neither good nor bad. A *cell* is one recurring probe (endpoint, operation and
-connection type).
+probes are reported as unobserved.
 """
 
 import math
@@ -27,15 +26,15 @@ def missed_probes(
     since = max(since, until - MAX_REPORTED_SECONDS)
     counts: dict[tuple[str, Connection, OperationClass, int, str], int] = {}
     for cell, phase, cadence in _cells(config, host, host_count):
+        # Probe n is planned for (n + phase) × cadence. Each number here is that of the first probe from a time on.
         first, last = (math.ceil(at / cadence - phase) for at in (since, until))
         start = since
         while first < last:
             end = min(until, (start // INTERVAL_SECONDS + 1) * INTERVAL_SECONDS)
-            number = math.ceil(end / cadence - phase)
-            if number > first:
-                at = max(int(start), int(start // INTERVAL_SECONDS) * INTERVAL_SECONDS)
-                counts[cell.endpoint, cell.connection, cell.operation, at, CANARY_DOWN] = number - first
-            first, start = number, end
+            following = math.ceil(end / cadence - phase)
+            if following > first:
+                counts[cell.endpoint, cell.connection, cell.operation, int(start), CANARY_DOWN] = following - first
+            first, start = following, end
     return as_unobserved(counts)
 
 

@@ -4,9 +4,8 @@
 :class:`MemoryStorage` loses everything when its process ends; :class:`canary.reporting.spool_files.DiskStorage` does
 not.
 
-A *reading* is one second of counts for one kind of request. The *cost* of an entry is its estimated size as JSON, in
-bytes. When the queue is full, the oldest results are dropped, and only their number is reported, as *unobserved*
-probes. A *stream* is the sequence of batches that goes to one collector.
+The *cost* of an entry is its estimated size as JSON, in bytes. When the queue is full, the oldest results are dropped,
+and only their number is reported, as unobserved probes.
 """
 
 from collections import deque
@@ -26,7 +25,8 @@ MAX_BATCH_COST = 900 * 1024
 MAX_MEMORY_COST = 32 * 1024 * 1024
 DROPPED_ROWS_MAX = 2000
 SPOOL_FULL = "spool_full"
-_READING_COST, _FAILURE_COST, _UNOBSERVED_COST = 900, 1500, 200
+_ENTRY_COST, _READING_COST, _FAILURE_COST, _UNOBSERVED_COST = 200, 900, 1500, 200
+_HOUR_SECONDS, _DAY_SECONDS, _ALL_TIME_SECONDS = 3600, 86400, 1 << 40
 
 
 @dataclass(frozen=True, slots=True)
@@ -71,7 +71,7 @@ class SpoolStorage(Protocol):
 
 def cost(content: BatchContent) -> int:
     """Return an upper estimate of the content's size as JSON, in bytes."""
-    return 200 + sum(map(_reading_cost, content.readings)) + _UNOBSERVED_COST * len(content.unobserved)
+    return _ENTRY_COST + sum(map(_reading_cost, content.readings)) + _UNOBSERVED_COST * len(content.unobserved)
 
 
 def _reading_cost(reading: Reading) -> int:
@@ -91,7 +91,7 @@ def summarize_dropped(contents: Iterable[BatchContent], reason: str) -> BatchCon
 def compact_unobserved(lost: Sequence[Unobserved], max_rows: int = DROPPED_ROWS_MAX) -> tuple[Unobserved, ...]:
     """Merge counts by five minutes, else by hour, by day or entirely, until they fit in ``max_rows`` if possible."""
     rows = lost
-    for seconds in (INTERVAL_SECONDS, 3600, 86400, 1 << 40):
+    for seconds in (INTERVAL_SECONDS, _HOUR_SECONDS, _DAY_SECONDS, _ALL_TIME_SECONDS):
         counts: dict[tuple[object, ...], Unobserved] = {}
         for row in rows:
             start = row.at // seconds * seconds
@@ -142,7 +142,7 @@ def _pack_readings(readings: list[Reading], size: int) -> list[BatchContent]:
     total = 0
     for reading in readings:
         reading_cost = _reading_cost(reading)
-        if current and (len(current) >= size or total + reading_cost > MAX_BATCH_COST - 200):
+        if current and (len(current) >= size or _ENTRY_COST + total + reading_cost > MAX_BATCH_COST):
             packed.append(BatchContent(readings=tuple(current)))
             current, total = [], 0
         current.append(reading)
@@ -178,10 +178,12 @@ class MemoryStorage:
 
     def take(self, max_cost: int) -> list[BatchContent]:
         """Remove and return the counts of dropped entries first, then the oldest entries."""
-        contents = split_content(self._dropped_counts)[:1] if self._dropped_counts.unobserved else []
-        if contents:
-            rows = self._dropped_counts.unobserved[len(contents[0].unobserved) :]
-            self._dropped_counts = BatchContent(unobserved=rows)
+        contents = []
+        if dropped_rows := self._dropped_counts.unobserved:
+            # Take as many of these rows as fit into one batch, and keep the rest for the next.
+            first_piece = split_content(self._dropped_counts)[0]
+            contents.append(first_piece)
+            self._dropped_counts = BatchContent(unobserved=dropped_rows[len(first_piece.unobserved) :])
         total = sum(map(cost, contents))
         while self._waiting and (not contents or total + self._waiting[0][1] <= max_cost):
             content, size = self._waiting.popleft()

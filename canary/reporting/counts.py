@@ -1,8 +1,4 @@
-"""Accumulate a canary host's probe results until the next flush: failures in full, successes as counts (pure).
-
-A *series* is one combination of endpoint, operation, servers and other dimensions. A *reading* holds the counts of one
-series in one second. Planned probes that gave no result are counted separately, as *unobserved*.
-"""
+"""Accumulate a canary host's probe results until the next flush: failures in full, successes as counts (pure)."""
 
 from bisect import bisect_left
 from collections.abc import Callable, Iterable, Iterator
@@ -71,8 +67,8 @@ class SeriesCounter:
         second.counts[observation.outcome] = second.counts.get(observation.outcome, 0) + 1
         second.observations.append(observation)
 
-    def warning(self, observation: Observation) -> None:
-        """Attach a warning, or a journey's step times, to a success that was just counted."""
+    def attach_to_success(self, observation: Observation) -> None:
+        """Keep the observation of a success that was just counted, for its warning, step times or certificate."""
         self._seconds[int(observation.at)].observations.append(observation)
 
     def _open(self, at: int) -> _SecondCounts:
@@ -154,12 +150,6 @@ def readings_as_unobserved(readings: Iterable[Reading], reason: str) -> tuple[Un
         series = reading.series
         # Readings are by the second. Summing them by the minute keeps the report of a loss far smaller than the loss.
         minute_start = reading.at // 60 * 60
-        key = (
-            series.endpoint or "",
-            series.connection or Connection.FRESH,
-            series.operation,
-            minute_start,
-            reason,
-        )
+        key = (series.endpoint or "", series.connection or Connection.FRESH, series.operation, minute_start, reason)
         counts[key] = counts.get(key, 0) + sum(reading.counts.values())
     return as_unobserved(counts)

@@ -62,7 +62,8 @@ class JetStreamTransport:
         if result is SendResult.TAKEN:
             boot, sequence = f"{batch.boot}.report", self._reports_sent[batch.boot] + 1
             report = msgspec.structs.replace(batch, boot=boot, sequence=sequence, readings=(), unobserved=())
-            self._reports_sent[batch.boot] += await self._publish(report, encode_batch(report)) is SendResult.TAKEN
+            if await self._publish(report, encode_batch(report)) is SendResult.TAKEN:
+                self._reports_sent[batch.boot] += 1
         return result
 
     async def _publish(self, batch: Batch, body: bytes) -> SendResult:

@@ -1,7 +1,4 @@
-"""The Prometheus metrics of a canary process (shell).
-
-Probe metrics are kept per *cell*: a combination of endpoint, operation and connection type.
-"""
+"""The Prometheus metrics of a canary process (shell)."""
 
 from collections import Counter as Sum
 from collections.abc import Callable, Container, Iterator, Mapping, Sequence

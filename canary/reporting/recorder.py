@@ -3,8 +3,7 @@
 A failure is also reported to the collector immediately. If this canary host may have caused the failure, the host tests
 its own network and clock (a self-check).
 
-A *cell* is one recurring probe: endpoint, operation and connection type. A request's *path* is the set of servers that
-handled it. A planned probe without a usable result is counted as *unobserved*: neither good nor bad.
+A request's path is the set of servers that handled it (:mod:`canary.client.path`).
 """
 
 import math
@@ -24,6 +23,7 @@ from canary.reporting.probe_stats import ProbeStats
 from canary.schedule.plan import Cell, Host
 from canary.schedule.schedule import Missed
 from canary.self_check.selfcheck import CHECK_SECONDS, LagTicker, SelfCheckRunner
+from canary.self_check.stalls import StallLog
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.subject import is_check
 from fivenines_core.wire.attributes import CERTIFICATE_EXPIRES_AT, CERTIFICATE_REPEAT_SECONDS, fitting
@@ -123,11 +123,10 @@ class Recorder:
             bounds = self._latency_bounds.get(result.table)
             counter.success(result.at, bisect_left(bounds, total_ms) if bounds else bucket)
             has_expiry = self._attach_expiry(result)
-            # A success is normally only counted. It is sent in full if it carries a journey's step times, a warning or
-            # a certificate's expiry; ``counter.warning`` takes all three.
+            # A success is normally only counted. It is sent in full if it has step times, a warning or an expiry.
             if trace.steps or (trace.warning is not None and self._admit_warning(result, trace.warning)) or has_expiry:
                 reported = msgspec.structs.replace(result, verdict=trace.warning or verdict)
-                counter.warning(self._observation(reported, path))
+                counter.attach_to_success(self._observation(reported, path))
             if self._counts.is_full:
                 self._flush_now()
             return None
@@ -138,38 +137,39 @@ class Recorder:
         return None
 
     def _doubt(self, result: ProbeResult) -> str | None:
-        """Return why a failure may be this host's own fault, or None if it counts against the service.
-
-        Whose fault it is that a table refuses the access key is decided earlier, in :mod:`canary.dynamodb.rejections`.
-        """
-        verdict, trace, stalls = result.verdict, result.trace, self._lag_ticker.stalls(result.trace.ended)
+        """Return why a failure may be this host's own fault, or None if it counts against the service."""
+        verdict, trace = result.verdict, result.trace
+        stalls = self._lag_ticker.stalls(trace.ended)
         is_timeout = trace.has_timed_out or verdict.reason in TIMEOUT_REASONS
-        if not is_check(result.cell.operation):
-            if verdict.outcome.is_bad and stalls.explains_failure(result.intended, trace.ended, is_timeout=is_timeout):
-                return HOST_LAG
-            return verdict.reason if verdict.reason in HOST_FAULTS else None
+        if is_check(result.cell.operation):
+            return self._doubt_of_check(result, stalls, is_timeout=is_timeout)
+        # Whose fault it is that a table refuses the access key is decided earlier, in canary.dynamodb.rejections.
+        if verdict.outcome.is_bad and stalls.explains_failure(result.intended, trace.ended, is_timeout=is_timeout):
+            return HOST_LAG
+        return verdict.reason if verdict.reason in HOST_FAULTS else None
+
+    def _doubt_of_check(self, result: ProbeResult, stalls: StallLog, *, is_timeout: bool) -> str | None:
+        verdict = result.verdict
         if verdict.reason in OWN_FAULTS or verdict.reason == STILL_RUNNING:
             return verdict.reason
         # The host tests its network every CHECK_SECONDS, so a failed test just before the probe counts too.
         if verdict.outcome in _NO_RESPONSE and self._selfcheck.network_failed_at >= result.started - CHECK_SECONDS:
             return NO_NETWORK
-        span, timeout = (result.started, trace.ended), result.timeout_seconds
+        start, end = result.started, result.trace.ended
         if is_timeout:
             # During a long stall of this host, the probe's connection may have died unnoticed. That discards only a
             # planned probe: a retry does not count towards availability, and may be the last evidence before a page.
-            may_be_lost = result.level is Level.ATTEMPT and stalls.has_stood_still(*span, timeout)
-            return HOST_LAG if may_be_lost or stalls.explains_timeout(*span, timeout) else None
-        return HOST_LAG if verdict.reason in DROPPED_CONNECTION and stalls.has_stood_still(*span) else None
+            may_be_lost = result.level is Level.ATTEMPT and stalls.has_stood_still(start, end, result.timeout_seconds)
+            return HOST_LAG if may_be_lost or stalls.explains_timeout(start, end, result.timeout_seconds) else None
+        return HOST_LAG if verdict.reason in DROPPED_CONNECTION and stalls.has_stood_still(start, end) else None
 
     def _attach_expiry(self, result: ProbeResult) -> bool:
         """Add the certificate's expiry to a success if it is new or due again, and return whether it was."""
         trace = result.trace
         if (expires_at := trace.certificate_expires_at) is None:
             return False
-        if (
-            result.intended - self._expiry_sent_at.get((result.cell, expires_at), -math.inf)
-            < CERTIFICATE_REPEAT_SECONDS
-        ):
+        sent_at = self._expiry_sent_at.get((result.cell, expires_at), -math.inf)
+        if result.intended - sent_at < CERTIFICATE_REPEAT_SECONDS:
             return False
         if len(self._expiry_sent_at) >= MAX_CACHED_SERIES:
             self._expiry_sent_at.clear()

@@ -1,7 +1,7 @@
 """Deliver one canary host's results to the collectors, resending each batch until it is accepted (shell).
 
-Results wait in a queue, the *spool*. The batches for one collector form a *stream*, and each stream has its own sender
-task. If the preferred collector is down or slow, the next stream sends the new results.
+Results wait in the spool, which has a stream of batches for each collector. Each stream has its own sender task. If the
+preferred collector is down or slow, the next stream sends the new results.
 """
 
 import asyncio
@@ -17,6 +17,7 @@ from fivenines_core.wire.series import Health
 
 MIN_FLUSH_GAP_SECONDS = 0.05
 PAUSE_SECONDS = (0.1, 0.2, 0.5, 1.0, 2.0)
+PAUSE_AFTER_REFUSAL_SECONDS = 0.5
 
 
 class Reporter:
@@ -105,7 +106,7 @@ class Reporter:
             if self._apply_result(stream, result):
                 failures = 0
                 if result is SendResult.REFUSED:
-                    await asyncio.sleep(PAUSE_SECONDS[2])
+                    await asyncio.sleep(PAUSE_AFTER_REFUSAL_SECONDS)
             else:
                 failures += 1
                 self._wake()  # another stream may now take over the results that this one has not delivered

@@ -1,12 +1,12 @@
 """Queue a canary host's unsent results and assign each batch to one collector, so none is counted twice (pure).
 
 Suppose that a batch is sent to collector A and no response arrives. A may have stored it, so sending it to collector B
-could count it twice. Such a batch is *in doubt*. It is resent only to A, which recognizes duplicates, while newer
+could count it twice. Such a batch is in doubt. It is resent only to A, which recognizes duplicates, while newer
 results go to B. A batch that was never sent, or was certainly not stored, may go to any collector.
 
 The batches for one collector form a *stream*. Each stream has its own id for this process run (``boot``) and its own
-sequence numbers, so that no collector sees gaps. Results that cannot be delivered are reported as *unobserved*: neither
-good nor bad. See ``docs/internals/decisions/each-result-is-counted-once.md`` for the reasons.
+sequence numbers, so that no collector sees gaps. Results that cannot be delivered are reported as unobserved. See
+``docs/internals/decisions/each-result-is-counted-once.md`` for the reasons.
 """
 
 from collections import deque
@@ -37,6 +37,8 @@ DOUBT_SECONDS = 900.0
 MAX_EARLIER_BATCHES = 100
 """The limit of batches from earlier process runs per stream. Only a host that keeps crashing exceeds it."""
 
+MAX_REPLACEMENT_ROWS = 1000
+"""The limit of the rows of unobserved probes that take the place of a refused batch."""
 IN_DOUBT = "in_doubt"
 
 
@@ -151,8 +153,10 @@ class Spool:
         Report the result with :meth:`acknowledge`, :meth:`refuse` or :meth:`failed` before calling again.
         """
         state = self.streams[stream]
-        if state.offer is None and self._may_take(stream, now) and not self._take_over(state, now):
-            self._start_batch(state, now)
+        if state.offer is None and self._may_take(stream, now):
+            has_taken_over = self._take_over(state, now)
+            if not has_taken_over:
+                self._start_batch(state, now)
         if state.offer is None:
             return None
         self._give_up_if_old(state, state.offer, now)
@@ -233,7 +237,7 @@ class Spool:
             state.offer.in_flight = False
             batch = state.offer.bound.batch
             # If the replacement is refused too, it has no readings, and an empty batch is sent next.
-            lost = compact_unobserved(readings_as_unobserved(batch.readings, reason), 1000) if batch.readings else ()
+            lost = compact_unobserved(readings_as_unobserved(batch.readings, reason), MAX_REPLACEMENT_ROWS)
             self._replace(state.offer, lost, now)
 
     def failed(self, stream: int = 0, *, doubtful: bool) -> None:
@@ -279,5 +283,6 @@ class Spool:
 
     def _report_lost(self, batch: Batch, now: float) -> None:
         lost = summarize_dropped([BatchContent(batch.readings, batch.unobserved)], IN_DOUBT)
-        for piece in split_content(lost) if lost.unobserved else ():
-            self._storage.put(piece, now=now, keep=True)
+        if lost.unobserved:
+            for piece in split_content(lost):
+                self._storage.put(piece, now=now, keep=True)

@@ -20,7 +20,7 @@ from collections import deque
 from collections.abc import Callable
 from dataclasses import dataclass, replace
 from pathlib import Path
-from typing import IO
+from typing import IO, NamedTuple
 
 from canary.reporting.backlog import MAX_MEMORY_COST, SPOOL_FULL, BoundBatch, cost, summarize_dropped
 from canary.reporting.counts import BatchContent
@@ -38,6 +38,8 @@ SEGMENTS = 32
 """The size limit is divided into about this many files, so that a full spool drops only a small share at a time."""
 SEGMENT_BYTES_MAX = 1024 * 1024
 SEGMENT_BYTES_MIN = 4096
+POSITION_SLOT = "bound-nothing"
+"""The name of a slot without a batch, which only keeps the queue's read position after a restart."""
 
 
 @dataclass(slots=True)
@@ -50,6 +52,22 @@ class _Segment:
     last_entry: int = 0
     read_offset: int = 0
     unread_count: int = 0
+
+
+class _MemoryEntry(NamedTuple):
+    """A queue entry that is not on disk. ``at`` is in UTC, and ``cost`` is its estimated size."""
+
+    number: int
+    at: float
+    content: BatchContent
+    cost: int
+
+
+class _OpenSlot(NamedTuple):
+    """The open file of one of this run's slots, and the latest record for it."""
+
+    fd: int
+    record: Slot
 
 
 class DiskStorage:
@@ -70,18 +88,18 @@ class DiskStorage:
             make_folder(folder, 0o700)
         self._lock = _lock(folder)
         self._segments: deque[_Segment] = deque()
-        # The entries that are not on disk, each as its number, its UTC time, its content and its estimated size.
-        self._memory: deque[tuple[int, float, BatchContent, int]] = deque()
+        self._memory: deque[_MemoryEntry] = deque()
         self._memory_cost = 0
-        # The slots of this run, each as its file descriptor and its latest record.
-        self._slot_by_boot: dict[str, tuple[int, Slot]] = {}
+        self._slot_by_boot: dict[str, _OpenSlot] = {}
         self._tail_fd: int | None = None
-        # The highest numbers so far: of any entry, of an entry in a batch, of a slot's record, and of a segment.
-        self._last_entry = self._batched_upto = self._slot_serial = self._last_segment = 0
-        # The number of the last entry that take() returned. It is ahead of _batched_upto until bind() is called.
+        self._last_entry = self._last_segment = self._slot_serial = 0  # the highest numbers so far
+        self._batched_upto = 0
+        """The number of the last entry that is in a batch."""
         self._taken_upto = 0
-        # The UTC time of the last put(), and the time up to which the newest slot says that all results are saved.
-        self._put_at = self._reported_at = 0.0
+        """The number of the last entry that ``take`` returned. ``bind`` then moves ``_batched_upto`` there."""
+        self._put_at = 0.0
+        self._saved_until = 0.0
+        """The UTC time up to which the newest slot says that all results are saved."""
         self.last_at: float | None = None
         self.earlier: list[BoundBatch] = []
         self._recover()
@@ -117,11 +135,19 @@ class DiskStorage:
         """
         self._last_entry += 1
         self._put_at = now
-        size = cost(content)
-        self._memory.append((self._last_entry, now, content, size))
-        self._memory_cost += size
+        self._add_to_memory(self._last_entry, now, content)
         if keep or len(self._memory) > 1:
             self._spill(now)
+
+    def _add_to_memory(self, number: int, at: float, content: BatchContent) -> None:
+        entry = _MemoryEntry(number, at, content, cost(content))
+        self._memory.append(entry)
+        self._memory_cost += entry.cost
+
+    def _pop_from_memory(self) -> _MemoryEntry:
+        oldest = self._memory.popleft()
+        self._memory_cost -= oldest.cost
+        return oldest
 
     def take(self, max_cost: int) -> list[BatchContent]:
         """Remove and return the oldest entries, from disk first and then from memory."""
@@ -138,12 +164,13 @@ class DiskStorage:
             self._taken_upto = frame.number
             contents.append(content)
             total += size
-        while self._memory and not self._on_disk and (not contents or total + self._memory[0][3] <= max_cost):
-            number, _, content, size = self._memory.popleft()
-            self._memory_cost -= size
-            self._taken_upto = number
-            total += size
-            contents.append(content)
+        while self._memory and not self._on_disk:
+            if contents and total + self._memory[0].cost > max_cost:
+                break
+            entry = self._pop_from_memory()
+            self._taken_upto = entry.number
+            total += entry.cost
+            contents.append(entry.content)
         return contents
 
     def _peek(self) -> tuple[_Segment, SpoolRecord] | None:
@@ -167,21 +194,16 @@ class DiskStorage:
     def _spill(self, now: float) -> None:
         """Write all entries in memory to disk. Any that cannot be written stay in memory, up to its limit."""
         while self._memory:
-            number, at, content, size = self._memory[0]
-            if not self._append(pack(number, at or now, content), number):
+            oldest = self._memory[0]
+            if not self._append(pack(oldest.number, oldest.at or now, oldest.content), oldest.number):
                 break
-            self._memory.popleft()
-            self._memory_cost -= size
+            self._pop_from_memory()
         dropped = []
         while self._memory_cost > MAX_MEMORY_COST:
-            _, _, content, size = self._memory.popleft()
-            self._memory_cost -= size
-            dropped.append(content)
+            dropped.append(self._pop_from_memory().content)
         if dropped:
-            lost = summarize_dropped(dropped, SPOOL_FULL)
             self._last_entry += 1
-            self._memory.append((self._last_entry, now, lost, cost(lost)))
-            self._memory_cost += cost(lost)
+            self._add_to_memory(self._last_entry, now, summarize_dropped(dropped, SPOOL_FULL))
         with contextlib.suppress(OSError):  # out of files: the next entry tries again
             while self.bytes_on_disk > self._max_bytes and len(self._segments) > 1:
                 self._drop_oldest(now)
@@ -231,17 +253,17 @@ class DiskStorage:
 
     def _drop_oldest(self, now: float) -> None:
         """Drop the oldest segment, and append one record that names it and counts its results as unobserved."""
-        segment, rest = replace(self._segments[0]), []
+        segment = replace(self._segments[0])  # a copy, so that an error while reading leaves the queue unchanged
+        unread = []
         while (frame := _read(segment)) is not None:
             segment.read_offset += HEAD_BYTES + len(frame.payload)
-            rest.append(_content(frame))
+            unread.append(_content(frame))
         self._segments.popleft()
-        lost = summarize_dropped(rest, SPOOL_FULL)
+        lost = summarize_dropped(unread, SPOOL_FULL)
         if lost.unobserved:
             self._last_entry += 1
-            if not self._append(pack(self._last_entry, now, lost, segment.number), self._last_entry):
-                self._memory.append((self._last_entry, now, lost, cost(lost)))
-                self._memory_cost += cost(lost)
+            if not self._append(pack(self._last_entry, now, lost, drops=segment.number), self._last_entry):
+                self._add_to_memory(self._last_entry, now, lost)
         self._delete_segment(segment)
 
     def _delete_segment(self, segment: _Segment) -> None:
@@ -262,14 +284,14 @@ class DiskStorage:
         replaced = self._slot_by_boot.get(instead_of) if instead_of else None
         self._slot_serial += 1
         # A crash would lose the entries in memory, so the time up to which all is saved advances only without them.
-        at = self._reported_at = self._reported_at if self._memory else self._put_at
-        slot = Slot(
-            bound.stream, self._slot_serial, self._batched_upto, at, bound.body, replaced[1].serial if replaced else 0
-        )
+        if not self._memory:
+            self._saved_until = self._put_at
+        replaced_serial = replaced.record.serial if replaced else 0
+        slot = Slot(bound.stream, self._slot_serial, self._batched_upto, self._saved_until, bound.body, replaced_serial)
         self._write_slot(bound.batch.boot, slot)
         if replaced and instead_of:
-            old = replaced[1]
-            self._write_slot(instead_of, Slot(old.stream, old.serial, self._batched_upto, at))
+            emptied = Slot(replaced.record.stream, replaced_serial, self._batched_upto, self._saved_until)
+            self._write_slot(instead_of, emptied)
         while self._segments and self._segments[0].last_entry <= self._batched_upto:
             if len(self._segments) == 1:
                 self._close_tail()
@@ -284,14 +306,14 @@ class DiskStorage:
                 (self._folder / f"bound-{boot}").unlink()
                 self._sync_names(self._folder)
             return
-        slot = known[1]
+        slot = known.record
         self._write_slot(boot, Slot(slot.stream, slot.serial, self._batched_upto, slot.at))
 
     def _write_slot(self, boot: str, slot: Slot) -> None:
         try:
             known = self._slot_by_boot.get(boot)
-            fd = known[0] if known else self._open(self._folder / f"bound-{boot}")
-            self._slot_by_boot[boot] = (fd, slot)
+            fd = known.fd if known else self._open(self._folder / f"bound-{boot}")
+            self._slot_by_boot[boot] = _OpenSlot(fd, slot)
             _write_all(fd, pack_slot(slot), 0)
             self._sync(fd)
         except OSError as error:
@@ -312,31 +334,32 @@ class DiskStorage:
     def _recover(self) -> None:
         """Restore the queue's read position and the unacknowledged batches from the files of earlier runs."""
         slots = {path: read_slot(path.read_bytes()) for path in self._folder.glob("bound-*")}
-        known = [slot for slot in slots.values() if slot is not None]
-        self._batched_upto = self._taken_upto = max((slot.upto for slot in known), default=0)
-        self._slot_serial = max((slot.serial for slot in known), default=0)
-        times = [slot.at for slot in known]
-        replaced = {slot.instead_of for slot in known if slot.instead_of}
-        for path, slot in sorted(slots.items(), key=lambda item: item[1].serial if item[1] else 0):
-            bound = None if slot is None or slot.serial in replaced else _bound(slot)
-            if bound is None:
+        intact = {path: slot for path, slot in slots.items() if slot is not None}
+        self._batched_upto = self._taken_upto = max((slot.upto for slot in intact.values()), default=0)
+        self._slot_serial = max((slot.serial for slot in intact.values()), default=0)
+        times = [slot.at for slot in intact.values()]
+        replaced_serials = {slot.instead_of for slot in intact.values() if slot.instead_of}
+        for path in sorted(intact, key=lambda path: intact[path].serial):
+            if intact[path].serial in replaced_serials:
                 continue
-            if path.name == f"bound-{bound.batch.boot}":
+            bound = _bound(intact[path])
+            # ``settle`` finds a slot by its batch's boot id, and so could never delete a file with another name.
+            if bound is not None and path.name == f"bound-{bound.batch.boot}":
                 self.earlier.append(bound)
         times += self._read_segments()
         self._last_entry = max(self._last_entry, self._batched_upto)
         self.last_at = max(times, default=None)
-        self._put_at = self._reported_at = self.last_at or 0.0
+        self._put_at = self._saved_until = self.last_at or 0.0
         with unless_disk_full("the spool's position"):  # on a full disk, the old slots stay and hold the position
             self._start_slots([path for path, slot in slots.items() if slot is None or not slot.body])
 
     def _start_slots(self, done: list[Path]) -> None:
         """Save the queue's read position in a slot of its own, then delete the finished slots that held it."""
         if self.last_at is not None:
-            with replacing(self._folder / "bound-nothing", durable=self._is_durable) as file:
+            with replacing(self._folder / POSITION_SLOT, durable=self._is_durable) as file:
                 _write_all(file.fileno(), pack_slot(Slot("", self._slot_serial, self._batched_upto, self.last_at)), 0)
         for path in done:
-            if path.name != "bound-nothing":
+            if path.name != POSITION_SLOT:
                 path.unlink()
 
     def _read_segments(self) -> list[float]:
@@ -350,13 +373,16 @@ class DiskStorage:
             records = contents[number]
             segment = _Segment(number, paths[number])
             times += [frame.at for _, frame in records]
-            waiting = [frame for _, frame in records if frame.number > self._batched_upto]
+            waiting = [(end, frame) for end, frame in records if frame.number > self._batched_upto]
             if number in dropped_segments or not waiting:
                 self._delete_segment(segment)
                 continue
-            segment.size, segment.last_entry, segment.unread_count = records[-1][0], records[-1][1].number, len(waiting)
-            end, first = next(record for record in records if record[1].number > self._batched_upto)
-            segment.read_offset = end - HEAD_BYTES - len(first.payload)
+            first_end, first = waiting[0]
+            last_end, last = records[-1]
+            segment.read_offset = first_end - HEAD_BYTES - len(first.payload)
+            segment.size = last_end  # a torn record after it is ignored
+            segment.last_entry = last.number
+            segment.unread_count = len(waiting)
             self._last_entry = max(self._last_entry, segment.last_entry)
             self._segments.append(segment)
         return times

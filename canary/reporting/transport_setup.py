@@ -1,7 +1,4 @@
-"""Build a canary host's link to the collectors from the configuration: HTTP or JetStream, and the spool (shell).
-
-The spool queues results until a collector has acknowledged them.
-"""
+"""Build a canary host's link to the collectors from the configuration: HTTP or JetStream, and the spool (shell)."""
 
 import logging
 import random
@@ -50,12 +47,8 @@ class ResultTransport:
             return
         missed = missed_probes(config, host, host_count, since=self.reported_until - config.deadline_seconds, until=now)
         if missed:
-            logger.info(
-                "%s has been off since %.0f and missed %d probes",
-                host.name,
-                self.reported_until,
-                sum(u.count for u in missed),
-            )
+            count = sum(row.count for row in missed)
+            logger.info("%s has been off since %.0f and missed %d probes", host.name, self.reported_until, count)
             self.spool.add(BatchContent(unobserved=missed), None, now)
 
 
