@@ -39,10 +39,8 @@ class AdminListener:
         self._faults = faults
         self._hosts = hosts
         self._metrics = metrics
-        admin, read = (
-            Token("canary.admin_token_file", config.admin_token_file),
-            Token("canary.read_token_file", config.read_token_file),
-        )
+        admin = Token("canary.admin_token_file", config.admin_token_file)
+        read = Token("canary.read_token_file", config.read_token_file)
         self._access = AccessPolicy(admin, read, public=("/ready", "/echo"))
         self._access.load()
         self._fault_access = AccessPolicy(admin, admin if admin.file else read)

@@ -1,8 +1,7 @@
 """Run one canary host's checks (HTTP, TCP and so on), and change them while they run (shell).
 
-A *tick* is one planned probe. A tick that gives no usable result is recorded as *unobserved*: neither good nor bad.
-*Retries* are the extra requests of a check, after a failure here or at another location. They are sent as
-*confirmations*, which are evidence for alarms but do not count towards availability.
+A planned probe that gives no usable result is recorded as unobserved. Retries, after a failure here or at another
+location, are recorded at the level ``confirm``: they are evidence for alarms, but do not count towards availability.
 """
 
 import asyncio
@@ -67,7 +66,8 @@ class CheckWorker:
         self._config = config
         self._host, self._host_count = host, host_count
         self._network, self._clock, self._recorder, self._stood_still = network, clock, recorder, stood_still
-        self._origin = (now := monotonic()) - clock.wall(now)
+        now = monotonic()
+        self._origin = now - clock.wall(now)
         """The Unix epoch as a monotonic time, from which ticks are counted.
 
         It is fixed for the whole run, so that a check's ticks stay the same when other checks change.
@@ -98,11 +98,9 @@ class CheckWorker:
         old = self._config
         same_resolver = (old.resolver, old.domain_resolvers) == (config.resolver, config.domain_resolvers)
         kept = {
-            check.name: running
+            check.name: self._checks[check.name]
             for check in config.checks
-            if same_resolver and (running := self._checks.get(check.name))
-            if running.check.model_dump(exclude={"locations"}) == check.model_dump(exclude={"locations"})
-            if running.runner.is_current(check)
+            if same_resolver and self._is_unchanged(check)
         }
         added = self._prepare(config, (check for check in config.checks if check.name not in kept))
         for name in self._checks.keys() - kept.keys():
@@ -124,6 +122,15 @@ class CheckWorker:
         """Close the sockets that no task owns."""
         for runner in self._runners:
             runner.close()
+
+    def _is_unchanged(self, check: Check) -> bool:
+        """Return True if the check runs already, with the same settings and files. Its locations do not matter."""
+        running = self._checks.get(check.name)
+        return (
+            running is not None
+            and running.check.model_dump(exclude={"locations"}) == check.model_dump(exclude={"locations"})
+            and running.runner.is_current(check)
+        )
 
     def _prepare(self, config: CanaryConfig, checks: Iterable[Check]) -> dict[str, _RunningCheck]:
         new_checks = list(checks)
@@ -243,7 +250,7 @@ class CheckWorker:
             trace=trace,
             verdict=verdict,
             level=level,
-            request_summary=trace.failed_step or check.request_summary if is_reported else None,
+            request_summary=(trace.failed_step or check.request_summary) if is_reported else None,
             timeout_seconds=timeout_seconds,
         )
         if running.in_flight and trace.verdict is None and self._checks.get(check.name) is running:
@@ -262,9 +269,12 @@ class CheckWorker:
 
         One of them may still time out, which would show that the service had not recovered.
         """
-        policies, until = self._retries.policies, success.intended
-        since = policies.confirms_recovery_since(running.check.name, success.trace.address, until)
-        if since is not None and (between := [task for task, at in running.in_flight.items() if since < at < until]):
+        policies = self._retries.policies
+        since = policies.confirms_recovery_since(running.check.name, success.trace.address, success.intended)
+        if since is None:
+            return
+        between = [task for task, began in running.in_flight.items() if since < began < success.intended]
+        if between:
             await asyncio.wait(between)
 
 

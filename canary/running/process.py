@@ -1,7 +1,6 @@
 """Build and run a canary process, which sends the probes of one availability zone (shell).
 
-The process runs several canary *hosts*. A host is not a machine but an independent sender of probes. Each host has its
-own connections, its own health check (the self-check) and its own queue of unsent results (the spool).
+The process runs several canary hosts. Each is an independent sender, with its own connections, self-check and spool.
 
 This module adds the admin server to them. :mod:`canary.running.zone` runs the hosts, :mod:`canary.running.check_worker`
 sends the probes, and :mod:`canary.reporting.reporter` delivers the results to a collector.

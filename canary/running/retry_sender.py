@@ -48,7 +48,9 @@ class RetrySender:
 
     def apply(self, config: CanaryConfig, unchanged: Container[str]) -> None:
         """Switch to the checks of ``config``. The probes in flight of ``unchanged`` ones will still be reported."""
-        previous, self._config, self.policies = self.policies, config, CheckRetries(config)
+        previous = self.policies
+        self.policies = CheckRetries(config)
+        self._config = config
         self.policies.continue_from(previous, unchanged, monotonic())
         self._probe_new_checks(
             {check.name for check in config.checks if not (check.name in unchanged or check.may_write)}
@@ -81,8 +83,9 @@ class RetrySender:
     def record_result(self, result: ProbeResult, aimed_at: str | None) -> None:
         """Record a result that counts."""
         name, trace, now = result.cell.endpoint, result.trace, monotonic()
-        previous, self._clock_offset = self._clock_offset, self._clock.wall(now) - now
-        if self._clock_offset < previous - CLOCK_MARGIN_SECONDS:
+        previous_offset = self._clock_offset
+        self._clock_offset = self._clock.wall(now) - now
+        if self._clock_offset < previous_offset - CLOCK_MARGIN_SECONDS:
             self.policies.record_clock_set_back()
         if pause := pause_seconds(trace.status, trace.headers, self._clock.wall(now)):
             self.policies.pause(name, now + pause)

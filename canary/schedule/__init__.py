@@ -1,1 +1,1 @@
-"""Probe scheduling: the regular plan, and the extra probes that follow a failure."""
+"""Probe scheduling: the regular plan, in which each planned probe is a *tick*, and the extra probes after a failure."""

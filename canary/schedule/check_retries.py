@@ -86,7 +86,9 @@ class _AddressBook:
         """Return the other checks at the address or host name at which a check has just failed."""
         configured = self._configured.get(name, [])
         # A single configured address or host name must be the one that failed. Of several, only ``address`` did.
-        shared = {*(configured if len(configured) == 1 else ()), *([address] if address else ())}
+        shared = set(configured) if len(configured) == 1 else set()
+        if address:
+            shared.add(address)
         neighbors: set[str] = set()
         for key in shared:
             if at - self._notified_at.get(key, -math.inf) >= NEIGHBOR_GAP_SECONDS:
@@ -194,7 +196,9 @@ class CheckRetries:
         self._paced_at = max(self._paced_at, at)
         for name in names:
             check = self._checks[name]
-            if (check.cadence_seconds or self._config.cadence_seconds) > self._paced_at - at + SOON_SECONDS:
+            interval_seconds = check.cadence_seconds or self._config.cadence_seconds
+            wait_seconds = self._paced_at - at
+            if interval_seconds > wait_seconds + SOON_SECONDS:
                 for address in _configured_addresses(check) or (None,):
                     self._request(name, trigger, address, self._paced_at)
                     self._paced_at += 1 / PACED_PROBES_PER_SECOND

@@ -1,8 +1,6 @@
 """Decide whether to repeat a probe at once, because another zone has seen it fail (pure).
 
-A *cell* is one recurring probe: a combination of endpoint, operation and connection type.
-
-Such *confirmations* help to raise and clear alarms. They do not count towards availability, because they are aimed at
+Such confirmations help to raise and clear alarms. They do not count towards availability, because they are aimed at
 failures and would skew it. See ``docs/internals/decisions/confirming-probes-are-only-evidence.md``.
 """
 

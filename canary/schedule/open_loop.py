@@ -1,7 +1,6 @@
 """Start each probe at its scheduled time, whether or not earlier probes have finished (shell).
 
-This is an "open loop" in the load-testing sense: a slow service does not reduce the rate of probes. A *tick* is one
-planned start time.
+This is an "open loop" in the load-testing sense: a slow service does not reduce the rate of planned probes, or ticks.
 
 Probes that are due within the next ``AHEAD_SECONDS`` are prepared together. Preparing each one separately would be
 slower, because the code that builds and signs a request would have left the CPU caches in between.

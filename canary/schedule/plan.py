@@ -1,7 +1,6 @@
 """Decide what each canary host probes and when, so that all probes are spread over time (pure).
 
-A *cell* is one recurring probe: a combination of endpoint, operation and connection type. Its *cadence* is the time
-between two of its probes by one host, and each such probe is a *tick*. Its *phase* is the ticks' offset in the cadence.
+Each host probes each cell once per cadence. The cell's *phase* says when, as a fraction of the cadence.
 
 A check's phase is a hash of its name and location, so that no other check or location can move it.
 
@@ -120,14 +119,19 @@ def quick_cells(config: CanaryConfig) -> int:
 
 
 def slots(cell_count: int, host_count: int, rank: int) -> tuple[int, ...]:
-    """Return each cell's slot for the host with this rank, out of ``cell_count × host_count`` slots per cadence."""
+    """Return each cell's slot for the host with this rank, out of ``cell_count × host_count`` slots per cadence.
+
+    With 3 cells and 2 hosts, the host of rank 0 gets the slots (0, 2, 4), and the host of rank 1 gets (3, 5, 1).
+    """
     # The cadence has one block of ``cell_count`` slots per host. A cell has the same position in every block, and each
-    # rank takes the next block, so no slot is used twice. For rank 0, cell c would ideally have slot c × host_count.
-    # That gives its block, and the order of the remainders gives each cell a position of its own near the ideal one.
-    by_remainder = sorted(range(cell_count), key=lambda c: (c * host_count % cell_count, c))
-    position = {cell: j for j, cell in enumerate(by_remainder)}
-    total = cell_count * host_count
-    return tuple(((c * host_count // cell_count + rank) * cell_count + position[c]) % total for c in range(cell_count))
+    # rank takes the next block, so no slot is used twice.
+    all_cells = range(cell_count)
+    ideal_slot = [cell * host_count for cell in all_cells]  # evenly spaced, for the host of rank 0
+    # Several cells may want the same position in their blocks. Numbering them in that order gives each its own.
+    by_wanted_position = sorted(all_cells, key=lambda cell: ideal_slot[cell] % cell_count)
+    position = {cell: index for index, cell in enumerate(by_wanted_position)}
+    block = [(ideal_slot[cell] // cell_count + rank) % host_count for cell in all_cells]
+    return tuple(block[cell] * cell_count + position[cell] for cell in all_cells)
 
 
 def phases(cell_count: int, host_count: int, rank: int) -> tuple[float, ...]:
@@ -148,6 +152,7 @@ def phases_of(group: CadenceGroup, host: Host, host_count: int) -> tuple[float, 
 def _hashed_phase(cell: Cell, host: Host, cadence_seconds: float) -> float:
     """Return a phase that depends only on the cell's names and the host's place, in steps of ``BURST_SECONDS``."""
     name = f"{host.zone} {cell.endpoint} {cell.operation} {cell.connection}"
-    phase = (int.from_bytes(hashlib.sha256(name.encode()).digest()[:4]) / 2**32 + host.offset) % 1
+    hashed_fraction = int.from_bytes(hashlib.sha256(name.encode()).digest()[:4]) / 2**32
+    phase = (hashed_fraction + host.offset) % 1
     step = BURST_SECONDS / cadence_seconds
     return phase // step * step

@@ -10,6 +10,8 @@ from typing import Generic, TypeVar
 SLOW_SECONDS = 0.5
 MIN_RESERVED_FILES = 112
 MIN_CAPACITY = 8
+SLOW_CHECKS_RATIO = 7 / 8
+"""The part of the capacity that slow checks may fill."""
 
 T = TypeVar("T")
 
@@ -49,7 +51,8 @@ class ProbeSlots(Generic[T]):
         if (waiting := self._latest.get(check)) and at - waiting.since >= SLOW_SECONDS:
             self._slow[check] = waiting
         evicted: list[ProbeSlot[T]] = []
-        if self._used + files > self.capacity // 2:
+        are_files_scarce = self._used + files > self.capacity // 2
+        if are_files_scarce:
             if check in self._slow:
                 if not self._has_turn(self._slow[check], timeout_seconds, at):
                     return None, []
@@ -83,7 +86,7 @@ class ProbeSlots(Generic[T]):
 
     def _has_turn(self, last: ProbeSlot[T], timeout_seconds: float, at: float) -> bool:
         """Space each slow check's probes so that together they fit into their share, even if all of them time out."""
-        share = self.capacity * 7 / 8
+        share = self.capacity * SLOW_CHECKS_RATIO
         spacing = timeout_seconds * last.files * len(self._slow) / share
         return self._used + last.files <= share and at - last.since >= spacing
 

@@ -8,8 +8,9 @@ A check may run only once an hour, and one failure proves nothing. So each addre
 4. after a good result, a second after the last failure and again 10 s later, to confirm the recovery;
 5. for 10 s after a failure that interrupts a recovery, up to twice a second, to measure an intermittent fault.
 
-All extra requests of a check share one rate limit. A less important request must leave a *reserve* of that limit
-unspent, so that the retries which decide a page are never held back. Checks share nothing with each other.
+Two limits apply, and checks share neither with each other. The setting ``retries`` is an allowance of extra requests
+that each planned probe renews. There is also a rate limit, of which a less important request must leave a *reserve*
+unspent, so that the retries which decide a page are never held back.
 
 To drive a :class:`RetryPolicy`, pass it every result with ``record_result``, and call ``due`` at the time that
 ``next_due`` returns. All times are seconds on one monotonic clock.
@@ -35,7 +36,11 @@ INTERMITTENT_SECONDS, INTERMITTENT_GAP_SECONDS = 10.0, 0.5
 SINGLE_FAILURE_RETRIES = 3
 """The limit of extra requests after a failure that no second failure has confirmed."""
 WRITING_RETRIES = 2
-"""The default of ``retries`` for a check that may write. No check spends its last two on steps 3 and 5 above."""
+"""The default of ``retries`` for a check that may write."""
+ESSENTIAL_RETRIES = 2
+"""No check spends these last ones of its ``retries`` on backing off, or on measuring an intermittent fault."""
+MIN_BACKOFF_GROWTH, MAX_BACKOFF_GROWTH = 0.25, 1.0
+"""A gap of the back-off is this fraction of the outage's age. With 1.0, the gaps double."""
 
 MINUTE_SECONDS = 60.0
 RATE_FACTOR = 10
@@ -120,7 +125,10 @@ class _RateLimit:
     def _free_at(self, limit: int, seconds: float) -> float:
         if limit <= 0:
             return math.inf
-        return self._starts[-limit] + seconds + PAGE_MARGIN_SECONDS if len(self._starts) >= limit else -math.inf
+        if len(self._starts) < limit:
+            return -math.inf
+        # There is room again once the oldest of the last ``limit`` requests is more than ``seconds`` old.
+        return self._starts[-limit] + seconds + PAGE_MARGIN_SECONDS
 
     def spend(self, at: float) -> None:
         self._starts = [*(start for start in self._starts if at - start <= MINUTE_SECONDS + 1.0), at]
@@ -138,7 +146,7 @@ class RetryPolicy:
         """The extra requests since the latest planned probe."""
         self._outages: dict[str | None, Outage] = {}
         self._requests: dict[str | None, _Candidate] = {}
-        self._paused_until = self._related_at = self._result_at = NEVER
+        self._paused_until = self._related_request_at = self._result_at = NEVER
         self._planned_address: str | None = None
         self._is_rotating = False
         """True if the host name resolves to several addresses, which then share the planned probes."""
@@ -214,12 +222,14 @@ class RetryPolicy:
         if is_planned:
             self._record_planned(address)
         address = self._match_outage(address, aimed_at)
-        outage, unwatched = self._outages.get(address), UNWATCHED_INTERVALS * self._settings.interval_seconds
-        if is_bad and outage and started - max(outage.failed_at, outage.succeeded_at) > unwatched:
+        outage = self._outages.get(address)
+        max_unwatched_seconds = UNWATCHED_INTERVALS * self._settings.interval_seconds
+        if is_bad and outage and started - max(outage.failed_at, outage.succeeded_at) > max_unwatched_seconds:
             del self._outages[address]
             outage = None
         # A failure during a recovery begins a new outage too, but not the late result of a probe from before it.
-        if is_bad and (outage is None or (not outage.is_down and started > outage.succeeded_at)):
+        is_during_recovery = outage is not None and not outage.is_down and started > outage.succeeded_at
+        if is_bad and (outage is None or is_during_recovery):
             self._begin_outage(address, started, ended)
             return outage is None and self._settings.is_enabled
         if outage is not None:
@@ -230,7 +240,8 @@ class RetryPolicy:
 
     def record_no_result(self, aimed_at: str | None, at: float, *, was_sent: bool = True) -> None:
         """Record that an extra request gave no result, through the canary's own fault. One that was not sent is free."""
-        self._spent = self._spent if was_sent else max(0, self._spent - 1)
+        if not was_sent:
+            self._spent = max(0, self._spent - 1)
         if outage := self._outages.get(aimed_at):
             outage.forget_retry(at + RESOLUTION_SECONDS)
 
@@ -257,10 +268,11 @@ class RetryPolicy:
             return
         reserve = PAGE_RESERVE
         if trigger is Trigger.RELATED_CHECK:
-            if self._settings.may_write or at - self._related_at < RELATED_GAP_SECONDS:
+            if self._settings.may_write or at - self._related_request_at < RELATED_GAP_SECONDS:
                 return
-            self._related_at, reserve = at, RELATED_RESERVE
-        self._requests = {known: waiting for known, waiting in self._requests.items() if waiting.expires >= at}
+            self._related_request_at = at
+            reserve = RELATED_RESERVE
+        self._drop_expired_requests(at)
         candidate = _Candidate(at, reserve, address, trigger, at + REQUEST_EXPIRY_SECONDS)
         if self._allowed_at(candidate) < math.inf:
             self._requests[address] = candidate
@@ -271,7 +283,7 @@ class RetryPolicy:
 
     def due(self, at: float) -> tuple[str | None, ...]:
         """Return the addresses to probe now, and count those requests as sent."""
-        self._requests = {known: waiting for known, waiting in self._requests.items() if waiting.expires >= at}
+        self._drop_expired_requests(at)
         addresses: list[str | None] = []
         while ready := [candidate for candidate in self._candidates() if self._allowed_at(candidate) <= at]:
             chosen = min(ready, key=lambda candidate: (candidate.reserve, candidate.at))
@@ -279,7 +291,11 @@ class RetryPolicy:
             addresses.append(chosen.address)
         return tuple(addresses)
 
+    def _drop_expired_requests(self, at: float) -> None:
+        self._requests = {address: request for address, request in self._requests.items() if request.expires >= at}
+
     def _record_planned(self, address: str | None) -> None:
+        """Renew the allowance of retries, drop the requests that stood in for this probe, and notice a rotation."""
         self._spent = 0
         for known in (address, None):
             if known in self._requests and self._requests[known].trigger in _INSTEAD_OF_PLANNED:
@@ -290,7 +306,7 @@ class RetryPolicy:
 
     def _match_outage(self, address: str | None, aimed_at: str | None) -> str | None:
         """Return the address under which a result counts, following a host name that moves or does not resolve."""
-        if address is None:
+        if address is None:  # the lookup failed, which continues the outage that was being retried, or else the first
             return aimed_at if aimed_at in self._outages else next(iter(self._outages), None)
         # An outage of an address that the name no longer has, or of the DNS lookup (None), moves to this address.
         for previous in (aimed_at, None):
@@ -306,7 +322,11 @@ class RetryPolicy:
         if len(self._outages) >= max(MAX_RESOLVED_ADDRESSES, self._settings.address_count):
             del self._outages[min(self._outages, key=lambda known: self._outages[known].failed_at)]
         self._outages[address] = Outage(
-            started, ended + CONFIRM_DELAY_SECONDS, started, started, is_intermittent=is_intermittent
+            began_at=started,
+            retry_from=ended + CONFIRM_DELAY_SECONDS,
+            failed_at=started,
+            probed_at=started,
+            is_intermittent=is_intermittent,
         )
 
     def _record_start(self, candidate: _Candidate, at: float) -> None:
@@ -327,28 +347,40 @@ class RetryPolicy:
 
     def _candidates(self) -> Iterator[_Candidate]:
         """Yield the extra requests that are wanted, whether or not the rate limit allows them."""
-        # One address is enough to page. So only the *leader* may spend the reserve: the first address that failed and
-        # still has a moment ahead at which it may page.
-        waits, down = self._settings.waits, (each for each in self._outages.items() if each[1].is_down)
-        address, leader = next((each for each in down if self._next_page_moment(each[1], waits)), (None, None))
-        if leader is not None and self._retries_left == 1:
+        paging_address, paging_outage = self._outage_that_may_page()
+        if paging_outage is not None and self._retries_left == 1:
             # Spent any earlier, the last retry could leave the page to a planned probe that is far away.
             yield from (each for each in self._requests.values() if each.trigger is Trigger.NEW_CHECK)
-            # A rare check saves the retry for the longest wait, after which it can page whichever wait is in force.
-            is_rare = self._settings.interval_seconds > MINUTE_SECONDS
-            moment = self._next_page_moment(leader, (max(waits),) if is_rare else waits) or leader.retry_from
-            yield _Candidate(max(moment, leader.retry_from), NO_RESERVE, address)
+            yield _Candidate(self._last_retry_at(paging_outage), NO_RESERVE, paging_address)
             return
         yield from self._requests.values()
         for address, outage in self._outages.items():
             is_single_failure = not outage.is_confirmed and not outage.is_intermittent
             if is_single_failure and outage.extra_count >= SINGLE_FAILURE_RETRIES:
                 continue
-            min_reserve = NO_RESERVE if leader is None or outage is leader else PAGE_RESERVE
-            for at, reserve in self._while_down(outage) if outage.is_down else self._while_recovering(outage):
+            # One address is enough to page, so the others must leave the reserve to it.
+            min_reserve = NO_RESERVE if paging_outage is None or outage is paging_outage else PAGE_RESERVE
+            retries = self._while_down(outage) if outage.is_down else self._while_recovering(outage)
+            for at, reserve in retries:
                 yield _Candidate(max(at, outage.retry_from), max(reserve, min_reserve), address)
-            if outage.is_intermittent and self._retries_left > WRITING_RETRIES:
+            if outage.is_intermittent and self._retries_left > ESSENTIAL_RETRIES:
                 yield from self._while_intermittent(outage, address)
+
+    def _outage_that_may_page(self) -> tuple[str | None, Outage | None]:
+        """Return the first address that is down and still has a moment ahead at which it may page, with its outage."""
+        for address, outage in self._outages.items():
+            if outage.is_down and self._next_page_moment(outage, self._settings.waits):
+                return address, outage
+        return None, None
+
+    def _last_retry_at(self, outage: Outage) -> float:
+        """Return when to spend the last of ``retries``: at a moment at which its failure would page."""
+        waits = self._settings.waits
+        if self._settings.interval_seconds > MINUTE_SECONDS:
+            # A rare check saves it for the longest wait, after which it can page whichever wait is in force.
+            waits = (max(waits),)
+        moment = self._next_page_moment(outage, waits)
+        return max(moment, outage.retry_from) if moment else outage.retry_from
 
     def _while_down(self, outage: Outage) -> Iterator[tuple[float, int]]:
         """Yield the time and the reserve of each retry that a failing address is waiting for."""
@@ -357,12 +389,12 @@ class RetryPolicy:
         waits = (*self._settings.waits, RETURNING_OUTAGE_SECONDS)
         if (moment := self._next_page_moment(outage, waits)) is not None:
             yield moment, NO_RESERVE
-        if self._retries_left <= WRITING_RETRIES:
+        if self._retries_left <= ESSENTIAL_RETRIES:
             return
         if not self._is_planned_every(MAX_BACKOFF_SECONDS):
             yield outage.probed_at + MAX_BACKOFF_SECONDS, NO_RESERVE
         # The gaps double for a rare check, and grow more slowly where the rate limit has room.
-        growth = min(1.0, max(0.25, MIN_PER_MINUTE / self._limit.per_minute))
+        growth = min(MAX_BACKOFF_GROWTH, max(MIN_BACKOFF_GROWTH, MIN_PER_MINUTE / self._limit.per_minute))
         gap = max(MIN_BACKOFF_SECONDS, (outage.probed_at - outage.began_at) * growth)
         if outage.is_confirmed and gap < MAX_BACKOFF_SECONDS and not self._is_planned_every(gap):
             yield outage.probed_at + gap, BACKOFF_RESERVE
@@ -389,4 +421,5 @@ class RetryPolicy:
         return min((moment for moment in moments if moment > outage.probed_at), default=None)
 
     def _is_planned_every(self, seconds: float) -> bool:
+        """Return True if the planned probes alone reach each address at least this often."""
         return not self._is_rotating and self._settings.interval_seconds <= seconds

@@ -49,16 +49,22 @@ class Outage(msgspec.Struct):
             self.succeeded_at = max(self.succeeded_at, started)
         if is_bad and self.up_at is not None and started > self.up_at - RESOLUTION_SECONDS:
             self.recovered_at = None  # the alarm engine now counts from the latest success
-        known = (self.recovered_at, None if is_bad else started, self.succeeded_at)
-        good_starts = [at for at in known if at is not None and at > self.failed_at]
+        # Of all successes, only these are remembered. The latest failure may have made some of them worthless.
+        successes = [self.recovered_at, self.succeeded_at]
+        if not is_bad:
+            successes.append(started)
+        good_starts = [at for at in successes if at is not None and at > self.failed_at]
         self.recovered_at = min((at for at in good_starts if at >= self.failed_at + RESOLUTION_SECONDS), default=None)
         if self.up_at is None or self.up_at <= self.failed_at:
             self.up_at = min(good_starts, default=None)
 
     def forget_retry(self, at: float) -> None:
         """Forget a retry that will give no result, so that it is due again from ``at`` on."""
-        if self.probed_at > (latest_result_at := max(self.failed_at, self.succeeded_at)):
-            self.probed_at, self.retry_from, self.extra_count = latest_result_at, at, max(0, self.extra_count - 1)
+        latest_result_at = max(self.failed_at, self.succeeded_at)
+        if self.probed_at > latest_result_at:
+            self.probed_at = latest_result_at
+            self.retry_from = at
+            self.extra_count = max(0, self.extra_count - 1)
 
     def shifted(self, seconds: float) -> "Outage":
         """Return a copy with all times moved."""

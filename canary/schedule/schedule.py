@@ -1,7 +1,7 @@
 """Generate the ticks, or intended start times, of a canary host's recurring probes (pure).
 
-Each recurring probe (a *cell*) runs once per *cadence*, a fixed number of seconds. Its *phase* is its offset within the
-cadence, as a fraction. With a cadence of 2 s and a phase of 0.25, its ticks are at 0.5 s, 2.5 s, 4.5 s and so on.
+Each cell is probed once per cadence. With a cadence of 2 s and a phase of 0.25, its ticks are at 0.5 s, 2.5 s, 4.5 s
+and so on.
 
 A tick is due whether or not earlier probes have finished. A tick that cannot start within one cadence, or within the
 probe deadline if that is shorter, is reported as missed. Times are monotonic seconds.
@@ -61,6 +61,7 @@ class Schedule:
         self._max_lateness = min(cadence_seconds, max_lateness_seconds)
         self._origin = origin
         self._due = [(self._intended(i, n), i, n) for i, n in enumerate(self._first(start))]
+        """A heap with the next tick of each cell, as its time, the cell's index and the tick's number."""
         heapq.heapify(self._due)
 
     def _first(self, start: float) -> list[int]:

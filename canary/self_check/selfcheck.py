@@ -85,8 +85,10 @@ class LagTicker:
     def _record_lag(self, now: float) -> None:
         slept = max(0.0, suspended_seconds() - self._suspended)
         self._suspended += slept
-        # The suspension happened at some point since the last tick.
-        self._log.record(self._expected - (LAG_TICK_SECONDS if slept > LAG_TICK_SECONDS else 0.0), now, slept)
+        stall_start = self._expected
+        if slept > LAG_TICK_SECONDS:  # the machine was suspended, which may have begun right after the last tick
+            stall_start -= LAG_TICK_SECONDS
+        self._log.record(stall_start, now, slept)
         lag_ms = max(0.0, (now - self._expected + slept) * 1000)
         self._recent_ms[-1] = max(self._recent_ms[-1], lag_ms)
         for reader, worst in self._worst_ms.items():
@@ -214,7 +216,8 @@ class SelfCheckRunner:
             failing = self._host_health.step(check, monotonic())
             if "loopback_failed" in failing and check.loopback is not EchoResult.ANSWERED:
                 self.network_failed_at = monotonic()
-            self._last_result, reasons = check, failing if self.has_tables else ()
+            self._last_result = check
+            reasons = failing if self.has_tables else ()
             if reasons != self._reasons:
                 self._reasons = reasons
                 logger.warning("%s is %s", self._host, f"recused: {', '.join(reasons)}" if reasons else "trusted again")
@@ -232,22 +235,24 @@ class SelfCheckRunner:
 
     async def _run_check(self) -> SelfCheckResult:
         # The own zone's echo only helps to decide if probes of tables are trusted, so a host without tables skips it.
-        zones, started = [zone for zone in self._echoes if self.has_tables or zone != self._zone], monotonic()
+        zones = [zone for zone in self._echoes if self.has_tables or zone != self._zone]
+        started = monotonic()
         async with asyncio.TaskGroup() as group:
             echoes = {zone: group.create_task(self._echo(*self._echoes[zone])) for zone in zones}
             loopback = await self._loopback()
-        by_zone, ended = {zone: echo.result() for zone, echo in echoes.items()}, monotonic()
+        by_zone = {zone: echo.result() for zone, echo in echoes.items()}
+        ended = monotonic()
         # A skipped echo counts as answered. This process would have answered it with time.time(), so the clock offset
         # is known without a request.
-        own_offset_ms = (self._clock.wall() - time.time()) * 1000 if self._zone in self._echoes else None
-        own = by_zone.pop(self._zone, (EchoResult.ANSWERED, own_offset_ms))
+        known_offset_ms = (self._clock.wall() - time.time()) * 1000 if self._zone in self._echoes else None
+        own_echo, own_offset_ms = by_zone.pop(self._zone, (EchoResult.ANSWERED, known_offset_ms))
         offsets = [offset for _, offset in by_zone.values() if offset is not None]
         # The own zone shares our system clock and would hide a wrong one, so its offset is only a fallback.
-        if not offsets and own[1] is not None:
-            offsets = [own[1]]
+        if not offsets and own_offset_ms is not None:
+            offsets = [own_offset_ms]
         return SelfCheckResult(
             loopback=loopback,
-            own_zone=own[0],
+            own_zone=own_echo,
             other_zones={zone: echo for zone, (echo, _) in by_zone.items() if zone not in self._peers},
             lag_ms=self._lag_ticker.worst_ms(self._host),
             # Use the smallest offset: if any other clock agrees with ours, assume that ours is right.

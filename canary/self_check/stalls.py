@@ -63,6 +63,7 @@ class StallLog:
         return self._overlap(start, end, min_seconds, LAG_TICK_SECONDS)
 
     def _overlap(self, start: float, end: float, min_seconds: float = 0.0, unseen: float = 0.0) -> float:
+        """Return the time of ``[start, end]`` in stalls, as if each had begun ``unseen`` seconds earlier."""
         lost = 0.0
         for stall in reversed(self._stalls):
             if stall.end <= start:
@@ -80,7 +81,8 @@ class StallLog:
     def explains_timeout(self, start: float, end: float, timeout_seconds: float) -> bool:
         """Return True if stalls took too much of a check's timeout, even after its deadline was extended for them."""
         planned = min(end - start, timeout_seconds)
-        return self._overlap(start, end) - (end - start - planned) > MAX_LOST_RATIO * planned
+        extension = end - start - planned
+        return self._overlap(start, end) - extension > MAX_LOST_RATIO * planned
 
     def has_stood_still(self, start: float, end: float, seconds: float = 0.0) -> bool:
         """Return True if one stall in this time was of at least ``seconds``, and long enough to lose a connection."""
