@@ -9,6 +9,13 @@ import asyncio
 import heapq
 from collections.abc import Callable
 from time import monotonic
+from typing import Final
+
+TIMER_MARGIN_SECONDS = 0.0005
+"""uvloop rounds timers to milliseconds. Without this margin, it would wake early and spin."""
+_DEADLINE: Final = 0
+_GUARD: Final = 2
+"""The positions in an entry of the heap."""
 
 
 class DeadlineGuard:
@@ -50,6 +57,7 @@ class Deadlines:
     def __init__(self, stood_still: Callable[[], float] = float) -> None:
         self._stood_still = stood_still
         self._heap: list[tuple[float, int, DeadlineGuard]] = []
+        """Each deadline, a sequence number that breaks ties, and the guard. Named tuples would cost too much here."""
         self._sequence = 0
         self._timer: asyncio.TimerHandle | None = None
         self._timer_at = 0.0
@@ -63,9 +71,9 @@ class Deadlines:
         """Call ``cancel`` at ``deadline``, unless the returned guard is ended first."""
         guard, heap = DeadlineGuard(cancel, self._stood_still()), self._heap
         self._sequence += 1
-        if heap and heap[0][2].cancel is None:
+        if heap and heap[0][_GUARD].cancel is None:  # the earliest attempt is over, so the new one takes its place
             heapq.heapreplace(heap, (deadline, self._sequence, guard))
-            if heap[0][2].cancel is None:  # remove one more than was added, so that a stall's backlog shrinks
+            if heap[0][_GUARD].cancel is None:  # remove one more than was added, so that a stall's backlog shrinks
                 heapq.heappop(heap)
         else:
             heapq.heappush(heap, (deadline, self._sequence, guard))
@@ -78,13 +86,14 @@ class Deadlines:
         if self._timer is not None:
             self._timer.cancel()
         self._timer_at = deadline
-        self._timer = asyncio.get_running_loop().call_later(max(0.0, deadline - monotonic()) + 0.0005, self._fire_due)
+        seconds = max(0.0, deadline - monotonic()) + TIMER_MARGIN_SECONDS
+        self._timer = asyncio.get_running_loop().call_later(seconds, self._fire_due)
 
     def _fire_due(self) -> None:
         """Cancel overdue attempts and discard finished ones."""
         self._timer = None
         heap, now, stood_still = self._heap, monotonic(), self._stood_still()
-        while heap and (heap[0][0] <= now or heap[0][2].cancel is None):
+        while heap and (heap[0][_DEADLINE] <= now or heap[0][_GUARD].cancel is None):
             deadline, sequence, guard = heapq.heappop(heap)
             if guard.cancel is not None and stood_still > guard.stood_still:
                 heapq.heappush(heap, (deadline + stood_still - guard.stood_still, sequence, guard))
@@ -92,4 +101,4 @@ class Deadlines:
             else:
                 guard.fire()
         if heap:
-            self._set(heap[0][0])
+            self._set(heap[0][_DEADLINE])

@@ -81,7 +81,8 @@ class Dialer:
     async def _reach(self, proxy: Proxy, trace: Trace) -> socket.socket:
         """Connect to the first of the proxy's addresses that accepts: the proxy is not what is being measured."""
         # While ``awaited_proxy`` is set, a timeout is blamed on the proxy rather than on the target.
-        trace.awaited_proxy, host, problem = proxy.name, proxy.url.host, ""
+        trace.awaited_proxy = proxy.name
+        host, problem = proxy.url.host, ""
         try:
             addresses = (host,) if is_address(host) else await self._resolver.addresses(host)
         except (AttemptFailed, OSError) as error:
@@ -102,7 +103,8 @@ class Dialer:
 
 def choose_address(addresses: Addresses, turn: int, address: str | None) -> tuple[str, int]:
     """Return ``address`` if it is still among ``addresses``, else the one that ``turn`` selects."""
-    wanted = (
-        next((candidate for candidate in addresses if format_address(*candidate) == address), None) if address else None
-    )
-    return wanted or addresses[turn % len(addresses)]
+    if address:
+        for candidate in addresses:
+            if format_address(*candidate) == address:
+                return candidate
+    return addresses[turn % len(addresses)]

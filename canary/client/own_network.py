@@ -30,9 +30,8 @@ def has_ipv6(tables: Path = PROC) -> bool:
         return False
     # Each line of if_inet6 begins with the address in hex. A route's second column is its prefix length, which is 00
     # for a default route, and its last column is the interface.
-    return any(line[0] in "23" for line in addresses) and any(
-        route[1] == "00" and route[-1] != "lo" for route in routes
-    )
+    has_global_address = any(line[0] in "23" for line in addresses)
+    return has_global_address and any(route[1] == "00" and route[-1] != "lo" for route in routes)
 
 
 def has_route(ip: str) -> bool:

@@ -1,8 +1,8 @@
 """Work out which servers handled a probe request, so that the alarm engine can locate a failure (pure).
 
-A request to the database goes to a *router* (a front-end server), which forwards it to the *storage node* that holds
-the key's partition. These servers and their zones are the request's *path*. The setting ``path_hops`` says which router
-is behind which address. Response headers name the router, the storage node and the partition.
+A request to the database goes to a router, which forwards it to the storage node that holds the key's partition. These
+servers and their zones are the request's *path*. The setting ``path_hops`` says which router is behind which address.
+Response headers name the router, the storage node and the partition.
 """
 
 import msgspec

@@ -29,7 +29,10 @@ class ConnectionPool:
         if self._addresses.get(endpoint) == addresses:
             return
         self._addresses[endpoint] = addresses
-        for pool_key in [s for s in self._idle if s[0] == endpoint and (s[1], s[2]) not in addresses]:
+        outdated = [
+            (name, ip, port) for name, ip, port in self._idle if name == endpoint and (ip, port) not in addresses
+        ]
+        for pool_key in outdated:
             for connection in self._idle.pop(pool_key):
                 connection.abort()
 
@@ -48,11 +51,9 @@ class ConnectionPool:
         idle = self._idle.get(pool_key)
         if idle is None:
             idle = self._idle[pool_key] = []
-        if (
-            not connection.usable
-            or len(idle) >= MAX_IDLE_PER_ADDRESS
-            or pool_key[1:] not in self._addresses.get(pool_key[0], ())
-        ):
+        endpoint, ip, port = pool_key
+        is_current_address = (ip, port) in self._addresses.get(endpoint, ())
+        if not connection.usable or len(idle) >= MAX_IDLE_PER_ADDRESS or not is_current_address:
             connection.abort()
             return
         connection.idle_since = now

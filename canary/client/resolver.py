@@ -68,12 +68,14 @@ class Resolver(asyncio.DatagramProtocol):
             return await resolver._usable_addresses(name)
         version = 4 if ip in (4, "prefer-4") else 6
         # 4 and 6 allow only that version, whereas "prefer-4" and "prefer-6" may fall back on the other.
-        if ip == version:
+        is_strict = ip in (4, 6)
+        if is_strict:
             addresses = await resolver._addresses_of_version(name, version)
         else:
             addresses = await resolver._preferred_addresses(name, version)
         if not addresses:
-            raise AttemptFailed("dns_empty", f"no {f'IPv{ip} ' if ip == version else ''}addresses for {name}")
+            missing = f"IPv{version} addresses" if is_strict else "addresses"
+            raise AttemptFailed("dns_empty", f"no {missing} for {name}")
         return addresses
 
     async def _service_addresses(self, endpoint: EndpointConfig) -> Addresses:
@@ -113,8 +115,10 @@ class Resolver(asyncio.DatagramProtocol):
         ipv6 = asyncio.ensure_future(self._optional_ipv6_addresses(name)) if self._has_ipv6() else None
         try:
             addresses = (await self._query(name, "A")).addresses
-            if ipv6 is not None and addresses and (await asyncio.wait({ipv6}, timeout=IPV6_WAIT_SECONDS))[0]:
-                addresses += ipv6.result()
+            if ipv6 is not None and addresses:
+                done, _ = await asyncio.wait({ipv6}, timeout=IPV6_WAIT_SECONDS)
+                if done:
+                    addresses += ipv6.result()
         finally:
             if ipv6 is not None:
                 ipv6.cancel()
@@ -163,15 +167,9 @@ class Resolver(asyncio.DatagramProtocol):
         query = dns_wire.build_query(name, kind, random.randrange(65536))
         reader, writer = await asyncio.open_connection(*self._address())
         try:
-            writer.write(len(query).to_bytes(2, "big") + query)
-            wire = await reader.readexactly(int.from_bytes(await reader.readexactly(2), "big"))
-        except asyncio.IncompleteReadError as error:
-            raise AttemptFailed("dns_malformed", "the response over TCP ended early") from error
+            return await exchange_over_stream(query, reader, writer)
         finally:
             writer.close()
-        if not dns_wire.is_response_to(wire, query):
-            raise AttemptFailed("dns_malformed", "the response over TCP is to another query")
-        return wire
 
     def _address(self) -> tuple[str, int]:
         if self._server is None:
@@ -198,8 +196,11 @@ class Resolver(asyncio.DatagramProtocol):
     def datagram_received(self, data: bytes, addr: tuple[str | object, int]) -> None:  # noqa: ARG002 - asyncio's
         """Complete the query that this datagram responds to; ignore it if there is none."""
         waiting = self._waiting.get(int.from_bytes(data[:2], "big"))
-        if waiting is not None and not waiting[1].done() and dns_wire.is_response_to(data, waiting[0]):
-            waiting[1].set_result(data)
+        if waiting is None:
+            return
+        query, future = waiting
+        if not future.done() and dns_wire.is_response_to(data, query):
+            future.set_result(data)
 
     def error_received(self, exc: Exception) -> None:
         """Fail all pending queries, e.g. after an ICMP error from the name server's host."""
@@ -216,19 +217,30 @@ class Resolver(asyncio.DatagramProtocol):
 _GAI_REASONS = {socket.EAI_NONAME: "dns_nxdomain", socket.EAI_NODATA: "dns_empty", socket.EAI_AGAIN: "dns_servfail"}
 
 
+async def exchange_over_stream(query: bytes, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> bytes:
+    """Send a query over TCP or TLS, where each message follows its length in two bytes, and return the response."""
+    writer.write(len(query).to_bytes(2) + query)
+    try:
+        wire = await reader.readexactly(int.from_bytes(await reader.readexactly(2)))
+    except asyncio.IncompleteReadError as error:
+        raise AttemptFailed("dns_malformed", "the response over TCP ended early") from error
+    if not dns_wire.is_response_to(wire, query):
+        raise AttemptFailed("dns_malformed", "the response over TCP is to another query")
+    return wire
+
+
 async def machine_addresses(name: str) -> tuple[str, ...]:
     """Resolve ``name`` with the system resolver, including its hosts file and cache.
 
     As with a name server, IPv6 addresses are included only if the machine has IPv6 or there are no others.
     """
     addresses = await _look_up(name, socket.AI_ADDRCONFIG)
-    ipv4, ipv6 = (
-        {address for address in addresses if ":" not in address},
-        {address for address in addresses if ":" in address},
-    )
-    # A service on localhost may listen only on 127.0.0.1, which is not a failure.
-    both = bool(ipv4 and ipv6 - {"::1"}) and has_ipv6()
-    return tuple(sorted(ipv4 | (ipv6 - {"::1"} if both else set()) or ipv6))
+    ipv4 = {address for address in addresses if ":" not in address}
+    ipv6 = {address for address in addresses if ":" in address}
+    if not ipv4:
+        return tuple(sorted(ipv6))
+    ipv6.discard("::1")  # a service on localhost may listen only on 127.0.0.1, which is not a failure
+    return tuple(sorted(ipv4 | ipv6 if ipv6 and has_ipv6() else ipv4))
 
 
 async def _look_up(name: str, flags: int) -> list[str]:

@@ -112,15 +112,24 @@ class CommandCheck(Kind):
         """Verify that the directory and the program exist. Of a shell line, only the first program is looked up."""
         if self.cwd and not self.cwd.is_dir():
             raise ValueError(f"cwd: {self.cwd} is not a directory; create it, or correct the path")
-        if isinstance(self.run, str):
-            word = _PLAIN_WORD.match(self.run)
-            missing = word[1] if word and not self._is_executable(word[1]) and not _is_built_in(word[1]) else None
+        missing = self._missing_program()
+        if missing is None:
+            return
+        if "/" in missing:
+            remedy = "check the path, and make it executable with chmod +x"
+        elif " " in missing:
+            remedy = "give each argument an entry of its own"
         else:
-            missing = None if self._is_executable(self.run[0]) else self.run[0]
-        if missing:
-            hint = "give each argument an entry of its own" if " " in missing else "install it, or write its path"
-            remedy = "check the path, and make it executable with chmod +x" if "/" in missing else hint
-            raise ValueError(f"the program {missing.split()[0]} is missing or not executable; {remedy}")
+            remedy = "install it, or write its path"
+        raise ValueError(f"the program {missing.split()[0]} is missing or not executable; {remedy}")
+
+    def _missing_program(self) -> str | None:
+        if not isinstance(self.run, str):
+            return None if self._is_executable(self.run[0]) else self.run[0]
+        word = _PLAIN_WORD.match(self.run)
+        if word is None or self._is_executable(word[1]) or _is_built_in(word[1]):
+            return None
+        return word[1]
 
     def _is_executable(self, program: str) -> bool:
         directory = (self.cwd or Path()).absolute()

@@ -49,11 +49,8 @@ class DatabaseCheck(ServerCheck):
     def _check_login_and_comparison(self) -> Self:
         if self.password is not None and self.password_file:
             raise ValueError("there are two passwords; keep password_file, or the one in the URL or in password")
-        if (
-            isinstance(self.expect, str)
-            and re.match(r"[<>]|[!=]=", self.expect)
-            and not _COMPARISON.fullmatch(self.expect)
-        ):
+        begins_like_comparison = isinstance(self.expect, str) and re.match(r"[<>]|[!=]=", self.expect)
+        if begins_like_comparison and not _COMPARISON.fullmatch(str(self.expect)):
             raise ValueError("expect compares with a number without a unit, such as '< 30'; else use expect_pattern")
         return self
 

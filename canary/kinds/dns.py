@@ -16,7 +16,7 @@ from canary.client.connection import open_stream, open_tcp
 from canary.client.dialer import choose_address, prepare_connection
 from canary.client.dns_wire import is_response_to
 from canary.client.probe import Probe
-from canary.client.resolver import TRUNCATED
+from canary.client.resolver import TRUNCATED, exchange_over_stream
 from canary.client.trace import AttemptFailed
 from canary.config import EndpointConfig
 from canary.config.connection import ConnectionSettings, IpSettings
@@ -153,14 +153,7 @@ class DnsCheck(DnsExpectations, IpSettings, SimpleKind):
             if self.transport == "tls":
                 await probe.start_tls(writer, self._tls_settings, host)
                 probe.trace.phase = Phase.DNS
-            writer.write(len(query).to_bytes(2) + query)
-            try:
-                wire = await reader.readexactly(int.from_bytes(await reader.readexactly(2)))
-            except asyncio.IncompleteReadError as error:
-                raise AttemptFailed("dns_malformed", "the response over TCP ended early") from error
-        if not is_response_to(wire, query):
-            raise AttemptFailed("dns_malformed", "the response over TCP is to another query")
-        return wire
+            return await exchange_over_stream(query, reader, writer)
 
 
 async def _exchange_udp(query: bytes, ip: str, port: int) -> bytes:

@@ -61,13 +61,13 @@ class JourneyCheck(ClientSettings, AddressedCheck, Kind):
 
         A URL that begins with a placeholder stays as it is, because it is known only when the journey runs.
         """
-        urls, elsewhere = home_urls(self.steps), self.model_copy(update={"server_name": None})
-        return [
-            step.within(
-                self if self.is_first_site(url) else elsewhere, step.url if PLACEHOLDER.match(step.url) else url
-            )
-            for step, url in zip(self.steps, urls, strict=True)
-        ]
+        for_other_sites = self.model_copy(update={"server_name": None})
+        resolved = []
+        for step, home_url in zip(self.steps, home_urls(self.steps), strict=True):
+            journey = self if self.is_first_site(home_url) else for_other_sites
+            url = step.url if PLACEHOLDER.match(step.url) else home_url
+            resolved.append(step.within(journey, url))
+        return resolved
 
     def is_first_site(self, url: str) -> bool:
         """Return True if the URL has the first step's origin, to which ``addresses`` and ``server_name`` apply."""
@@ -91,7 +91,8 @@ class JourneyCheck(ClientSettings, AddressedCheck, Kind):
     @property
     def target(self) -> str:
         """The number of steps, and the first URL without secrets."""
-        return f"{len(self.steps)} step{'s' * (len(self.steps) > 1)} from {without_secrets(self.steps[0].url)}"
+        steps = "1 step" if len(self.steps) == 1 else f"{len(self.steps)} steps"
+        return f"{steps} from {without_secrets(self.steps[0].url)}"
 
     def prepare(self) -> None:
         """Load the files of the logins and of TLS."""
@@ -143,8 +144,9 @@ class _Journey:
                 # A cleanup step may run past the deadline. The extra time is divided among those that remain, so that
                 # one that hangs leaves time for the others.
                 remaining = sum(later.settings.always for later in self._steps[index:])
-                now = max(started, deadline)
-                deadline = now + (deadline + cleanup_seconds - now) / remaining
+                extra_from = max(started, deadline)
+                extra_until = deadline + cleanup_seconds
+                deadline = extra_from + (extra_until - extra_from) / remaining
             sending = asyncio.create_task(self._run_step(step, probe, session, deadline))
             try:
                 # The step outlives a cancellation, because the cleanup may need values from its response.

@@ -1,7 +1,7 @@
 """Expand the shorthand checks of the ``services`` section into full entries of ``canary.checks`` (shell).
 
-A check is a probe that is repeated at an interval. For example, ``tcp://db:5432`` becomes ``{kind: tcp, host: db, port:
-5432}``. The class :class:`ShortCheck` describes the shorthand in the JSON Schema.
+For example, ``tcp://db:5432`` becomes ``{kind: tcp, host: db, port: 5432}``. The class :class:`ShortCheck` describes
+the shorthand in the JSON Schema.
 """
 
 import re

@@ -13,12 +13,17 @@ from itertools import pairwise, takewhile
 from re import _compiler, _parser  # type: ignore[attr-defined]  # no public module reads a pattern as re does
 from typing import Any, AnyStr, NamedTuple
 
-_Node = tuple[str, Any]
-"""The name of an operation of the parsed pattern, and its arguments."""
 _CHARACTERS = ("LITERAL", "NOT_LITERAL", "ANY", "IN")
 _REPEATS = ("MAX_REPEAT", "MIN_REPEAT", "POSSESSIVE_REPEAT")
 _BACKTRACK_STEPS = 4
 """Saving and restoring a position costs several comparisons."""
+
+
+class _Node(NamedTuple):
+    """An operation of the parsed pattern. The ``arguments`` of a LITERAL are just the code of its character."""
+
+    name: str
+    arguments: Any
 
 
 class _Cost(NamedTuple):
@@ -67,26 +72,28 @@ def _plan(pattern: str | bytes, length: int) -> _Plan:
     except (OverflowError, RecursionError):
         return _Plan(math.inf)
     # "AT" is the parser's name for an anchor, such as ^ or $.
-    first = str(nodes[0][1]) if nodes and nodes[0][0] == "AT" else ""
-    is_anchored = first == "AT_BEGINNING_STRING" or (first == "AT_BEGINNING" and not flags & re.MULTILINE)
-    literals = () if flags & re.IGNORECASE else takewhile(lambda node: node[0] == "LITERAL", nodes)
-    prefix = "".join(chr(code) for _, code in literals)
-    return _Plan(steps, is_anchored, prefix, sum(prefix.startswith(prefix[at:]) for at in range(len(prefix))))
+    anchor = str(nodes[0].arguments) if nodes and nodes[0].name == "AT" else ""
+    is_anchored = anchor == "AT_BEGINNING_STRING" or (anchor == "AT_BEGINNING" and not flags & re.MULTILINE)
+    literals = () if flags & re.IGNORECASE else takewhile(lambda node: node.name == "LITERAL", nodes)
+    prefix = "".join(chr(literal.arguments) for literal in literals)
+    overlaps = sum(prefix.startswith(prefix[at:]) for at in range(len(prefix)))
+    return _Plan(steps, is_anchored, prefix, overlaps)
 
 
 def _flattened(parsed: Iterable[Any]) -> Iterator[_Node]:
     """Yield the nodes in order, with the contents of each group that sets no flags in its place."""
     for operation, arguments in parsed:
-        # A group's arguments are its number, the flags that it adds, those that it removes, and its contents.
-        if operation.name == "SUBPATTERN" and not any(arguments[1:3]):
-            yield from _flattened(arguments[3])
-        else:
-            yield operation.name, arguments
+        if operation.name == "SUBPATTERN":
+            _group_number, added_flags, removed_flags, contents = arguments
+            if not added_flags and not removed_flags:
+                yield from _flattened(contents)
+                continue
+        yield _Node(operation.name, arguments)
 
 
 def _sequence(parsed: Any, length: int) -> _Cost:
     steps, ways = 0.0, 1.0
-    for node, following in pairwise([*_flattened(parsed), ("", None)]):
+    for node, following in pairwise([*_flattened(parsed), _Node("END", None)]):
         cost = _node(node, length)
         steps += ways * cost.steps
         ways *= 1 if _stops_at(node, following) else cost.ways
@@ -98,24 +105,29 @@ def _node(node: _Node, length: int) -> _Cost:
     if name in _CHARACTERS or name == "AT":
         return _Cost(1 if name == "LITERAL" else 2)
     if name == "BRANCH":
-        costs = [_sequence(branch, length) for branch in arguments[1]]
+        _, branches = arguments
+        costs = [_sequence(branch, length) for branch in branches]
         return _Cost(sum(cost.steps for cost in costs), sum(cost.ways for cost in costs))
     if name in ("ASSERT", "ASSERT_NOT"):
-        return _Cost(_BACKTRACK_STEPS + _sequence(arguments[1], length).steps)
+        _direction, contents = arguments
+        return _Cost(_BACKTRACK_STEPS + _sequence(contents, length).steps)
     if name in _REPEATS:
         least, most, repeated = arguments
         once, times = _sequence(repeated, length), min(most, least + length)
         # The repeat may stop at any count from ``least`` to ``times``, and each round multiplies the ways to match.
         ways = (times - least + 1) * once.ways**times
-        is_character = len(repeated) == 1 and repeated[0][0].name in _CHARACTERS
-        return _Cost((times + 1) * once.ways**times * (once.steps + (0 if is_character else _BACKTRACK_STEPS)), ways)
+        steps_per_round = once.steps if _is_one_character(repeated) else once.steps + _BACKTRACK_STEPS
+        return _Cost((times + 1) * once.ways**times * steps_per_round, ways)
     return _Cost(math.inf)
 
 
 def _stops_at(node: _Node, following: _Node) -> bool:
     """Return True for a repeated character before one that it cannot match, as in ``[^"]+"``: it can end only there."""
-    if node[0] not in _REPEATS or following[0] != "LITERAL":
+    if node.name not in _REPEATS or following.name != "LITERAL":
         return False
-    repeated = node[1][2]
-    is_character = len(repeated) == 1 and repeated[0][0].name in _CHARACTERS
-    return is_character and not _compiler.compile(repeated).match(chr(following[1]))
+    _least, _most, repeated = node.arguments
+    return _is_one_character(repeated) and not _compiler.compile(repeated).match(chr(following.arguments))
+
+
+def _is_one_character(parsed: Any) -> bool:
+    return len(parsed) == 1 and all(operation.name in _CHARACTERS for operation, _ in parsed)

@@ -16,6 +16,8 @@ from canary.client.trace import AttemptFailed
 TOKEN_BYTES = 8
 """The start of the payload identifies a reply. Some hosts do not echo the rest."""
 _HEADER = struct.Struct("!BBHHH")
+"""An ICMP message begins with its type, code, checksum, identifier and sequence number."""
+_IDENTIFIER, _SEQUENCE = slice(4, 6), slice(6, 8)
 _EXTENDED_ERROR = struct.Struct("=IBBBBII")
 """``sock_extended_err`` of ip(7). The address of the error's sender follows it."""
 _PMTUDISC_DO = 2
@@ -38,11 +40,15 @@ class _Family(NamedTuple):
 
 
 _FAMILIES = {
-    socket.AF_INET: _Family(socket.IPPROTO_ICMP, 8, 0, (4, 5), socket.IPPROTO_IP, socket.IP_TTL, 11, 10, slice(4, 8)),
-    socket.AF_INET6: _Family(
-        socket.IPPROTO_ICMPV6, 128, 129, (137,), socket.IPPROTO_IPV6, socket.IPV6_UNICAST_HOPS, 25, 23, slice(8, 24)
+    socket.AF_INET: _Family(
+        protocol=socket.IPPROTO_ICMP, request=8, reply=0, advice=(4, 5), address_at=slice(4, 8),
+        level=socket.IPPROTO_IP, ttl_option=socket.IP_TTL, errors_option=11, mtu_option=10,
     ),
-}
+    socket.AF_INET6: _Family(
+        protocol=socket.IPPROTO_ICMPV6, request=128, reply=129, advice=(137,), address_at=slice(8, 24),
+        level=socket.IPPROTO_IPV6, ttl_option=socket.IPV6_UNICAST_HOPS, errors_option=25, mtu_option=23,
+    ),
+}  # fmt: skip
 _TTL_EXCEEDED = {(socket.AF_INET, 11), (socket.AF_INET6, 3)}
 
 
@@ -102,9 +108,10 @@ class Echo:
                 self._raise_reported_error(error)
                 continue
             if message and message[0] >> 4 == 4:  # a raw IPv4 socket delivers the IP header too
-                message = message[(message[0] & 15) * 4 :]
+                header_words = message[0] & 0x0F  # its first byte has the IP version, then its length in 4-byte words
+                message = message[header_words * 4 :]
             if self._is_ours(message) and message[0] == self._family.reply:
-                sequence = int.from_bytes(message[6:8])
+                sequence = int.from_bytes(message[_SEQUENCE])
                 if sequence < len(self._sent_at):
                     return monotonic() - self._sent_at[sequence]
 
@@ -119,10 +126,10 @@ class Echo:
             return
         with contextlib.suppress(BlockingIOError):
             request, ancillary, _, _ = self._sock.recvmsg(1024, 1024, socket.MSG_ERRQUEUE)
-            report = ancillary[0][2]
+            _level, _type, report = ancillary[0]
             number, _, icmp_type, _, _, _, _ = _EXTENDED_ERROR.unpack_from(report)
             # A raw socket gets the errors of all pings to this address. A router may quote only the header.
-            is_foreign = self._sock.type == socket.SOCK_RAW and request[4:6] != self._payload[:2]
+            is_foreign = self._sock.type == socket.SOCK_RAW and request[_IDENTIFIER] != self._payload[:2]
             if is_foreign or icmp_type in self._family.advice:
                 return
             sender = socket.inet_ntop(self._sock.family, report[_EXTENDED_ERROR.size :][self._family.address_at])

@@ -210,12 +210,14 @@ def _reason(error: Exception, session: Session | None) -> tuple[str, str]:
     if not isinstance(error, asyncpg.PostgresError):
         if session is None:
             return "protocol_error", "the login could not be completed"
-        return "connection_closed" if session.connection.is_closed() else "query_failed", ""
+        return ("connection_closed" if session.connection.is_closed() else "query_failed"), ""
     detail = f"SQLSTATE {error.sqlstate}"
     if isinstance(error, asyncpg.ReadOnlySQLTransactionError) and session and session.is_writing:
         return "read_only", detail
-    known = (reason for start, reason in _REASONS.items() if str(error.sqlstate).startswith(start))
-    return next(known, "query_failed" if session else _refusal_reason(error)), detail
+    for start, reason in _REASONS.items():
+        if str(error.sqlstate).startswith(start):
+            return reason, detail
+    return ("query_failed" if session else _refusal_reason(error)), detail
 
 
 def _refusal_reason(error: asyncpg.PostgresError) -> str:
