@@ -29,7 +29,9 @@ def parse_path(path: str) -> tuple[str | int, ...]:
     while at < len(text):
         step = _STEP.match(text, at)
         # A name needs a dot before it, except at the start of a path without "$", where it must have none.
-        if step is None or (text[at] != "[" and (text[at] == ".") != bool(parsed or path.startswith("$"))):
+        needs_dot = bool(parsed) or path.startswith("$")
+        has_dot = text[at] == "."
+        if step is None or (text[at] != "[" and has_dot != needs_dot):
             raise ValueError(f"not a path at '{text[at:]}': names joined by dots, [0] and [\"name\"]")
         name, index, quoted = step.groups()
         parsed.append(int(index) if index else name or re.sub(r"\\(.)", r"\1", quoted))
@@ -43,7 +45,7 @@ def find(document: object, path: str) -> object:
     """Return the value at ``path``, or :data:`MISSING`."""
     value = document
     for step in parse_path(path):
-        has = isinstance(step, str) and step in value if isinstance(value, dict) else _has_index(value, step)
+        has = step in value if isinstance(value, dict) and isinstance(step, str) else _has_index(value, step)
         if not has:
             return MISSING
         value = value[step]  # type: ignore[index]  # as just checked

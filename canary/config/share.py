@@ -1,6 +1,5 @@
 """The format of an assignment's settings: one location's share of the checks and DynamoDB endpoints (pure).
 
-An *assignment* is what the central fivenines instance sends to a remote canary that has joined it.
 Defaults are left out, so that an older canary can run every check that uses no newer setting.
 """
 

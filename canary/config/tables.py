@@ -73,13 +73,11 @@ def tables(config: CanaryConfig) -> tuple[Table, ...]:
 
 def _key_settings(endpoint: EndpointConfig, config: CanaryConfig) -> KeySettings:
     aws_match = _AWS_HOST.search(endpoint.host.lower())
-    endpoint_region = endpoint.signing_region or (
-        aws_match.group(1) if aws_match and _is_default(config, "signing_region") else None
-    )
-    region, secret = (
-        endpoint_region or config.signing_region,
-        endpoint.secret_access_key_file or config.secret_access_key_file,
-    )
+    region = config.signing_region
+    if aws_match and _is_default(config, "signing_region"):
+        region = aws_match.group(1)
+    region = endpoint.signing_region or region
+    secret = endpoint.secret_access_key_file or config.secret_access_key_file
     if endpoint.profile is not None or (aws_match and secret is None):
         return KeySettings("", None, region, use_sdk_lookup=True, profile=endpoint.profile)
     is_explicit = bool(endpoint.access_key_id or secret) or not _is_default(config, "access_key_id")

@@ -1,7 +1,5 @@
 """Schedule extra probes of tables after a failure, in addition to the regular plan and within a budget (pure).
 
-A *cell* is one recurring probe: a combination of endpoint, operation and connection type.
-
 - :class:`Quarantine` repeats a failed cell with the same partition key until it succeeds again. These probes count like
   scheduled ones.
 - :class:`CloseWatch` probes a cell frequently for about a minute after it failed in any zone.
@@ -112,15 +110,13 @@ class Quarantine:
 
     def due(self, at: float) -> tuple[QuarantineTarget, ...]:
         """Return the targets to probe now, and mark them as in flight."""
-        waiting = sorted(
-            (
-                (entry.probed_at, target.cell.index, target.key.pk, target)
-                for target, entry in self._entries.items()
-                if not entry.in_flight and at - entry.probed_at >= QUARANTINE_GAP_SECONDS
-            ),
-            key=lambda waited: waited[:3],
-        )
-        chosen = tuple(waited[3] for waited in self._budget.spend(waiting, at))
+        waiting = [
+            target
+            for target, entry in self._entries.items()
+            if not entry.in_flight and at - entry.probed_at >= QUARANTINE_GAP_SECONDS
+        ]
+        waiting.sort(key=lambda target: (self._entries[target].probed_at, target.cell.index, target.key.pk))
+        chosen = tuple(self._budget.spend(waiting, at))
         for target in chosen:
             self._entries[target].in_flight = True
             self._entries[target].probed_at = at
@@ -163,15 +159,13 @@ class CloseWatch:
     def due(self, at: float) -> tuple[Confirmation, ...]:
         """Return the probes to start now, longest-waiting first."""
         self._watched = {cell: watched for cell, watched in self._watched.items() if at < watched.until}
-        waiting = [
-            (w.probed_at, cell.index, cell)
-            for cell, w in self._watched.items()
-            if at - w.probed_at >= WATCH_GAP_SECONDS
-        ]
-        chosen = self._budget.spend(sorted(waiting, key=lambda waited: waited[:2]), at)
-        return tuple(self._next_probe(cell, at) for _, _, cell in chosen)
+        waiting = [cell for cell, watched in self._watched.items() if at - watched.probed_at >= WATCH_GAP_SECONDS]
+        waiting.sort(key=lambda cell: (self._watched[cell].probed_at, cell.index))
+        return tuple(self._next_probe(cell, at) for cell in self._budget.spend(waiting, at))
 
     def _next_probe(self, cell: Cell, at: float) -> Confirmation:
         watched = self._watched[cell]
-        watched.probed_at, watched.probe_count = at, watched.probe_count + 1
-        return Confirmation(cell, None, watched.address if watched.probe_count % 3 else None)
+        watched.probed_at = at
+        watched.probe_count += 1
+        follows_rotation = watched.probe_count % 3 == 0
+        return Confirmation(cell, address=None if follows_rotation else watched.address)

@@ -1,7 +1,6 @@
 """The objects that one canary host needs to probe DynamoDB tables, in one container (shell).
 
-A canary host is one independent sender of probes within a canary process. :mod:`canary.dynamodb.zone_tables` builds a
-container for each host.
+:mod:`canary.dynamodb.zone_tables` builds a container for each host.
 """
 
 from dataclasses import dataclass

@@ -45,12 +45,8 @@ def checksum(key: ItemKey, *values: str) -> int:
 
 def as_item(key: ItemKey, value: ItemValue) -> dict[str, Any]:
     """Return the item as a dict in DynamoDB's JSON format."""
-    version, floor, written, settled = (
-        str(value.version),
-        str(value.floor),
-        str(value.written_ms),
-        str(int(value.settled)),
-    )
+    version, floor, written = str(value.version), str(value.floor), str(value.written_ms)
+    settled = "1" if value.settled else "0"
     return {
         "pk": {"S": key[0]},
         "sk": {"S": key[1]},
@@ -69,12 +65,8 @@ def item_text(key: ItemKey, value: ItemValue) -> bytes:
 
     Every second probe is a write, and building eighteen objects for each would cost as much as signing it.
     """
-    version, floor, written, settled = (
-        str(value.version),
-        str(value.floor),
-        str(value.written_ms),
-        str(int(value.settled)),
-    )
+    version, floor, written = str(value.version), str(value.floor), str(value.written_ms)
+    settled = "1" if value.settled else "0"
     crc = checksum(key, version, value.boot, floor, written, settled, PAYLOAD)
     pk, sk, boot = map(_encode, (*key, value.boot))
     return (

@@ -77,10 +77,8 @@ class PooledAttempt:
     def trace(self, call_id: str) -> Trace:
         """Return the finished attempt's trace. ``call_id`` is the request's own id."""
         _, ip, port = self._pool_key
-        result, trace = (
-            self._result,
-            Trace(phase=Phase.WAIT, call_id=call_id, address=format_address(ip, port), ended=self._ended),
-        )
+        result = self._result
+        trace = Trace(phase=Phase.WAIT, call_id=call_id, address=format_address(ip, port), ended=self._ended)
         if isinstance(result, Response):
             trace.phase, trace.http_ms = Phase.HTTP, (self._ended - self.began) * 1000
             trace.status, trace.headers, trace.body = result.status, result.headers, result.body

@@ -1,8 +1,7 @@
 """Build the DynamoDB request for each scheduled probe, together with the check of its response (pure).
 
-A *cell* is one recurring probe: a combination of endpoint, operation and connection type. Each run of a cell has a tick
-number, which selects the partition key and the test item to use. A read is checked against the history of this canary
-host's writes (:mod:`canary.dynamodb.history`).
+Each run of a cell has a tick number, which selects the partition key and the test item to use. A read is checked
+against the history of this canary host's writes (:mod:`canary.dynamodb.history`).
 
 There are three kinds of test item. ``MAIN`` is permanent. ``BRIEF`` is written and deleted in turn, to test deletes.
 ``PEER`` is the main item of a host in another zone, and is only read.

@@ -37,9 +37,8 @@ async def exchange_heartbeats(context: HostContext, probed_table: ProbedTable) -
 
 async def _read_heartbeat(context: HostContext, probed_table: ProbedTable, source: str, turn: int) -> None:
     key, wall, at = (PARTITION_KEY, source), context.clock.wall(), monotonic()
-    if body := await send_uncounted(
-        context, probed_table, requests.get(probed_table.table.name, key, strong=False), turn
-    ):
+    request = requests.get(probed_table.table.name, key, strong=False)
+    if body := await send_uncounted(context, probed_table, request, turn):
         with contextlib.suppress(BadItem):
             heartbeat = responses.parse_get_item(body, key)
             probed_table.freshness.read(source, heartbeat.written_ms / 1000 if heartbeat else None, wall=wall, at=at)

@@ -1,8 +1,7 @@
 """Make DynamoDB calls as a customer's SDK would, with retries, backoff and pooled connections (shell).
 
 Each zone has one such stream of calls. Every attempt is counted like any other probe (``Level.ATTEMPT``). The complete
-call is counted separately (``Level.CALL``), to show how often a customer's program would have seen an error. A *cell*
-is the combination of endpoint, operation and connection type under which a result is counted.
+call is counted separately (``Level.CALL``), to show how often a customer's program would have seen an error.
 """
 
 import asyncio
@@ -87,7 +86,8 @@ class SdkStream:
         probed_table = self._table_by_endpoint[cell.endpoint]
         operation = self._build_operation(cell, number, probed_table)
         # ``cost`` is what the latest retry took from the SDK's retry quota. A success refunds it.
-        attempts, cost, had_failure, began = 0, 0, False, intended
+        attempts = cost = 0
+        had_failure, began = False, intended
         call_id = new_call_id()
         while True:
             attempts += 1
@@ -114,8 +114,9 @@ class SdkStream:
 
     def _build_operation(self, cell: Cell, number: int, probed_table: ProbedTable) -> PendingOperation:
         """Build the cell's operation on the stream's own item in the next partition."""
-        context, turn, keys = self._context, number // len(OPERATIONS), probed_table.keys.keys
-        key = keys[turn // len(self._endpoints) % len(keys)]
+        context, keys = self._context, probed_table.keys.keys
+        calls_per_key = len(OPERATIONS) * len(self._endpoints)
+        key = keys[number // calls_per_key % len(keys)]
         builder = OperationBuilder(probed_table.table, context.host, context.all_hosts, context.history)
         item = (key.pk, f"{probed_table.table.region}/{context.host.name}/{cell.endpoint}/sdk")
         probe_turn = ProbeTurn(number, keys, monotonic(), int(context.clock.wall() * 1000))

@@ -115,16 +115,14 @@ class TableMaker:
 
     async def _create(self) -> bool:
         """Create the table. Return False if it exists already."""
-        name, _ = await self._send(requests.create_table(self._table.name), tolerated="ResourceInUseException")
-        return not name
+        body = await self._send(requests.create_table(self._table.name), tolerated="ResourceInUseException")
+        return body is not None
 
     async def _wait_until_active(self, deadline: float) -> str | None:
         """Return the table's ARN once it is active. The table is checked once even if the deadline has passed."""
         while True:
-            name, body = await self._send(
-                requests.describe_table(self._table.name), tolerated="ResourceNotFoundException"
-            )
-            description = {} if name else msgspec.json.decode(body)["Table"]
+            body = await self._send(requests.describe_table(self._table.name), tolerated="ResourceNotFoundException")
+            description = {} if body is None else msgspec.json.decode(body)["Table"]
             if description.get("TableStatus") == "ACTIVE":
                 self._check_keys(description)
                 return description.get("TableArn")
@@ -144,8 +142,8 @@ class TableMaker:
             key_list = ", ".join(f"{name} ({kind})" for name, kind in keys)
             raise TableFailed(f"the table exists with other keys: {key_list}; canaries need a table of their own")
 
-    async def _send(self, request: UnsignedRequest, tolerated: str) -> tuple[str, bytes]:
-        """Send a request, and return ("", body), or (error type, body) for the one tolerated error."""
+    async def _send(self, request: UnsignedRequest, tolerated: str) -> bytes | None:
+        """Send a request, and return the response's body, or None for the one ``tolerated`` type of error."""
         endpoint, signer = self._table.endpoints[0], self._signer
         build = lambda host: requests.request(request, host, signer, time(), call_id="table")  # noqa: E731
         trace = await self._client.attempt(
@@ -155,9 +153,12 @@ class TableMaker:
             raise TableFailed(
                 f"cannot reach {endpoint.host}: {trace.verdict.reason} {trace.verdict.detail or ''}".strip()
             )
-        verdict, (name, _) = classify_response(trace.status or 0, trace.headers, trace.body), error_type(trace.body)
-        if verdict is SUCCESS or name == tolerated:
-            return ("" if verdict is SUCCESS else name), trace.body
+        verdict = classify_response(trace.status or 0, trace.headers, trace.body)
+        if verdict is SUCCESS:
+            return trace.body
+        error_name, _ = error_type(trace.body)
+        if error_name == tolerated:
+            return None
         message = OWN_FAULTS.get(verdict.reason, "the store rejected the request")
         if verdict.reason == "permission_missing" and request.target == "CreateTable":
             message = "this key may not create tables; use --profile to name a profile that may"

@@ -1,8 +1,8 @@
 """Prepare, start, evaluate and record one canary host's probes of one DynamoDB table (shell).
 
 Most probes come from the regular schedule, as ticks. Two kinds of extra probe follow a failure
-(:mod:`canary.dynamodb.extra_probes`). The *quarantine* repeats a probe that failed on this host, with the same
-partition key. A *confirmation* repeats a probe that a collector has reported as failed.
+(:mod:`canary.dynamodb.extra_probes`). The quarantine repeats a probe that failed on this host, with the same
+partition key. A confirmation repeats a probe that a collector has reported as failed.
 
 Responses are evaluated and recorded in batches, ``EVALUATE_DELAY_SECONDS`` after the first one arrives, to keep the CPU
 caches warm (see :mod:`canary.schedule.open_loop`). Their recorded times are still those of their arrival.
@@ -199,9 +199,8 @@ class TableProber:
         trusted = self._context.recorder.record(result) is None
         if operation.one_partition:
             self._probed_table.keys.observe_partition(operation.key.pk, trace.headers.get("x-partition"))
-        if (
-            probe.confirmation is not None and trusted and verdict.outcome.is_bad
-        ):  # keep probing this cell often; for a scheduled probe, that begins when the collector reports its failure
+        # Keep probing this cell often. For a scheduled probe, that begins when the collector reports its failure.
+        if probe.confirmation is not None and trusted and verdict.outcome.is_bad:
             self._context.close_watch.failed(probe.tick.cell, trace.address, monotonic())
         if probe.confirmation is None and probe.tick.cell.operation in KEYED:
             self._update_quarantine(probe, verdict, trusted=trusted)

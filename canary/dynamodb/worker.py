@@ -1,14 +1,10 @@
 """Run one canary host's probes of DynamoDB tables: the scheduled ones, and the extra ones after a failure (shell).
 
-A *cell* is one recurring probe: a combination of endpoint, operation and connection type. A *tick* is one planned run of
-a cell. A tick that gives no usable result is recorded as *unobserved*, which is neither good nor bad.
+After a failure, two schedulers add probes (:mod:`canary.dynamodb.extra_probes`). The quarantine repeats a probe that
+failed on this host. The close watch repeats a probe that failed in any zone.
 
-After a failure, two schedulers add probes. The *quarantine* repeats a probe that failed on this host. The *close watch*
-repeats a probe that failed in any zone.
-
-A collector can also request that this host repeat a probe that failed in another zone. Such a probe is a
-*confirmation*: it is evidence for alarms, but does not count towards availability. Close-watch probes are sent as
-confirmations too.
+A collector can also request that this host repeat a probe that failed in another zone. Such a confirmation is evidence
+for alarms, but does not count towards availability. Close-watch probes are sent as confirmations too.
 """
 
 import asyncio

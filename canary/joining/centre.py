@@ -1,7 +1,6 @@
 """Keep in touch with all gateways of the centre: their assignment, their time and their addresses (shell).
 
-The *centre* is the fivenines instance that this canary has joined, and its *gateways* are the servers that lead to it.
-Each gateway offers an *assignment*: the checks to run. A *pin* is the fingerprint of a gateway's certificate.
+Each gateway offers an assignment. A gateway's ``pin`` is the fingerprint of its certificate.
 """
 
 import asyncio

@@ -1,7 +1,7 @@
 """Turn one entry of an assignment into validated settings, with this machine's variables filled in (shell).
 
-An *assignment* is what the central fivenines instance sends to this canary. Each entry is a check, a DynamoDB endpoint
-or a group of settings. Its ``settings`` are final, while those in ``written`` may still hold variables as ``${NAME}``.
+Each entry is a check, a DynamoDB endpoint or a group of settings. Its ``settings`` are final, while those in
+``written`` may still hold variables as ``${NAME}``.
 
 A check's service and ``defaults`` *offer* it further settings, in ``inherited``. A service's ``zones`` list its
 addresses by zone, and become the check's ``addresses``.
@@ -136,14 +136,18 @@ class EntryReader:
 
     def _inherit(self, offered: Written, names: Collection[str], model: Any) -> dict[str, Any]:
         """Return the offered settings that are among ``names``. The variables of the others need not be set."""
-        settings = self._fill(offered, model, {*names, *(("zones",) if "addresses" in names else ())})
+        keys = set(names)
+        if "addresses" in names:
+            keys.add("zones")
+        settings = self._fill(offered, model, keys)
         if "zones" in settings:
             zones = settings.pop("zones")
-            zone_of = {
-                _ADDRESS.validate_python(address): zone
-                for zone, addresses in (zones if isinstance(zones, dict) else {"": zones}).items()
-                for address in (addresses if isinstance(addresses, list) else [addresses])
-            }
+            if not isinstance(zones, dict):  # the addresses are listed without a zone
+                zones = {"": zones}
+            zone_of: dict[str, str] = {}
+            for zone, one_or_more in zones.items():
+                addresses = one_or_more if isinstance(one_or_more, list) else [one_or_more]
+                zone_of |= {_ADDRESS.validate_python(address): zone for address in addresses}
             settings["addresses"] = list(zone_of)
             self.zones = {address: zone for address, zone in zone_of.items() if zone}
         return settings

@@ -58,7 +58,8 @@ class _AllowedCommand(NamedTuple):
         if words[:1] == ["cd"] and words[2:3] == ["&&"]:
             cwd, words = Path(words[1]).expanduser(), words[3:]
         while words and _ASSIGNMENT.match(words[0]):
-            name, _, env[name] = words.pop(0).partition("=")
+            name, _, value = words.pop(0).partition("=")
+            env[name] = value
         if not words or words[0] == ANYTHING:
             raise ValueError(f"--allow-command {text!r} names no program; to allow all, use --allow-any-command")
         return cls(cwd, env, text.strip(), tuple(words))
@@ -141,7 +142,9 @@ class Permissions:
         for text in self.commands:
             if allowed := _AllowedCommand.parse(text).apply(check):
                 return allowed
-        form = "cd FOLDER && " * bool(check.cwd) + "".join(f"{name}=VALUE " for name in check.env) + "COMMAND"
+        folder = "cd FOLDER && " if check.cwd else ""
+        variables = "".join(f"{name}=VALUE " for name in check.env)
+        form = f"{folder}{variables}COMMAND"
         raise NotAllowed(
             f"this location may not run this {check.request_summary} command; join with --allow-command '{form}', "
             "with the program and all its arguments in place of COMMAND"

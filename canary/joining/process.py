@@ -100,11 +100,8 @@ class JoinedCanary:
         old = self._probing.applied if self._probing else None
         try:
             applied = await asyncio.to_thread(apply_assignment, assignment, self._environ, self._permissions)
-            if (
-                old
-                and old.config.inventory.digests == applied.config.inventory.digests
-                and old.unusable == applied.unusable
-            ):
+            digests = applied.config.inventory.digests
+            if old and old.config.inventory.digests == digests and old.unusable == applied.unusable:
                 return
             if self._probing is not None:
                 self._probing.apply(applied)

@@ -23,9 +23,11 @@ TYPOGRAPHIC_QUOTES = tuple("“”„‟‘’‚«»‹›「」＂＇″´`")
 
 _STRING = r'"(?:[^"\\]|\\.)*"'
 _PATH = rf'(?:\[{_STRING}\]|[^\s"()<>=!])+'
-_HAS = re.compile(rf"(not\s+|!\s*)?has\(\s*({_PATH})\s*\)")
+_HAS = re.compile(rf"(?P<negation>not\s+|!\s*)?has\(\s*(?P<path>{_PATH})\s*\)")
 _COMPARISON = re.compile(
-    rf"(?:len\(\s*({_PATH})\s*\)|({_PATH}))(?:\s*(==|!=|<=|>=|<|>)|\s+(not\s+)?(in|contains|matches)\b)\s*(.*)",
+    rf"(?:len\(\s*(?P<length_path>{_PATH})\s*\)|(?P<path>{_PATH}))"
+    r"(?:\s*(?P<symbol>==|!=|<=|>=|<|>)|\s+(?P<negation>not\s+)?(?P<word>in|contains|matches)\b)"
+    r"\s*(?P<right>.*)",
     re.DOTALL,
 )
 _ITEM = re.compile(rf"""\s*({_STRING}|'[^']*'|[^,"'\[\]]+?)\s*(?:,|\Z)""")
@@ -122,22 +124,26 @@ def parse_condition(text: str) -> Condition:
     """Parse a condition. Raises ``ValueError`` with the remedy."""
     text = text.strip()
     comparison = _COMPARISON.fullmatch(text)
-    is_pattern = comparison is not None and comparison[5] == "matches"
-    if _JOINED.search(re.sub(rf"{_STRING}|'[^']*'", "", text)) and not is_pattern:
+    is_pattern = comparison is not None and comparison["word"] == "matches"
+    outside_quotes = re.sub(rf"{_STRING}|'[^']*'", "", text)
+    if _JOINED.search(outside_quotes) and not is_pattern:
         raise ValueError("write each condition as an entry of its own: all must hold; for a choice, write x in [a, b]")
     if has := _HAS.fullmatch(text):
-        parse_path(has[2])
-        return Condition(has[2], "has", is_negated=bool(has[1]))
+        parse_path(has["path"])
+        return Condition(has["path"], "has", is_negated=bool(has["negation"]))
     if comparison is None:
         hint = "write == to compare" if re.match(rf"{_PATH}\s*=", text) else f"write a condition such as {_EXAMPLES}"
         raise ValueError(f"{hint}, not {text!r}")
     length_path, path, symbol, negation, word, right = comparison.groups()
     parse_path(length_path or path)
-    name = "==" if symbol == "!=" else symbol or word
+    name = symbol or word
     if not right:
-        raise ValueError(f"write a value after {symbol or word}")
+        raise ValueError(f"write a value after {name}")
+    is_negated = bool(negation)
+    if name == "!=":
+        name, is_negated = "==", True
     wanted = _parse_pattern(right) if is_pattern else _parse_value(right)
-    condition = Condition(length_path or path, name, wanted, symbol == "!=" or bool(negation), bool(length_path))
+    condition = Condition(length_path or path, name, wanted, is_negated=is_negated, of_length=bool(length_path))
     _check_types(condition, right)
     return condition
 
@@ -175,13 +181,17 @@ def _can_hold(group: list[Condition]) -> bool:
     values: list[object] = [-math.inf, 0]
     for each in group:
         values += each.wanted if each.operator == "in" and isinstance(each.wanted, list) else [each.wanted]
-    for number in [number for value in values if (number := _as_number(value)) is not None and abs(number) < 1e308]:
-        values += [math.floor(number), math.floor(number) + 1, math.nextafter(number, math.inf)]
+    for number in [_as_number(value) for value in values]:
+        if number is not None and abs(number) < 1e308:  # the neighbours of a larger one may not fit into a float
+            values += [math.floor(number), math.floor(number) + 1, math.nextafter(number, math.inf)]
     if group[0].of_length:
         values = [value for value in values if type(value) is int and value >= 0]
-    return any(
-        all(_compare(value, each.operator, each.wanted) is (not each.is_negated) for each in group) for value in values
-    )
+    return any(all(_meets(value, condition) for condition in group) for value in values)
+
+
+def _meets(value: object, condition: Condition) -> bool:
+    result = _compare(value, condition.operator, condition.wanted)
+    return result is not None and result != condition.is_negated
 
 
 def _refuse_stray_characters(text: str) -> None:

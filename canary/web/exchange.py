@@ -180,7 +180,8 @@ class Requester:
         """Return the request of a check, which changes only with the files of its login."""
         request = self._request
         if (login := secret_headers(request)) != self._login:
-            self._login, self._message = login, build_message(request, request.url, self._home, {}).with_headers(login)
+            self._message = build_message(request, request.url, self._home, {}).with_headers(login)
+            self._login = login
             self._encode = cache(self._message.encode)
         return self._message
 
@@ -203,7 +204,7 @@ class Requester:
         first = trace = await self._send(probe, message, session, deadline)
         if trace.status not in REDIRECTS:
             return trace
-        repeats = Counter[tuple[str, str, str | None]]()
+        repeats = Counter[tuple[str, str, str | None]]()  # by method, URL and cookies: a new cookie may end a loop
         while self._request.follow and trace.verdict is None and trace.status in REDIRECTS:
             if not (location := next(iter(trace.header_values("location")), "")):
                 break
@@ -217,7 +218,9 @@ class Requester:
             keep_earliest_expiry(trace, previous)
         if trace is not first:
             trace.address, trace.dns_ms, trace.tcp_ms = first.address, first.dns_ms, first.tcp_ms
-            trace.tls_ms, trace.http_ms = first.tls_ms, (first.http_ms or 0.0) + (trace.ended - first.ended) * 1000
+            trace.tls_ms = first.tls_ms
+            # Everything after the first response counts as response time.
+            trace.http_ms = (first.http_ms or 0.0) + (trace.ended - first.ended) * 1000
             trace.final_url = quote_url(message.url, session.known_secrets)
             trace.attributes = fitting({REDIRECTED_TO: trace.final_url} | (trace.attributes or {}))
         return trace
@@ -249,17 +252,21 @@ class Requester:
 
     async def _send(self, probe: Probe, message: Message, session: Session, deadline: float) -> Trace:
         """Make one request. Another origin gets only its own cookies."""
-        request, target, address = self._request, message.target, session.addresses.get(message.target.origin)
-        endpoint, connection, settings = self._endpoint, self._connection, request
+        target = message.target
+        address = session.addresses.get(target.origin)
+        endpoint, connection, settings = self._endpoint, self._connection, self._request
         if target.origin == self._home.origin:
             address = address or probe.address
         else:
-            message, settings = message.without_credentials(), request.model_copy(update=_WITHOUT_IDENTITY)
-            endpoint, connection = _endpoint(self._name, target, ()), Connection.FRESH
+            message = message.without_credentials()
+            settings = self._request.model_copy(update=_WITHOUT_IDENTITY)
+            endpoint = _endpoint(self._name, target, ())
+            connection = Connection.FRESH
             if is_upgrade(self._home, target) and (first := session.addresses.get(self._home.origin)):
                 # Stay on the same server, or each address would be tested only for its redirect to https.
                 endpoint = _endpoint(self._name, target, tuple(filter(is_address, self._endpoint.addresses)))
-                address = format_address(host_and_port(first, 0)[0], target.port)
+                same_ip, _ = host_and_port(first, 0)
+                address = format_address(same_ip, target.port)
         message = session.with_cookies(message, time())
         session.sent.append(message)
         attempt = AttemptRequest(

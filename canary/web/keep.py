@@ -42,8 +42,12 @@ class Source(BaseModel):
     @property
     def description(self) -> str:
         """The place, for messages."""
-        place = f"the header {self.header}" if self.header else f"the cookie {self.cookie}" if self.cookie else None
-        place = place or (f"{self.path} in the JSON" if self.path else "the body")
+        if self.header:
+            place = f"the header {self.header}"
+        elif self.cookie:
+            place = f"the cookie {self.cookie}"
+        else:
+            place = f"{self.path} in the JSON" if self.path else "the body"
         return f"a match of /{self.pattern}/ in {place}" if self.pattern else place
 
     @model_validator(mode="after")

@@ -10,11 +10,8 @@ def secret_headers(login: LoginSettings, values: Values = NO_VALUES) -> dict[str
     """Return the headers with the files' current contents. Raises ``ValueError`` if a file has never been usable."""
     try:
         headers = {name: read_token(file) for name, file in login.header_files.items()}
-        if (
-            token := read_token(login.token_file)
-            if login.token_file
-            else login.token and fill_header(login.token, values)
-        ):
+        token = read_token(login.token_file) if login.token_file else fill_header(login.token or "", values)
+        if token:
             headers["Authorization"] = f"Bearer {token}"
         if login.username is not None:
             headers["Authorization"] = basic_authorization(fill(login.username, values), _password(login, values))

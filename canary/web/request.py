@@ -181,9 +181,8 @@ class HttpRequest(ClientSettings):
             raise ValueError("a redirect is followed, so its status can never match; remove follow, or the status")
         if any(part in text for part in self.lacks for text in texts):
             raise ValueError("a text in lacks is part of an expected text, so they can never match; change one")
-        if {name.lower() for name in self.expect_headers} & {
-            name for name, like in self.lacks_headers.items() if not like
-        }:
+        absent_headers = {name for name, pattern in self.lacks_headers.items() if not pattern}
+        if any(name.lower() in absent_headers for name in self.expect_headers):
             raise ValueError("a header in expect_headers is also in lacks_headers, so they can never match; keep one")
         values = (Condition(path, "==", wanted) for path, wanted in self.expect_json.items())
         if subject := impossible_subject([*values, *map(parse_condition, self.require)]):

@@ -99,8 +99,12 @@ class Step(HttpRequest):
 
     def within(self, journey: ClientSettings, url: str) -> "Step":
         """Return the step with this URL, and with the journey's settings where it has none of its own."""
-        own = self.model_fields_set | set(LOGIN_SETTINGS if self.has_login else ())
-        own = own.union(*(group for group in _SETTING_GROUPS if not own.isdisjoint(group)))
+        own = set(self.model_fields_set)
+        if self.has_login:
+            own.update(LOGIN_SETTINGS)
+        for group in _SETTING_GROUPS:
+            if not own.isdisjoint(group):
+                own.update(group)
         update = {name: getattr(journey, name) for name in ClientSettings.model_fields if name not in own}
         if self.expects_redirect:
             update.pop("follow", None)
@@ -115,9 +119,9 @@ class Step(HttpRequest):
 
 
 def _expand_step(value: Any) -> Any:
-    return (
-        expand_request({"url": value} if isinstance(value, str) else value) if isinstance(value, str | dict) else value
-    )
+    if isinstance(value, str):
+        value = {"url": value}
+    return expand_request(value) if isinstance(value, dict) else value
 
 
 class ShortStep(Step):
@@ -152,10 +156,12 @@ def home_urls(steps: Sequence[Step]) -> list[str]:
         raise ValueError("the first step needs a whole URL, such as https://shop.example/login")
     urls: list[str] = []
     for step in steps:
-        is_kept = PLACEHOLDER.match(step.url)
-        urls.append(
-            urls[-1] if is_kept else validate_url(urljoin(urls[-1], step.url)) if step.url[0] == "/" else step.url
-        )
+        if PLACEHOLDER.match(step.url):
+            urls.append(urls[-1])
+        elif step.url.startswith("/"):
+            urls.append(validate_url(urljoin(urls[-1], step.url)))
+        else:
+            urls.append(step.url)
     return urls
 
 
