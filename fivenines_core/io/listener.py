@@ -145,6 +145,16 @@ class _Connection(web.RequestHandler):
         self._head_bytes = 0
         self._latest_body: StreamReader | None = None
 
+    @property
+    def is_waiting_for_client(self) -> bool:
+        """True if it is idle, or the request's body is still arriving."""
+        return self.request is None or not self.request.content.is_eof()
+
+    @property
+    def is_serving_read(self) -> bool:
+        """True during a GET or HEAD."""
+        return self.request is not None and self.request.method in READ_METHODS
+
     def begin(self, request: web.Request) -> None:
         """Record that a request's headers have arrived."""
         self.request = request
@@ -248,26 +258,20 @@ class _Listener:
         listener may grow only while it holds less than that third divided by the number of listeners. So together they
         stay below two thirds, and a third is left for outgoing connections and files.
         """
-        held, limit = len(self.connections), resource.getrlimit(resource.RLIMIT_NOFILE)[0]
+        held = len(self.connections)
+        file_limit, _ = resource.getrlimit(resource.RLIMIT_NOFILE)
+        third = file_limit // 3
         counts = [len(listener.connections) for listener in _ALL_LISTENERS.copy()]
-        scarce = limit != resource.RLIM_INFINITY and min(sum(counts), held * len(counts)) >= limit // 3
-        return scarce or held >= self.options.connections_max
+        are_files_scarce = file_limit != resource.RLIM_INFINITY and sum(counts) >= third
+        has_used_its_share = held * len(counts) >= third
+        return (are_files_scarce and has_used_its_share) or held >= self.options.connections_max
 
     def _evict_connection(self) -> bool:
         """Close the connection that has waited longest for its client. Return False if none can be closed."""
         long_ago = self.loop.time() - LONG_READ_SECONDS
-        # Prefer connections that are idle or still sending a body. Without any, take a long-running GET or HEAD.
-        evictable = [
-            connection
-            for connection in self.connections
-            if connection.request is None or not connection.request.content.is_eof()
-        ] or [
-            connection
-            for connection in self.connections
-            if connection.request is not None
-            and connection.request.method in READ_METHODS
-            and connection.since < long_ago
-        ]
+        evictable = [connection for connection in self.connections if connection.is_waiting_for_client]
+        if not evictable:
+            evictable = [each for each in self.connections if each.is_serving_read and each.since < long_ago]
         if evictable:
             self.options.on_dropped("idle")
             min(evictable, key=lambda connection: connection.since).drop()
@@ -310,7 +314,9 @@ class _Listener:
                 response.force_close()
             return response
         finally:
-            connection.request, connection.since, connection.idle_seconds = None, self.loop.time(), KEEPALIVE_SECONDS
+            connection.request = None
+            connection.since = self.loop.time()
+            connection.idle_seconds = KEEPALIVE_SECONDS
 
     async def _with_deadline(self, request: web.Request, handler: Handler) -> web.StreamResponse:
         """Run ``handler`` with a deadline that applies only until the body has arrived (RFC 9110 §15.5.9)."""

@@ -1,7 +1,7 @@
 """Look up what a model allows at each position of a file that has been parsed, but not yet validated (pure).
 
-A *mark* is an annotation on a setting's type, such as ``Holds.SECRET`` (:mod:`fivenines_core.model.settings`). It
-applies to everything below that setting, unless a nearer mark of the same class replaces it.
+A mark on a setting's type, such as ``Holds.SECRET`` (:mod:`fivenines_core.model.settings`), applies to everything below
+that setting, unless a nearer mark of the same class replaces it.
 """
 
 from collections.abc import Iterable, Iterator
@@ -106,7 +106,9 @@ class SchemaShape:
     def child(self, key: str | int) -> "SchemaShape":
         """Return the shape of a key's value, or of a list's entries."""
         # All keys that the schema does not name share one shape, under "". So do all entries of a list, under None.
-        name = str(key) if key in self.keys else "" if isinstance(key, str) else None
+        name = None
+        if isinstance(key, str):
+            name = key if key in self.keys else ""
         if name not in self._children:
             self._children[name] = SchemaShape(self._choices_below(name), self._definitions, name or self.setting)
         return self._children[name]
@@ -116,12 +118,14 @@ class SchemaShape:
 
         If the schema does not describe that position, they allow anything, but still inherit the marks from above.
         """
-        other = "items" if name is None else "additionalProperties"
-        described = [
-            _Choice(below, marks)
-            for schema, marks in self._choices
-            if isinstance(below := schema.get("properties", {}).get(name) if name else schema.get(other), dict)
-        ]
+        described = []
+        for schema, marks in self._choices:
+            if name:
+                below = schema.get("properties", {}).get(name)
+            else:
+                below = schema.get("items" if name is None else "additionalProperties")
+            if isinstance(below, dict):
+                described.append(_Choice(below, marks))
         parents = [choice for choice in self._choices if choice.takes_any_key] or self._choices
         return described or [_Choice({}, choice.marks) for choice in parents]
 

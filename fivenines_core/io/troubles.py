@@ -2,8 +2,7 @@
 
 The engine reads :data:`TROUBLES` of its own process, and that of each collector through ``GET /v1/troubles``.
 
-A *trouble* is a problem of fivenines itself. Most last until they are cleared, like a nearly full disk. An *event* is a
-trouble that happens once, like the loss of a file.
+Most troubles last until they are cleared, like a nearly full disk. An *event* happens once, like the loss of a file.
 """
 
 import logging

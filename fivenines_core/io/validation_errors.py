@@ -163,11 +163,13 @@ def _error_message(error: Mapping[str, Any], shape: SchemaShape) -> str:
 
 def _describe_pattern(pattern: str) -> str:
     """Put a pattern for names, such as ``^[a-z0-9][a-z0-9-]{0,63}$``, into words. Quote an unknown pattern."""
+    # The groups are the class of the first character, A-Z if capitals are allowed, the signs, and the most repeats.
     name = re.fullmatch(r"\^(\[[\w-]+\])?\[(A-Z)?a-z0-9([._-]+)\](?:\*|\{\d+,(\d+)\})\$", pattern)
     if not name:
         return _PATTERNS.get(pattern, f"write a text like /{pattern}/")
     first, capitals, signs, max_repeats = name.groups()
-    length = f"up to {int(max_repeats) + bool(first)} " if max_repeats else ""
+    first_length = 1 if first else 0
+    length = f"up to {first_length + int(max_repeats)} " if max_repeats else ""
     begins = " that begins with a letter or digit" if first else ""
     return f"write a name of {length}letters ({'A-Z, ' if capitals else ''}a-z), digits and {' '.join(signs)}{begins}"
 

@@ -45,13 +45,17 @@ def _url_secrets(url: re.Match[str], use: Use, *, is_secret: bool) -> Iterator[S
             password = value.partition(":")[2] or value
             # A value that is followed by a colon is the user's name. It stays visible unless it looks like a secret.
             is_user = url.string[begin + len(value)] == ":" and not is_secret
-            yield from () if is_user else (Secret(password), Secret(unquote(password)))
+            if not is_user:
+                yield from (Secret(password), Secret(unquote(password)))
         elif part == "host":
-            yield from (Secret(re.sub(r":\d+$", "", value)),) if "secret" in use.name.lower() else ()
+            if "secret" in use.name.lower():
+                yield Secret(re.sub(r":\d+$", "", value))
         else:
             # A piece of a path or query is masked only where it follows the same host and path. If it is the variable's
             # whole value and looks secret, it is masked everywhere.
-            before = url.string[url.start("host") : begin] + "/" * value.startswith("/")
+            before = url.string[url.start("host") : begin]
+            if value.startswith("/"):
+                before += "/"
             yield Secret(value.removeprefix("/"), after=before)
             if is_secret and value == use.value and not value.startswith("/"):
                 yield from map(Secret, dict.fromkeys((value, unquote(value))))

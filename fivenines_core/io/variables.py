@@ -62,11 +62,9 @@ def fill_variables(
             return replace(node, value={key: fill(child, (*path, key)) for key, child in node.value.items()})
         if isinstance(node.value, list):
             return replace(node, value=[fill(child, (*path, index)) for index, child in enumerate(node.value)])
-        return (
-            _fill_text(node, path, shape.at(path), environ, stand_in, variables=variables)
-            if "$" in node.value
-            else node
-        )
+        if "$" not in node.value:
+            return node
+        return _fill_text(node, path, shape.at(path), environ, stand_in, variables=variables)
 
     return fill(tree, ()), variables
 
@@ -80,7 +78,9 @@ def _fill_text(
     *,
     variables: Variables,
 ) -> Node:
-    written, text, position, filled = node.text(), "", 0, {}
+    written = node.text()
+    text, position = "", 0  # the result so far, and how much of ``written`` it stands for
+    filled = {}
     for match in REFERENCE.finditer(written):
         text += written[position : match.start()]
         name, position = match["name"], match.end()
@@ -127,10 +127,11 @@ def _warnings(written: str, shape: SchemaShape, environ: Mapping[str, str]) -> l
         elif environ.get(name) == "":
             warnings.append(f"{name} is set but empty; if that is meant, write ${{{name}:-}}")
     # Warn about $NAME without braces. In the middle of a word, it counts only if such a variable is set.
-    for match in () if is_command else re.finditer(r"(\w)?(?<!\$)\$([A-Z][A-Z0-9_]{2,})\b", written):
-        if match[2] in environ or not match[1]:
+    for match in re.finditer(r"(\w)?(?<!\$)\$([A-Z][A-Z0-9_]{2,})\b", written):
+        letter_before, word = match.groups()
+        if not is_command and (word in environ or not letter_before):
             # Repeat the name only if it looks like a variable's. Otherwise it may be part of a password.
-            name = match[2] if match[2] in environ or "_" in match[2] else "NAME"
+            name = word if word in environ or "_" in word else "NAME"
             warnings.append(f"${name} stays as written; for the variable, write ${{{name}}}")
     return warnings
 

@@ -1,8 +1,4 @@
-"""Define customers and their service level agreements, or SLAs (pure).
-
-The *objective* of a service is the team's own, and decides pages and budgets. The *target* is a contract's, and is all
-that a customer sees. Each service or part of a customer is one *line*, with a verdict and a credit of its own.
-"""
+"""Define customers and their service level agreements, or SLAs (pure)."""
 
 import datetime as dt
 from collections.abc import Iterable
@@ -75,7 +71,9 @@ class CreditTier:
         if not self.multiple:
             return self.days or self.percent
         scale: int = 10**CREDIT_DIGITS
-        return min(100.0, floor(round(100 * self.multiple * down_share * scale, 6) + 0.5) / scale)
+        percent = 100 * self.multiple * down_share
+        scaled = round(percent * scale, 6)  # without the float's own error, which could take it just below a half
+        return min(100.0, floor(scaled + 0.5) / scale)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

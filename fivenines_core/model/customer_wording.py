@@ -1,7 +1,7 @@
 """Word the list of customers the same way in the console and the terminal (pure).
 
-A *row* is one customer in one period of their contract (SLA). It has a *line* of figures for each service, or part of
-one, that the contract covers. Its state is that of the period's report, and is ``running`` until that can be sent.
+A *row* is one customer in one period of their contract, with all their lines. Its state is that of the period's report,
+and is ``running`` until that can be sent.
 """
 
 from collections import Counter

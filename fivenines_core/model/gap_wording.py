@@ -1,4 +1,4 @@
-"""Word a service's gaps the same way in every view (pure). A *gap* is a silence at whose time it usually has requests."""
+"""Word a service's gaps the same way in every view (pure)."""
 
 import datetime as dt
 from collections.abc import Sequence

@@ -4,6 +4,7 @@ import re
 from collections.abc import Sequence
 
 VALUE_LENGTH_MAX = 80
+# These two search a text with one path on each line. ``(?<![^/\n])`` is the start of a segment, ``(?![^/\n])`` its end.
 _ORIGIN_OR_QUERY = re.compile(r"^[a-zA-Z]++://[^/\n]*+|[?#].*+", re.MULTILINE)
 _MASKED_SEGMENT = re.compile(r"(?<![^/\n])(?!v[0-9]{1,2}(?![^/\n]))(?:[^/\n\d@]*+[\d@]|[^/\n]{21})[^/\n]*+")
 _PLAIN_ROUTE = re.compile(r"(?=.*[a-zA-Z])(?:/(?:\*|[\w.~-]*))+", re.ASCII)

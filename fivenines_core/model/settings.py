@@ -3,7 +3,7 @@
 A mark is written as ``Annotated[str, Holds.SECRET]``. It covers everything below the setting, unless a nearer mark of
 the same class replaces it. :func:`walk` finds the marks of a validated model, and ``SchemaShape`` those of a file that
 has only been parsed. Backup, masking, ``config check`` and reload find the settings that concern them by these marks.
-So does the code that sends settings to *joined* canaries, which run on other machines.
+So does the code that sends settings to joined canaries.
 """
 
 from collections.abc import Iterator, Mapping

@@ -41,7 +41,10 @@ def insert(spans: list[Span], start: float, end: float, max_gap: float = 0.0) ->
     """Add a span, and join it with those that are at most ``max_gap`` away."""
     # spans[first:stop] are the spans to join. If there are none, assigning to the empty slice inserts the new span.
     first, stop = bisect_left(spans, start - max_gap, key=_END), bisect_right(spans, end + max_gap, key=_START)
-    spans[first:stop] = [(min(start, spans[first][0]), max(end, spans[stop - 1][1])) if first < stop else (start, end)]
+    if first < stop:
+        start = min(start, spans[first][0])
+        end = max(end, spans[stop - 1][1])
+    spans[first:stop] = [(start, end)]
 
 
 def union(spans: Iterable[Span]) -> list[Span]:
@@ -74,11 +77,12 @@ def intersect(spans: Iterable[Span], others: Sequence[Span]) -> list[Span]:
 
 def subtract(spans: Iterable[Span], others: Sequence[Span]) -> list[Span]:
     """Return the times that are not in ``others``."""
+    # What remains are the gaps between the pieces of ``others``. An empty span at each end gives the outer two gaps.
     return [
-        (before[1], after[0])
+        (gap_start, gap_end)
         for start, end in spans
-        for before, after in pairwise([(start, start), *clip(others, start, end), (end, end)])
-        if before[1] < after[0]
+        for (_, gap_start), (gap_end, _) in pairwise([(start, start), *clip(others, start, end), (end, end)])
+        if gap_start < gap_end
     ]
 
 
@@ -122,9 +126,12 @@ def worst_of(stretches: Sequence[Stretch]) -> Iterator[tuple[int, Stretch]]:
     waiting = sorted(range(len(stretches)), key=lambda index: -stretches[index].start)
     begun: list[tuple[float, float, int]] = []
     for start, end in pairwise(sorted({at for stretch in stretches for at in stretch[:2]})):
-        while waiting and (stretch := stretches[waiting[-1]]).start <= start:
-            heappush(begun, (-stretch.share, stretch.start, waiting.pop()))
-        while begun and stretches[begun[0][2]].end <= start:
+        while waiting and stretches[waiting[-1]].start <= start:
+            index = waiting.pop()
+            heappush(begun, (-stretches[index].share, stretches[index].start, index))
+        while begun:
+            _, _, worst = begun[0]
+            if stretches[worst].end > start:
+                yield worst, Stretch(start, end, stretches[worst].share)
+                break
             heappop(begun)
-        if begun:
-            yield begun[0][2], Stretch(start, end, -begun[0][0])

@@ -45,7 +45,7 @@ def are_only_checks(operations: Sequence[str]) -> bool:
 
 
 def is_recused(series: Series, *, host_is_recused: bool) -> bool:
-    """Return whether a series' counts are ignored because their host is *recused*: it has failed its own health checks.
+    """Return whether a series' counts are ignored because their host is recused.
 
     This never applies to checks, for which the canary has already decided whether to trust each single result.
     """

@@ -6,7 +6,10 @@ Every request carries the secret of the location's token as a bearer token. The 
   assignment with another digest.
 * ``POST /v1/batches`` and the confirmation requests, as a collector does, but only for the token's location.
 
-Errors are ``{"error": code, "detail": text}``. Readers ignore unknown fields, so that versions can be mixed.
+Errors are ``{"error": code, "detail": text}``. With 503 ``busy`` nothing was stored, so a canary may try either gateway
+of a pair. With 503 ``collector_unavailable`` the batch may have been stored, so it is resent only there.
+
+Readers ignore unknown fields, so that versions can be mixed.
 """
 
 from typing import Any, NamedTuple

@@ -1,14 +1,14 @@
 """JSON messages and size limits of the collector's API: batches from canaries, the feed and ledger queries (pure).
 
-The feed is the collector's ordered log of results, which the alarm engine reads. The ledger holds counts by five-minute
-interval. Endpoints (with a bearer token in ``Authorization`` if one is configured):
+The endpoints take a bearer token in ``Authorization`` if one is configured:
 
 * ``POST /v1/batches`` with one :class:`Batch` as JSON → 200 ``{"status": "accepted" | "duplicate"}``, only after the
   batch is durable. 400 malformed (typed reason), 401 no token, 413 over ``MAX_BODY_BYTES``, 422 rejected (reason), 503
-  busy.
+  busy. A sender with ``Durability: relaxed`` must send one batch at a time, in order.
 * ``GET /v1/feed?after=CURSOR&limit=N&wait=SECONDS`` → JSON list of :class:`~fivenines_core.wire.series.FeedEntry`,
   oldest first. Waits up to ``wait`` seconds for the first one. 410 if ``after`` is older than the retained entries
   (``{"oldest": cursor}``). Only a request with ``BY_PART_HEADER`` gets ``by_part``; others get a reading for each part.
+  Cursors increase, may skip numbers, and are never reused. After a 410, continue from ``oldest - 1``.
 * ``GET /v1/intervals?start=EPOCH&end=EPOCH[&vantage=…][&by=zone,endpoint][&version=N]`` → JSON list of
   :class:`IntervalRow`, ordered by ``start``. ``by`` sums over the other dimensions, which are then null or ""; vantage,
   operation and level are always kept. ``version`` selects the newest version up to N. A sealed version never changes; 0
@@ -73,10 +73,7 @@ class IntervalRow(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fiel
 
 
 class UnobservedRow(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
-    """The number of planned probes that were not sent or not trusted, for one host, cell and five-minute interval.
-
-    A cell is a combination of endpoint, operation and connection type.
-    """
+    """The number of planned probes that were not sent or not trusted, for one host, cell and five-minute interval."""
 
     host: str
     zone: str

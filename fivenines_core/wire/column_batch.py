@@ -1,10 +1,9 @@
 """Encode and decode the compact binary format in which servers report millions of request counters (pure).
 
-A *series* is one combination of dimensions, such as table, operation and zone. To avoid repeating those strings, a
-sender gives each series a number. It first sends a :class:`Names` frame: "series 7 is writes to the table orders".
-After that it sends only :class:`Counts` frames: "in this second, series 7 had 120 more successes". The collector
-receives both at ``POST /v1/counters``. It passes the counts on to the alarm engine as :class:`FeedHeader` frames,
-in an ordered log called the counter feed.
+To avoid repeating the dimensions of a series, a sender gives each series a number. It first sends a :class:`Names`
+frame: "series 7 is writes to the table orders". After that it sends only :class:`Counts` frames: "in this second,
+series 7 had 120 more successes". The collector receives both at ``POST /v1/counters``. It passes the counts on to the
+alarm engine as :class:`FeedHeader` frames, in an ordered log called the counter feed.
 
 **Layout.** A frame is ``magic "5NC1", u32 header length, u64 frame length``, a msgpack header, and arrays. All integers
 are little-endian. Each array is padded with zeros to a multiple of 8 bytes. The header determines the arrays:
@@ -180,14 +179,17 @@ class Frame:
 def encode(header: Header, arrays: Sequence[NDArray[Any] | bytes]) -> bytes:
     """Encode a frame from ``header`` and its arrays, which must be in the order that the header describes."""
     body = _ENCODER.encode(header)
-    # The first part is a placeholder for the prefix, which needs the total length. ``-n % 8`` pads n to a multiple of
-    # 8.
-    parts: list[bytes | memoryview] = [b"", body, bytes(-len(body) % 8)]
+    parts: list[bytes | memoryview] = [body, bytes(_padding(len(body)))]
     for array in arrays:
         data = array if isinstance(array, bytes) else np.ascontiguousarray(array).data.cast("B")
-        parts += [data, bytes(-len(data) % 8)]
-    parts[0] = PREFIX.pack(MAGIC, len(body), PREFIX.size + sum(map(len, parts)))
-    return b"".join(parts)
+        parts += [data, bytes(_padding(len(data)))]
+    prefix = PREFIX.pack(MAGIC, len(body), PREFIX.size + sum(map(len, parts)))
+    return b"".join([prefix, *parts])
+
+
+def _padding(size: int) -> int:
+    """Return the number of bytes from ``size`` to the next multiple of 8."""
+    return -size % 8
 
 
 def sections_of(increments: Sequence[Increments]) -> tuple[tuple[Section, ...], list[NDArray[Any]]]:
@@ -264,7 +266,7 @@ class _Cursor:
                 f"byte {self.offset}: an array of {count} × {dtype.itemsize} bytes does not fit into its frame"
             )
         array = np.frombuffer(self._data, dtype, count, self.offset)
-        self.offset += size + -size % 8
+        self.offset += size + _padding(size)
         return array
 
 
@@ -295,7 +297,7 @@ def decode(data: bytes | bytearray | memoryview, at: int = 0) -> Frame:
     header, header_end, end = _read_header(view, at)
     if end > len(view):
         raise FrameError(f"byte {at}: cut off, {end - len(view)} bytes are missing")
-    cursor = _Cursor(view, header_end + -(header_end - at) % 8, end)
+    cursor = _Cursor(view, header_end + _padding(header_end - at), end)
     frame = _read_names(header, cursor) if isinstance(header, Names) else _read_increments(header, cursor)
     if frame.end != end:
         raise FrameError(f"byte {frame.end}: {end - frame.end} bytes more than the header declares")

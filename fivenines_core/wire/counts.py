@@ -1,9 +1,8 @@
-"""Sum per-second readings into five-minute rows for the ledger, the collector's long-term store of counts (pure).
+"""Sum per-second readings into five-minute rows for the ledger (pure).
 
-Each row belongs to one series (a combination of host, table, operation and other dimensions) and holds a count vector.
-The vector has a fixed width: one element per outcome, then one per latency bucket. Rows are merged by adding their
-vectors, so any order of arrival gives the same ledger. The vectors are tuples here, and columns of an array in
-:mod:`collector.ledger.columns`.
+Each row belongs to one series and holds a count vector, with one element per outcome and then one per latency bucket.
+Rows are merged by adding their vectors, so any order of arrival gives the same ledger. The vectors are tuples here,
+and columns of an array in :mod:`collector.ledger.columns`.
 """
 
 from collections.abc import Iterable

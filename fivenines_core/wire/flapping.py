@@ -1,7 +1,7 @@
 """The flapping rule, which checks and jobs share (pure).
 
-A failure that comes back soon after its recovery is a *return*. It is announced without a page, and its alert stays
-open until it has been healthy for a long time. Each return that lasts pages.
+A return is announced without a page, and its alert stays open until it has been healthy for a long time. Each return
+that lasts pages.
 """
 
 from dataclasses import dataclass

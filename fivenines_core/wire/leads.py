@@ -1,6 +1,6 @@
 """Say where a service's failed requests are, as against its good ones (pure).
 
-A *field* is something that requests differ in, such as their route or their upstream. A *lead* is a value of a field
+A *field* is something that requests differ in, such as their route or their upstream. A lead is a value of a field
 that has most of the failures, and is clearly worse than the field's other values. Strangers may have written the values.
 """
 

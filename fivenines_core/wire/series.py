@@ -1,8 +1,4 @@
-"""The counts that canaries, collector and alarm engine exchange: series, readings and feed entries (pure).
-
-A series is the set of dimensions that a count belongs to. A reading is one second of a series' counts. The feed is the
-collector's ordered log of what it received, which the alarm engine reads.
-"""
+"""The counts that canaries, collector and alarm engine exchange: series, readings and feed entries (pure)."""
 
 from dataclasses import dataclass, field, replace
 
@@ -306,9 +302,8 @@ class FeedEntry:
     ``received_at`` is the collector's UTC time and the alarm engine's only clock. It decreases only if the collector's
     clock was set back (:mod:`fivenines_core.wire.feed_time`).
 
-    An *exclusion* is a time span that an operator has removed from the availability statistics. ``excluded`` counts, by
-    five-minute interval, the canary attempts that exclusions have newly removed. A negative count means that an
-    exclusion was undone. ``readings`` report what was observed, whether excluded or not.
+    ``excluded`` counts, by five-minute interval, the canary attempts that exclusions have newly removed. A negative
+    count means that an exclusion was undone. ``readings`` report what was observed, whether excluded or not.
 
     ``cut_off`` retracts failures of earlier entries. They are counted in ``excluded`` too.
 

@@ -1,10 +1,9 @@
-"""Define the *slots* that say when within five minutes a subject's requests were made (pure).
+"""Define the slots that say when within five minutes the requests of a service or part were made (pure).
 
-A *subject* is a service, or one of its parts. A slot is ten seconds of it at one source. A sample that covers several
-slots is spread evenly over them, so slots hold thousandths of a request.
+A sample that covers several slots is spread evenly over them, so slots hold thousandths of a request.
 
-Slots travel as totals of the kind ``slots``, with a row for each subject, source and interval. All columns can be added
-up. A part's row has a table such as ``api/acme``, and the service's own row has ``api/``.
+Slots travel as totals of the kind ``slots``, with a row for each service or part, source and interval. All columns can
+be added up. A part's row has a table such as ``api/acme``, and the service's own row has ``api/``.
 """
 
 from math import ceil

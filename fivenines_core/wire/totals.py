@@ -7,6 +7,9 @@ wherever one has failures, and ``slots`` is described in :mod:`fivenines_core.wi
 
 A week of a large region has millions of such sums, which would take minutes to handle as objects. They are sent as JSON
 in which each column is base64 of packed integers (:mod:`fivenines_core.wire.packed_integers`).
+
+``GET /v1/totals?kind=&start=&end=`` returns them. It takes ``version`` and the kind's filters, and ``parts`` asks for
+less detail of tenants and routes (:mod:`fivenines_core.model.part_detail`).
 """
 
 from collections.abc import Callable, Iterable, Sequence
@@ -186,7 +189,8 @@ def sum_rows(kind: str, rows: Iterable[IntervalRow]) -> Totals:
     if not records:
         return Totals.empty(kind)
     columns = np.array(records, dtype=np.int64).T
-    return merge_totals([Totals(kind, tuple(keys), columns[0], columns[1], columns[2], columns[3:])])
+    unmerged = Totals(kind, tuple(keys), key=columns[0], start=columns[1], version=columns[2], counts=columns[3:])
+    return merge_totals([unmerged])
 
 
 def merge_totals(inputs: Sequence[Totals]) -> Totals:
@@ -196,35 +200,40 @@ def merge_totals(inputs: Sequence[Totals]) -> Totals:
     """
     if len({totals.kind for totals in inputs}) > 1:
         raise ValueError("totals of different kinds are never added up")
-    keys, joined = _concatenate(inputs)
-    if not joined[0].size:
+    with_rows = [totals for totals in inputs if len(totals.key)]
+    if not with_rows:
         return Totals.empty(inputs[0].kind if inputs else "tables")
-    key, start, version, counts = joined
-    if (np.diff(_packed_cells(key, start)) > 0).all():  # as in the answer of a single collector
-        return Totals(inputs[0].kind, keys, key, start, version, counts)
+    joined = _concatenate(with_rows)
+    key, start = joined.key, joined.start
+    if (np.diff(_sort_keys(key, start)) > 0).all():  # sorted and distinct, as in the answer of a single collector
+        return joined
     order = sort_order(key, start)
     # A group begins at each sorted row whose key or start differs from the row before. The -1 makes row 0 begin one.
     group_starts = np.flatnonzero(np.diff(key[order], prepend=-1) | np.diff(start[order], prepend=-1))
     if len(group_starts) == len(order):  # nothing to add up
-        return Totals(inputs[0].kind, keys, key[order], start[order], version[order], counts.take(order, axis=1))
-    sums = sum_groups(counts, order, group_starts)
-    lowest, highest = (ufunc.reduceat(version[order], group_starts) for ufunc in (np.minimum, np.maximum))
+        counts = joined.counts.take(order, axis=1)
+        return Totals(joined.kind, joined.keys, key[order], start[order], joined.version[order], counts)
+    sums = sum_groups(joined.counts, order, group_starts)
+    lowest = np.minimum.reduceat(joined.version[order], group_starts)
+    highest = np.maximum.reduceat(joined.version[order], group_starts)
     versions = np.where(lowest == 0, 0, highest)
-    return Totals(inputs[0].kind, keys, key[order][group_starts], start[order][group_starts], versions, sums)
+    first_rows = order[group_starts]
+    return Totals(joined.kind, joined.keys, key[first_rows], start[first_rows], versions, sums)
 
 
 def sort_order(key: Ints, start: Ints) -> Ints:
     """Return the row indexes sorted by key, then by start, like ``np.lexsort`` but in half the time."""
     if not len(key):
         return np.zeros(0, dtype=np.int64)
-    return np.argsort(_packed_cells(key, start), kind="stable")
+    return np.argsort(_sort_keys(key, start), kind="stable")
 
 
-def _packed_cells(key: Ints, start: Ints) -> Ints:
+def _sort_keys(key: Ints, start: Ints) -> Ints:
     """Pack each row's key and start into one integer, in whose order the key decides first."""
-    first = start.min()
-    cells: Ints = key * (start.max() - first + 1) + (start - first)
-    return cells
+    earliest = start.min()
+    possible_starts = start.max() - earliest + 1
+    packed: Ints = key * possible_starts + (start - earliest)
+    return packed
 
 
 def sum_groups(counts: Ints, order: Ints, group_starts: Ints) -> Ints:
@@ -240,18 +249,20 @@ def sum_groups(counts: Ints, order: Ints, group_starts: Ints) -> Ints:
     return sums
 
 
-def _concatenate(inputs: Iterable[Totals]) -> tuple[tuple[TotalKey, ...], tuple[Ints, Ints, Ints, Ints]]:
-    """Return the sorted union of the inputs' keys, and their concatenated columns renumbered to match."""
-    pieces = [totals for totals in inputs if len(totals.key)]
-    keys = sorted({key for piece in pieces for key in piece.keys}, key=msgspec.json.encode)
+def _concatenate(pieces: Sequence[Totals]) -> Totals:
+    """Return the rows of all pieces, renumbered to match the sorted union of their keys."""
+    keys = tuple(sorted({key for piece in pieces for key in piece.keys}, key=msgspec.json.encode))
     number = {key: index for index, key in enumerate(keys)}
-    if not pieces:
-        none = Totals.empty("tables")
-        return (), (none.key, none.start, none.version, none.counts)
-    renumbered = [np.array([number[key] for key in piece.keys], dtype=np.int64)[piece.key] for piece in pieces]
-    if len(pieces) == 1:
-        return tuple(keys), (renumbered[0], pieces[0].start, pieces[0].version, pieces[0].counts)
-    return tuple(keys), (
+    renumbered = []
+    for piece in pieces:
+        new_numbers = np.array([number[key] for key in piece.keys], dtype=np.int64)
+        renumbered.append(new_numbers[piece.key])
+    first = pieces[0]
+    if len(pieces) == 1:  # no column needs copying
+        return Totals(first.kind, keys, renumbered[0], first.start, first.version, first.counts)
+    return Totals(
+        first.kind,
+        keys,
         np.concatenate(renumbered),
         np.concatenate([piece.start for piece in pieces]),
         np.concatenate([piece.version for piece in pieces]),

@@ -1,9 +1,4 @@
-"""Name the sources of evidence about a service, and describe its failing traffic (pure).
-
-*Traffic* is a service's real requests, as its servers or its clients count them. A *part* of it is a tenant or a route.
-
-*Standing errors* are failures that spend the error budget without paging, or that nobody fixes. They get a ticket.
-"""
+"""Name the sources of evidence about a service, and describe its failing traffic (pure)."""
 
 from dataclasses import dataclass, field
 from typing import Literal
