@@ -5,8 +5,8 @@ import time
 
 import pytest
 
-from fivenines.practice.simulated_store.loop import run_virtually
 from tests.timing import at_once, stopwatch
+from tests.virtual_time import run_virtually
 
 
 async def test_the_shortest_sleep_counts_as_waiting() -> None:

@@ -10,7 +10,7 @@ from cluster.contract.messages import RoutesChanged
 from cluster.routing.memds import MemDs
 from cluster.transport.connections import Connections
 from cluster.transport.hub import Hub
-from fivenines.practice.simulated_store.loop import run_virtually
+from tests.virtual_time import run_virtually
 
 
 @pytest.mark.parametrize("turns", range(6))

@@ -82,7 +82,3 @@ class History:
         operation = Operation(len(self.operations), client, kind, pk, sk, at)
         self.operations.append(operation)
         return operation
-
-    def for_key(self, pk: str) -> list[Operation]:
-        """Return the operations on one partition key."""
-        return [operation for operation in self.operations if operation.pk == pk]

@@ -1,26 +1,17 @@
-"""Check that partitions cover the hash ring exactly once, and that a split neither loses nor duplicates rows (pure).
+"""Check that the split of a partition neither loses nor duplicates rows (pure).
 
-The ring is the range of all key hashes, and each partition holds one part of it. In a split, the parent partition is
-first sealed, which means that it accepts no more writes. Its two children then open for requests. Both events are
-marker rows in the partitions' replicated logs.
+In a split, the parent partition is first sealed, which means that it accepts no more writes. Its two children then open
+for requests. Both events are marker rows in the partitions' replicated logs.
 """
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 
-from cluster.config.topology import RING_END
 from cluster.contract.messages import Position
-from cluster.contract.store import Partition
 from cluster.control import lineage
 from cluster.replication.messages import Entry
 from cluster.storage import split_rows
 from cluster.storage.records import changes_of
 from fivenines.practice.checkers.verdict import RunVerdict
-
-
-def tiles_ring(partitions: Sequence[Partition]) -> bool:
-    """Return whether the partitions are in order and cover each position of the ring exactly once."""
-    edges = [0, *(partition.end for partition in partitions)]
-    return edges == [*(partition.start for partition in partitions), RING_END] and edges == sorted(set(edges))
 
 
 class SplitChecker:

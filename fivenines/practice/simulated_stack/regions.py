@@ -18,9 +18,11 @@ from fivenines.practice.drills.environment import DrillEnvironment
 from fivenines.practice.simulated_stack.region import NetworkedRegion
 from fivenines.practice.simulated_stack.simulated_stack import SimulatedStack, prepare_config
 from fivenines.practice.simulated_store.network import NetworkConditions
-from fivenines.practice.simulated_store.regions import INTER_REGION_DELAY
 from fivenines.practice.simulated_store.runner import RunRecorder
 from fivenines.practice.simulated_store.world import network_between
+
+INTER_REGION_DELAY = (0.005, 0.02)
+"""The range of the one-way delay between regions, in seconds."""
 
 
 def with_two_regions(config: Config) -> Config:

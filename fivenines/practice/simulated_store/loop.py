@@ -113,9 +113,3 @@ class VirtualLoop(asyncio.BaseEventLoop):
     def run_in_executor(self, executor: Any, func: Callable[..., Any], *args: Any) -> Never:  # type: ignore[override]  # noqa: ARG002
         """Raise RuntimeError, because a thread would let real time into the simulation."""
         raise RuntimeError(f"{func!r} wants a thread; a simulation has none (give the node a simulated Worker)")
-
-
-def run_virtually(main: Callable[[], Any]) -> Any:
-    """Run the coroutine that ``main`` returns on a new virtual loop, and return its result."""
-    with asyncio.Runner(loop_factory=VirtualLoop) as runner:
-        return runner.run(main())

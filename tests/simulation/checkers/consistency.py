@@ -10,10 +10,15 @@ NOT_APPLIED = frozenset({OperationOutcome.FAILED, OperationOutcome.CONDITION_FAL
 def check_history(history: History, slots: tuple[str, ...], verdict: RunVerdict, at: float) -> None:
     """Check a complete history and record violations in ``verdict``. ``slots`` are the sort keys in use."""
     for pk in sorted({operation.pk for operation in history.operations}):
-        operations = history.for_key(pk)
+        operations = operations_on(history, pk)
         if (problem := check_linearizable(operations, slots)) is not None:
             verdict.record_violation("linearizable", at, f"{pk} {problem}")
         _check_eventual_reads(operations, verdict, at)
+
+
+def operations_on(history: History, pk: str) -> list[Operation]:
+    """Return the operations on one partition key."""
+    return [operation for operation in history.operations if operation.pk == pk]
 
 
 def _check_eventual_reads(operations: list[Operation], verdict: RunVerdict, at: float) -> None:

@@ -9,15 +9,17 @@ import itertools
 import random
 
 from fivenines.practice.checkers.history import History, OperationKind, OperationOutcome
+from fivenines.practice.simulated_stack.regions import INTER_REGION_DELAY
 from fivenines.practice.simulated_store.network import NetworkConditions
-from fivenines.practice.simulated_store.regions import INTER_REGION_DELAY, Mode, SimulatedRegions
 from fivenines.practice.simulated_store.runner import RunRecorder
 from fivenines.practice.simulated_store.world import TABLE
 from tests.simulation.checkers import consistency, last_writer
+from tests.simulation.checkers.consistency import operations_on
 from tests.simulation.store import convergence
 from tests.simulation.store.clients import SLOTS, SimulatedClient, TrafficProfile
 from tests.simulation.store.faults import FaultExecutor
 from tests.simulation.store.nemesis import DAMAGE, FaultTargets, PlannedFault, PlannedFaultKind, plan_faults
+from tests.simulation.store.regions import Mode, SimulatedRegions
 from tests.simulation.store.results import RunReport
 from tests.simulation.store.splitting import SplitWorkload
 
@@ -176,7 +178,7 @@ class GlobalRun:
         elif len({read.seen[sk] for read in final}) > 1:
             self._record_violation("regions_equal", "; ".join(map(str, final)))
         elif not self._strong:
-            operations = [operation for operation in self._history.for_key(pk) if operation.sk == sk]
+            operations = [operation for operation in operations_on(self._history, pk) if operation.sk == sk]
             final_value = final[0].seen[sk]
             violation = last_writer.check_final_value(operations, final_value, self._region_of, self._max_clock_skew())
             if violation:

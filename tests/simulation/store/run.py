@@ -11,7 +11,6 @@ from dataclasses import dataclass
 from fivenines.practice.checkers.history import History, Operation, OperationKind, OperationOutcome
 from fivenines.practice.checkers.verdict import RunVerdict
 from fivenines.practice.simulated_store.network import NetworkConditions
-from fivenines.practice.simulated_store.regions import Mode
 from fivenines.practice.simulated_store.runner import RunRecorder, run_recorded
 from fivenines.practice.simulated_store.trace import Trace
 from fivenines.practice.simulated_store.world import TABLE, RegionOptions, World
@@ -21,6 +20,7 @@ from tests.simulation.store.clients import SLOTS, SimulatedClient, TrafficProfil
 from tests.simulation.store.faults import FaultExecutor
 from tests.simulation.store.global_run import GlobalRun, mode_of
 from tests.simulation.store.nemesis import FaultTargets, PlannedFault, plan_faults
+from tests.simulation.store.regions import Mode
 from tests.simulation.store.results import RunReport
 from tests.simulation.store.workloads import choose_workloads
 

@@ -7,18 +7,25 @@ always cover the ring without gaps or overlaps, and that every split finishes.
 
 import asyncio
 import contextlib
+from collections.abc import Sequence
 from unittest.mock import patch
 
-from cluster.contract.store import StoreError, Table
+from cluster.config.topology import RING_END
+from cluster.contract.store import Partition, StoreError, Table
 from cluster.control import balancing, catalogue, lineage
 from cluster.control.split_point import Cause
 from cluster.node import copying, splitter
-from fivenines.practice.checkers.partitions import tiles_ring
 from fivenines.practice.simulated_store.world import World
 
 TIMEOUT_SECONDS = 30.0
 QUIET_SECONDS = 20.0
 """No new split begins within this time of the end of the run."""
+
+
+def tiles_ring(partitions: Sequence[Partition]) -> bool:
+    """Return whether the partitions are in order and cover each position of the ring exactly once."""
+    edges = [0, *(partition.end for partition in partitions)]
+    return edges == [*(partition.start for partition in partitions), RING_END] and edges == sorted(set(edges))
 
 
 class SplitWorkload:

@@ -16,10 +16,10 @@ from fivenines.commands.checking import pipeline
 from fivenines.commands.checking.check_results import FAILS, CheckResult
 from fivenines.commands.checking.junit import Case, junit_xml
 from fivenines.config import parse
-from fivenines.practice.simulated_store.loop import run_virtually
 from fivenines_core.model.masking import forget_secrets
 from fivenines_core.wire.observation import Outcome
 from tests.site import site
+from tests.virtual_time import run_virtually
 
 
 @pytest.fixture(autouse=True)

@@ -5,7 +5,8 @@ import time
 
 import pytest
 
-from fivenines.practice.simulated_store.loop import STARTS_AT, DeadlockError, VirtualLoop, run_virtually
+from fivenines.practice.simulated_store.loop import STARTS_AT, DeadlockError, VirtualLoop
+from tests.virtual_time import run_virtually
 
 
 def test_an_hour_takes_no_real_time():

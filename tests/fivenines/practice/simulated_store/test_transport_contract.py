@@ -13,11 +13,11 @@ from cluster.contract.messages import ItemIs, ReadItem, Refused, RoutesChanged
 from cluster.contract.store import ErrorKind, ItemKey
 from cluster.transport.connections import Connections
 from cluster.transport.hub import Hub, NoAnswer, Unreachable
-from fivenines.practice.simulated_store.loop import run_virtually
 from fivenines.practice.simulated_store.network import SimulatedNetwork
 from fivenines.practice.simulated_store.trace import Trace
 from tests.cluster.small_region import WORKER
 from tests.timing import stopwatch
+from tests.virtual_time import run_virtually
 
 QUESTION = ReadItem("t/0", ItemKey(b"a"), True)
 HERE, THERE = "az1-router-1", "az2-node-1"

@@ -8,13 +8,12 @@ from contextlib import ExitStack, asynccontextmanager
 from typing import Any, Literal
 
 from cluster.config import TableConfig
+from fivenines.practice.simulated_stack.regions import INTER_REGION_DELAY
 from fivenines.practice.simulated_store.network import NetworkConditions
 from fivenines.practice.simulated_store.runner import RunRecorder
 from fivenines.practice.simulated_store.world import TABLE, RegionOptions, World, build_config, network_between
 
 NAMES = ("east", "west", "north")
-INTER_REGION_DELAY = (0.005, 0.02)
-"""The range of the one-way delay between regions, in seconds."""
 Mode = Literal["eventual", "strong"]
 
 
