@@ -140,22 +140,22 @@ class AlarmEngineClient:
 
     def service(self, name: str) -> ServiceDetail:
         """Return a service with its worst components; raise :class:`RequestRejected` if there is none of that name."""
-        return read(self._get(f"/v1/services/{urllib.parse.quote(name, safe='')}?limit={MAX_PARTS}"), ServiceDetail)
+        return read(self._get(f"/v1/services/{_path_segment(name)}?limit={MAX_PARTS}"), ServiceDetail)
 
     def service_json(self, name: str) -> dict[str, Any]:
         """Return ``GET /v1/services/NAME``; raise :class:`RequestRejected` if there is no such service."""
-        return self._get(f"/v1/services/{urllib.parse.quote(name, safe='')}")
+        return self._get(f"/v1/services/{_path_segment(name)}")
 
     def parts(self, service: str) -> Parts:
         """Return a service's worst parts; raise :class:`RequestRejected` if it is unknown, or the engine too old."""
-        return msgspec.convert(self._get(f"/v1/services/{urllib.parse.quote(service, safe='')}/parts"), Parts)
+        return msgspec.convert(self._get(f"/v1/services/{_path_segment(service)}/parts"), Parts)
 
     def part_json(self, service: str, part: str) -> dict[str, Any]:
         """Return a part's figures once they are computed; raise :class:`RequestRejected` if there is no such part."""
         while self.parts(service).is_being_computed:
             time.sleep(0.5)
         query = urllib.parse.urlencode({"part": part}, errors="replace")
-        return self._get(f"/v1/services/{urllib.parse.quote(service, safe='')}/part?{query}")
+        return self._get(f"/v1/services/{_path_segment(service)}/part?{query}")
 
     def locations(self) -> Fleet:
         """Return ``GET /v1/locations``; raise :class:`RequestRejected` if the engine is a standby or too old."""
@@ -211,7 +211,7 @@ class AlarmEngineClient:
 
     def table(self, name: str) -> dict[str, Any]:
         """Return ``GET /v1/tables/NAME``."""
-        return self._get(f"/v1/tables/{urllib.parse.quote(name, safe='')}")
+        return self._get(f"/v1/tables/{_path_segment(name)}")
 
     def update_incident(self, name: str, kind: str, by: str, text: str, services: Sequence[str] = ()) -> dict[str, Any]:
         """Apply the action ``kind``, such as ``note`` or ``resolve``, to an incident, and return the updated incident."""
@@ -239,7 +239,7 @@ class AlarmEngineClient:
 
     def outage_json(self, name: str) -> dict[str, Any]:
         """Return the downtime in the time that an outage's id names."""
-        return self._get(f"/v1/outages/{urllib.parse.quote(name, safe='')}")
+        return self._get(f"/v1/outages/{_path_segment(name)}")
 
     def exclusions(self, name: str) -> tuple[IncidentExclusion, ...]:
         """Return an incident's exclusions that are in force."""
@@ -335,11 +335,11 @@ class AlarmEngineClient:
     def expire(self, kind: str, name: str, by: str) -> dict[str, Any]:
         """End a silence, maintenance window or notice now and return it."""
         query = urllib.parse.urlencode({"by": by})
-        return self._request("DELETE", f"/v1/{kind}/{urllib.parse.quote(name, safe='')}?{query}")
+        return self._request("DELETE", f"/v1/{kind}/{_path_segment(name)}?{query}")
 
     def users(self, method: str, name: str = "", fields: dict[str, Any] | None = None) -> dict[str, Any]:
         """List the users (GET), create a sign-in link (POST), or remove the user ``name`` (DELETE)."""
-        return self._request(method, f"/v1/users/{urllib.parse.quote(name, safe='')}".rstrip("/"), fields)
+        return self._request(method, f"/v1/users/{_path_segment(name)}".rstrip("/"), fields)
 
     def subscribers_json(self, page: str | None) -> list[dict[str, Any]]:
         """Return the subscribers of one status page, or of all."""
@@ -424,12 +424,16 @@ class AlarmEngineClient:
             ) from error
 
 
+def _path_segment(name: str) -> str:
+    return urllib.parse.quote(name, safe="")
+
+
 def _incident_path(name: str) -> str:
-    return f"/v1/incidents/{urllib.parse.quote(name, safe='')}"
+    return f"/v1/incidents/{_path_segment(name)}"
 
 
 def _recorded_path(name: str) -> str:
-    return f"/v1/recorded-times/{urllib.parse.quote(name, safe='')}"
+    return f"/v1/recorded-times/{_path_segment(name)}"
 
 
 def _is_after_sending(error: Exception) -> bool:

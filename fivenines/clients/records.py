@@ -169,11 +169,10 @@ def _load_manifests(history: History) -> None:
     """Load a history's manifests. An empty local folder is taken to be the history of a collector that just started."""
     history.refresh()
     storage = history.storage
-    if (
-        not history.catalog.ledgers()
-        and not storage.list("manifests")
-        and not (Path(storage.address).is_dir() and not storage.list())
-    ):
+    if history.catalog.ledgers() or storage.list("manifests"):
+        return
+    is_empty_folder = Path(storage.address).is_dir() and not storage.list()
+    if not is_empty_folder:
         raise FileNotFoundError(
             f"no hour of a ledger in {storage.address}: give what collector.history.url names (by default the folder"
             " history in collector.data_dir). An hour is there about 15 minutes after its end"

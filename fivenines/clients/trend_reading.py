@@ -83,7 +83,7 @@ def _book_for_child(book: UptimeBook, start: int, end: int) -> UptimeBook:
     """Return a book with shares of its own, and without the outages if it can, because they are slow to copy."""
     # For times that the engine did not record, downtime is estimated from the counts, less the known outages.
     has_unrecorded_time = bool(book.unrecorded(start, end))
-    # Maintenance and exclusions (the *excuses*) may cover a service for as long as one that it needs has an outage.
+    # Maintenance and exclusions (the excuses) may cover a service for as long as one that it needs has an outage.
     has_excuses = bool(book.excuses)
     outage_record = book.record
     if not has_unrecorded_time and not has_excuses:

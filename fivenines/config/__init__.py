@@ -66,7 +66,8 @@ from fivenines_core.model.settings import Folder, Holds, NeededBy, Reload
 from fivenines_core.model.status_page import StatusPage
 from fivenines_core.model.subject import owner_of
 
-# Three models hold checks. They share a kind's schema only if it is built first, which saves 1 MB.
+# Pydantic builds a model's schema on first use. If the schema of each kind of check is built first, the three models
+# that hold checks share it, which saves 1 MB.
 for _kind in KINDS.values():
     _kind.model_rebuild()
 Service.model_rebuild()  # likewise, or its schema is built for both ``Watched`` and ``Config``
@@ -353,12 +354,13 @@ def _location_warnings(config: Config) -> tuple[str, ...]:
     # The gateway registers the declared locations only when it starts.
     joined = sorted({*inventory.joined, *declared_names(config.gateway.tokens_dir)})
     locations = (*config.canary.zones, *joined)
-    checks = check_locations(tree)
-    chosen = {name for check in config.canary.checks for name in check.locations or ()}
-    withheld = config.shares(inventory).withheld(chosen.union(locations).difference(config.canary.zones))
-    written_at = dict(zip((check.name for check in config.canary.checks), checks, strict=False))
+    named_by_checks = {name for check in config.canary.checks for name in check.locations or ()}
+    on_other_machines = named_by_checks.union(locations).difference(config.canary.zones)
+    withheld = config.shares(inventory).withheld(on_other_machines)
+    check_paths = check_locations(tree)  # where each check is written in the file
+    written_at = dict(zip((check.name for check in config.canary.checks), check_paths, strict=False))
     return (
-        *unknown_locations(tree, [*checks, *endpoint_locations(tree)], locations),
+        *unknown_locations(tree, [*check_paths, *endpoint_locations(tree)], locations),
         *unreachable_quorums(tree, config.cfa, locations),
         *(withheld_check(tree, written_at[name], keys) for name, keys in withheld.items() if name in written_at),
     )
@@ -398,6 +400,7 @@ def _as_written(location: KeyPath, checks: list[KeyPath]) -> KeyPath:
 
 def _service_errors(config: Config) -> Iterator[dict[str, Any]]:
     """Yield the problems that concern several services: their teams, reports, pages, renames, hosts and number."""
+    # A report for an unknown team has no services, so the reports are checked only once the teams are right.
     problems = list(team_problems(config)) or report_problems(config.cfa, config.report)
     yield from (_error(*problem) for problem in problems)
     yield from (_error(*problem) for problem in page_problems(config.status_pages, config.cfa.inventory))
@@ -426,14 +429,17 @@ def _alert_errors(config: Config) -> Iterator[dict[str, Any]]:
 
 
 def _latency_errors(config: Config) -> Iterator[dict[str, Any]]:
-    """Yield the latency limits that must be standard bounds, because more than checks is measured against them."""
-    probed = {name for name, service in config.cfa.inventory.services.items() if service.checks}
-    probed -= {counters.service for counters in config.collector.service_counters if counters.duration}
-    probed -= {log.service for log in config.collector.logs}
-    probed -= {source.service for source in config.collector.customers.pushed_sources}
+    """Yield an error for each latency limit that is not a bound of the standard histogram, but has to be.
+
+    A service that has only checks may have any limit, because each probe is compared with it.
+    """
+    only_probed = {name for name, service in config.cfa.inventory.services.items() if service.checks}
+    only_probed -= {counters.service for counters in config.collector.service_counters if counters.duration}
+    only_probed -= {log.service for log in config.collector.logs}
+    only_probed -= {source.service for source in config.collector.customers.pushed_sources}
     for table, objective in config.cfa.objectives.slow.items():
         try:
-            if table not in probed:
+            if table not in only_probed:
                 check_latency_limit(objective.limit_ms)
         except ValueError as error:
             is_shorthand = (service := config.services.get(owner_of(table))) and service.slow

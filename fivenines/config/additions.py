@@ -22,6 +22,8 @@ Services = Mapping[str, Sequence[Check]]
 ServiceSettings = Mapping[str, Mapping[str, Any]]
 """Settings such as ``within``, by service."""
 Notify = Sequence[Mapping[str, Any]]
+_NEEDS_DOUBLE_QUOTES = re.compile("[\n\x85\u2028\u2029]|^[“„‘]")
+"""A line break of any kind, or a typographic quote at the start, of which loading warns in an unquoted value."""
 
 
 class NotEditable(Exception):
@@ -46,7 +48,9 @@ class _IndentingDumper(yaml.SafeDumper):
         """Write text with line breaks on one line, with escapes, so that indenting it cannot change it."""
         if '"' in value or "\\" in value:  # selectors and patterns are quoted, as in the manual
             style = "'"
-        return super().represent_scalar(tag, value, '"' if re.search("[\n\x85\u2028\u2029]|^[“„‘]", value) else style)
+        if _NEEDS_DOUBLE_QUOTES.search(value):
+            style = '"'
+        return super().represent_scalar(tag, value, style)
 
 
 class _PositionLoader(yaml.SafeLoader):
@@ -132,10 +136,9 @@ def _set_service_key(text: str, name: str, key: str, value: Any) -> str:
     service = _find_node(services, (name,))
     newline = "\r\n" if "\r\n" in text else "\n"
     if old := _find_node(service, (key,)):
-        # A key without a value needs a blank after its colon. The new value is dumped as a list of one, without the
-        # brackets, which keeps it on one line.
+        # A key without a value needs a blank after its colon.
         gap = " " if text[old.start_mark.index - 1] == ":" else ""
-        return f"{text[: old.start_mark.index]}{gap}{_dump([value], flow=True)[1:-1]}{text[old.end_mark.index :]}"
+        return f"{text[: old.start_mark.index]}{gap}{_inline([value])}{text[old.end_mark.index :]}"
     if isinstance(service, yaml.SequenceNode) and not service.flow_style:
         # The new key and "checks:" go above the first dash, in its column. YAML allows a list at its key's indentation.
         start = service.start_mark.index
@@ -143,7 +146,7 @@ def _set_service_key(text: str, name: str, key: str, value: Any) -> str:
         return text[:start] + f"{newline}{' ' * service.start_mark.column}".join(lines)
     if isinstance(service, yaml.SequenceNode | yaml.ScalarNode) and service.value:
         start, end = service.start_mark.index, service.end_mark.index
-        checks = text[start:end] if isinstance(service, yaml.SequenceNode) else _dump([service.value], flow=True)[1:-1]
+        checks = text[start:end] if isinstance(service, yaml.SequenceNode) else _inline([service.value])
         # A mapping of settings would not fit on the service's line.
         if isinstance(value, dict) and isinstance(services, yaml.MappingNode) and not services.flow_style:
             indent = " " * (services.start_mark.column + 2)
@@ -161,7 +164,7 @@ def _add_url(text: str, name: str, url: Check) -> str:
     node = _find_node(root, path)
     if isinstance(node, yaml.ScalarNode) and node.value:  # a single URL
         start, end = node.start_mark.index, node.end_mark.index
-        return f"{text[:start]}[{text[start:end]}, {_dump([url], flow=True)[1:]}{text[end:]}"
+        return f"{text[:start]}[{text[start:end]}, {_inline([url])}]{text[end:]}"
     return _insert(text, path, [url])
 
 
@@ -179,14 +182,16 @@ def _insert(text: str, path: tuple[str, ...], addition: dict[str, Any] | list[An
     if node is None and path:
         return _insert(text, path[:-1], {path[-1]: addition})
     if isinstance(node, yaml.CollectionNode) and node.flow_style:
-        inner = _dump(addition, flow=True)[1:-1]
+        inner = _inline(addition)
         at = _content_end(text, node.value[-1]) if node.value else node.start_mark.index + 1
         return f"{text[:at]}{', ' if node.value else ''}{inner}{text[at:]}"
     if node is root:
         column, at = (node.start_mark.column if node else 0), len(text)
     elif isinstance(node, yaml.CollectionNode):
         # A mapping with an anchor starts at the anchor, and not at its first key.
-        first = node.value[0][0] if isinstance(node, yaml.MappingNode) else node
+        first = node
+        if isinstance(node, yaml.MappingNode):
+            first, _value = node.value[0]
         column = first.start_mark.column
         at = _comments_end(text, _content_end(text, node), column)
     else:  # a key without a value
@@ -221,8 +226,14 @@ def _comments_end(text: str, at: int, column: int) -> int:
     They belong to the last entry, so a new entry goes below them. Otherwise a setting that is commented out would
     become part of the new entry when someone removes its #.
     """
+    # The rest of the line, and then any number of such comments, each of which may follow blank lines.
     comments = re.compile(rf".*(?:\n(?:[ \t\r]*\n)* {{{column + 1},}}#.*)*").match(text, at)
     return comments.end() if comments else at
+
+
+def _inline(entries: dict[str, Any] | list[Any]) -> str:
+    """Return the entries on one line, without the brackets around them: ``a, b`` or ``key: value``."""
+    return _dump(entries, flow=True)[1:-1]
 
 
 def _dump(value: dict[str, Any] | list[Any], *, flow: bool = False) -> str:

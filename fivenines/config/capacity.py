@@ -1,6 +1,6 @@
 """Refuse more services than the alarm engine can keep figures for (pure).
 
-The engine keeps figures for each *scope*, such as a service, a check, an address or a zone, up to ``MAX_NODES``.
+The engine keeps figures for each scope, such as a service, a check, an address or a zone, up to ``MAX_NODES``.
 """
 
 from canary.config import CanaryConfig

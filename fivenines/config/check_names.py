@@ -7,7 +7,7 @@ matches the checks to those of the previous configuration instead. The checks of
 
 import re
 from collections import defaultdict, deque
-from collections.abc import Callable, Hashable, Mapping, Sequence
+from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
 from typing import Any
 
 import msgspec
@@ -16,6 +16,7 @@ from fivenines.config import Config
 from fivenines.config.check_locations import check_locations
 from fivenines.config.services import check_name, unique_name
 from fivenines_core.io.validation_errors import locate
+from fivenines_core.io.yaml_node import KeyPath, Node
 
 Settings = Mapping[str, Any]
 """An entry of ``canary.checks`` as JSON values."""
@@ -60,26 +61,35 @@ def renamed_check_problems(old: Config, new: Config) -> list[str]:
 def _changed_names(config: Config, previous: Sequence[Settings]) -> dict[str, str]:
     """Map the present name of each check that needs another one to that name."""
     renames = config.cfa.inventory.renames
-    stems, renamed = _stems_of_generated_names(config), set(renames.current.values())
     previous = [{**check, "service": renames.name(check.get("service") or "") or None} for check in previous]
-    # A name is "contested", and may have to change, if it is numbered, has numbered siblings, or belongs to a renamed
-    # service.
-    numbered = {name for name in (*stems, *(check["name"] for check in previous)) if _NUMBER.search(name)}
-    contested = numbered | {_NUMBER.sub("", name) for name in numbered}
-    contested |= {check["name"] for check in previous if check["service"] in renamed}
-    contested |= {check.name for check in config.canary.checks if check.service in renamed}
-    stems = {name: stem for name, stem in stems.items() if name in contested}  # no other name can change
+    all_stems = _stems_of_generated_names(config)
+    contested = _contested_names(config, all_stems, previous)
+    stems = {name: own for name, own in all_stems.items() if name in contested}
     reserved = {target.name for target in config.canary.checks} | {target.name for target in config.canary.endpoints}
     reserved -= stems.keys()
     checks = [check.model_dump(mode="json") for check in config.canary.checks if check.name in stems]
     names = _match(checks, stems, [check for check in previous if check["name"] not in reserved])
-    # A check without a predecessor keeps its generated name, unless that has just gone to another check. It is then
-    # displaced, and gets the next free number. ``used`` maps each name to the last number that was appended to it.
-    used = dict.fromkeys((*reserved, *names.values()), 1)
-    displaced = [name for name in stems if name not in names and name in used]
-    used |= dict.fromkeys((name for name in stems if name not in names), 1)
-    names |= {name: unique_name(stems[name][0], used) for name in displaced}
+
+    # A check without a predecessor keeps its generated name, unless that has just gone to another check. It then gets
+    # the next free number.
+    taken = {*reserved, *names.values()}
+    without_predecessor = [name for name in stems if name not in names]
+    last_numbers = dict.fromkeys((*taken, *without_predecessor), 1)
+    for name in without_predecessor:
+        if name in taken:
+            current_stem, *_ = stems[name]
+            names[name] = unique_name(current_stem, last_numbers)
     return {name: kept for name, kept in names.items() if name != kept}
+
+
+def _contested_names(config: Config, generated: Iterable[str], previous: Sequence[Settings]) -> set[str]:
+    """Return the only names that may have to change: numbered ones, their stems, and those of renamed services."""
+    renamed_services = set(config.cfa.inventory.renames.current.values())
+    numbered = {name for name in (*generated, *(check["name"] for check in previous)) if _NUMBER.search(name)}
+    contested = numbered | {_NUMBER.sub("", name) for name in numbered}
+    contested |= {check["name"] for check in previous if check["service"] in renamed_services}
+    contested |= {check.name for check in config.canary.checks if check.service in renamed_services}
+    return contested
 
 
 def name_under(name: str, service: str, former: str) -> str:
@@ -95,17 +105,25 @@ def _stems_of_generated_names(config: Config) -> dict[str, list[str]]:
     """
     written = [(service, check) for service, definition in config.services.items() for check in definition.all_checks]
     first = len(config.canary.checks) - len(written)  # they follow the explicit entries
-    renames, tree = config.cfa.inventory.renames, config.origin.tree
-    locations, stems = check_locations(tree) if renames else [], {}
+    renames = config.cfa.inventory.renames
+    tree = config.origin.tree
+    check_paths = check_locations(tree) if renames else []
+    stems = {}
     for index, (service, shorthand) in enumerate(written, first):
-        name, names = config.canary.checks[index].name, renames.all_names(service)
+        name = config.canary.checks[index].name
+        service_names = renames.all_names(service)
+        was_renamed = len(service_names) > 1
         if name != shorthand.name:
-            stems[name] = [check_name(known, shorthand) for known in names]
-        elif names[1:] and locate((*locations[index], "name"), tree)[0][-1] != "name":
-            # The service was renamed, and the check has a name that is not in the file. That name was generated by
-            # :mod:`.variable_names`, because the check's target holds a variable.
-            stems[name] = [name_under(name, service, known) for known in names]
+            stems[name] = [check_name(known, shorthand) for known in service_names]
+        elif was_renamed and not _has_written_name(check_paths[index], tree):
+            # The name was generated by :mod:`.variable_names`, because the check's target holds a variable.
+            stems[name] = [name_under(name, service, known) for known in service_names]
     return stems
+
+
+def _has_written_name(check_path: KeyPath, tree: Node) -> bool:
+    deepest_written, _, _ = locate((*check_path, "name"), tree)
+    return deepest_written[-1] == "name"
 
 
 def _match(checks: Sequence[Settings], stems: Mapping[str, list[str]], previous: Sequence[Settings]) -> dict[str, str]:

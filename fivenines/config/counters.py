@@ -282,11 +282,11 @@ def shared_name_problems(customers: CustomersConfig) -> Iterator[tuple[str, str]
     """Yield the service and a message for each ``counters.service_name`` that an earlier service has too."""
     services: dict[str, str] = {}
     for source in customers.pushed:
-        if (
-            source.service_name
-            and (other := services.setdefault(source.service_name, source.service)) != source.service
-        ):
-            yield source.service, f"{source.service_name} is also the service_name of {other}; remove one of them"
+        if not source.service_name:
+            continue
+        first = services.setdefault(source.service_name, source.service)
+        if first != source.service:
+            yield source.service, f"{source.service_name} is also the service_name of {first}; remove one of them"
 
 
 def _zone_of_server(url: str, zone_of: Mapping[str, str]) -> str:

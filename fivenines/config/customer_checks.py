@@ -1,7 +1,6 @@
 """Check customers against the contracts, services, pages, reports and mail servers of the configuration (pure).
 
-Each function yields the place and the message of its findings. A "line" is an entry of a customer's ``services``:
-a whole service, or a part of one such as ``api/acme``.
+Each function yields the place and the message of its findings.
 """
 
 from collections.abc import Collection, Iterator, Mapping

@@ -79,25 +79,37 @@ def _setting_doubt(tree: Node, path: KeyPath, leaf: Node) -> str | None:
         return 'the typographic quotes are part of this text; write straight ones: "…"'
     if setting == "json" and leaf.plain and re.match(r"\w+[:=](?!//)", text):
         return "this is sent as one text; for keys and values, write a colon and a blank after each key"
-    # The first two keys are skipped, since a service may be called "expect". The last may be an index into a list.
-    return _status_doubt(tree, path, leaf) if setting == "expect" and "expect" in path[2:][-2:] else None
+    below_service = path[2:]  # a service may itself be called "expect"
+    if setting == "expect" and "expect" in below_service[-2:]:  # the last key may be an index into a list
+        return _status_doubt(tree, path, leaf)
+    return None
 
 
 def _status_doubt(tree: Node, path: KeyPath, leaf: Node) -> str | None:
     text = leaf.text()
     if not (leaf.plain or leaf.filled) and is_quoted_status(text) and _lacks_http_status(tree, path):
         return "this is read as a status; remove the quotes, or for a text write expect_body"
-    line = None if text.isdigit() else _STATUS_LINE.fullmatch(text)
-    is_line = line and line[2].lower() in ("", _STATUS_PHRASES.get(line[1])) and _lacks_http_status(tree, path)
-    if is_line or (leaf.plain and _STATUS_LIST.fullmatch(text)):
+    is_misread_line = _is_status_line(text) and _lacks_http_status(tree, path)
+    if is_misread_line or (leaf.plain and _STATUS_LIST.fullmatch(text)):
         statuses = ", ".join(re.findall(r"[1-5][0-9x]{2}", text))
         return f"this is read as a text of the body; for statuses write status: [{statuses}]"
     return None
 
 
+def _is_status_line(text: str) -> bool:
+    """Return whether a text is a status with words around it, such as ``200 OK`` or ``HTTP/1.1 200``."""
+    line = _STATUS_LINE.fullmatch(text)
+    if line is None or text.isdigit():
+        return False
+    status, phrase = line.groups()
+    return phrase.lower() in ("", _STATUS_PHRASES.get(status))
+
+
 def _lacks_http_status(tree: Node, path: KeyPath) -> bool:
     """Return whether the ``expect`` at ``path`` belongs to an HTTP check that has no setting for the status."""
-    check = locate(path[: -1 if path[-1] == "expect" else -2], tree)[1].mapping()
+    expect_path = path if path[-1] == "expect" else path[:-1]  # without the index into a list
+    _, check_node, _ = locate(expect_path[:-1], tree)
+    check = check_node.mapping()
     url = written_key("url", check)
     is_http = url is not None and str(check[url].value).startswith(("http", "/"))
     return is_http and check.keys().isdisjoint(("status", "expect_status"))
@@ -117,11 +129,13 @@ def _unreachable_latency_limits(tree: Node, cfa: CfaConfig) -> Iterator[str]:
         checks = [check for check in service.checks.values() if check.timeout_seconds <= limit] if service else []
         if not checks:
             continue
-        path, node, _ = locate(("services", name, "slow"), tree)
+        shorthand_path = ("services", name, "slow")
+        path, node, _ = locate(shorthand_path, tree)
         timeout_key = "within"
         # ``locate`` stops at the last key that exists, so a shorter path means that the limit is not in ``services``.
-        if len(path) < 3:
-            (path, node, _), timeout_key = locate(("cfa", "objectives", "slow", name), tree), "deadline_seconds"
+        if len(path) < len(shorthand_path):
+            path, node, _ = locate(("cfa", "objectives", "slow", name), tree)
+            timeout_key = "deadline_seconds"
         yield node.message(
             path,
             f"{checks[0].id} can never be slow, because it fails after {checks[0].timeout_seconds:g} s; "

@@ -45,14 +45,17 @@ class Includes:
 
     def parse(self, text: str, file: Path, parents: tuple[Path, ...] = ()) -> Node:
         """Parse ``text``, the content of ``file``, with all that it includes. Raises :class:`FileError`."""
-        root, chain = parse_document(text, str(file)), (*parents, file.resolve())
-        self._seen.add(chain[-1])
+        root = parse_document(text, str(file))
+        chain = (*parents, file.resolve())
+        self._seen.add(file.resolve())
         own = {key: node for key, node in root.mapping().items() if not key.startswith(EXTENSION_PREFIX)}
         patterns = own.pop("include", None)
         if (customers := root.get("customers")) and isinstance(customers.value, str):
             own["customers"] = self._read_customers(customers, file.parent)
         tree = replace(root, value=own)
-        for pattern in _entries(patterns) if patterns and not patterns.is_null else ():
+        if not patterns or patterns.is_null:
+            return tree
+        for pattern in _entries(patterns):
             for path in self._matches(pattern, file.parent, chain):
                 if path.resolve() not in self._seen:
                     self.files.append(path)
@@ -123,11 +126,14 @@ def _read(path: Path, pattern: Node) -> str:
 
 
 def _merge(first: Node, second: Node, path: KeyPath) -> Node:
+    """Merge two mappings that stand at ``path`` in their files."""
+    is_top_level = not path
+    is_team = path[:-1] == ("teams",)
     values, lines = dict(first.mapping()), dict(first.key_lines)
     for key, new in second.mapping().items():
         old, at = values.get(key), (*path, key)
         # ``notify`` may be a single destination without a list, so it is joined whatever its form.
-        is_notify = at == ("notify",) or (at[0] == "teams" and at[2:] == ("notify",))
+        is_notify = key == "notify" and (is_top_level or is_team)
         if old is None or old.is_null:
             values[key], lines[key] = new, second.key_lines[key]
         elif new.is_null:

@@ -46,12 +46,13 @@ def build_inventory(
 ) -> Inventory:
     """Return the inventory. ``joined`` names the locations that have joined through the gateway.
 
-    Its sentences for customers name none of the ``tenants``.
+    The inventory says in words which requests count as failed. Customers read that, so it names none of the
+    ``tenants``.
 
     Its ``digests`` of each location's checks are left empty, because they are computed from the inventory. A service
     with only a DynamoDB endpoint, traffic or a job is listed too, without checks.
     """
-    part_labels = _part_labels(collector)
+    part_labels = _part_labels(collector)  # it has every service with traffic, also those without parts
     part_patterns = _part_patterns(collector)
     failure_rules = _failure_rules(collector, tenants)
     sample_seconds = _sample_seconds(collector)
@@ -94,7 +95,8 @@ def build_inventory(
     # A job's heartbeat gives no uptime, so such a service is measured only if it has checks too.
     for name in cfa.jobs.keys() - measured:
         services[name] = replace(services[name], is_measured=bool(checks[name]))
-    expects_results = bool(canary.checks or canary.endpoints or part_labels or not cfa.jobs)
+    has_only_jobs = bool(cfa.jobs) and not (canary.checks or canary.endpoints or part_labels)
+    expects_results = not has_only_jobs
     locations = tuple(hosts) if services or joined else ()
     inventory = Inventory(
         _with_recipients(services, cfa),
@@ -215,13 +217,16 @@ def _with_recipients(services: Mapping[str, MonitoredService], cfa: CfaConfig) -
 def _destination_titles(cfa: CfaConfig, inventory: Inventory) -> Iterator[tuple[str, str]]:
     """Yield each destination's name and title. A name that the user chose is kept, after the team if there is one."""
     for name, destination in destinations_by_name(cfa.destinations).items():
-        owner, channel = inventory.teams.get(destination.team, destination.team), name
+        owner = inventory.teams.get(destination.team, destination.team)
+        channel = name
         # A generated name is [SERVICE- or team-TEAM-]KIND[-NUMBER], such as shop-webhook-2.
         if generated := re.fullmatch(rf"(?:(.+)-)?{destination.kind}(?:-(\d+))?", name):
-            service = inventory.renames.name(generated[1] or "")
-            if generated[1] in (None, f"team-{destination.team}") or (not owner and service in inventory.services):
+            prefix, number = generated.groups(default="")
+            service = inventory.renames.name(prefix)
+            is_of_service = not owner and service in inventory.services
+            if is_of_service or prefix in ("", f"team-{destination.team}"):
                 owner = owner or inventory.title_of(service)
-                channel = f"{destination.traits.title} {generated[2] or ''}".strip()
+                channel = f"{destination.traits.title} {number}".strip()
         if name != LOG_NAME:
             yield name, f"{owner} ({channel})" if owner else channel
 

@@ -23,8 +23,13 @@ def misfit_settings(tree: Node, cfa: CfaConfig, public_services: Iterable[str]) 
     if not inventory.services:
         return
     has_tables = bool(inventory.endpoints or cfa.counters_feed)  # then a table need not be a service
-    public = ((("console", "public_services", index), name) for index, name in enumerate(public_services))
-    for location, name in (*public, *_service_references(cfa), *(() if has_tables else _table_references(cfa))):
+    references: list[tuple[KeyPath, str]] = [
+        (("console", "public_services", index), name) for index, name in enumerate(public_services)
+    ]
+    references += _service_references(cfa)
+    if not has_tables:
+        references += _table_references(cfa)
+    for location, name in references:
         if owner_of(name) in inventory.services or name == "*" or (has_tables and name == "store"):
             continue
         path, node, line = locate(location, tree)
@@ -42,12 +47,12 @@ def objectives_of_parts(cfa: CfaConfig) -> Iterator[tuple[KeyPath, str]]:
 
 def unrouted_services(tree: Node, cfa: CfaConfig) -> Iterator[str]:
     """Yield a warning for each service whose pages no route can match, if routes or teams choose the destinations."""
-    routed = {
-        owner_of(name)
-        for route in cfa.routes
-        if route.severities != ("ticket",) and (not route.categories or "availability" in route.categories)
-        for name in route.tables or route.scope.get("service") or route.scope.get("table") or ("*",)
-    }
+    routed: set[str] = set()
+    for route in cfa.routes:
+        takes_outages = not route.categories or "availability" in route.categories
+        if takes_outages and route.severities != ("ticket",):
+            names = route.tables or route.scope.get("service") or route.scope.get("table")
+            routed.update(map(owner_of, names or ["*"]))  # a route that names none matches all
     if "*" in routed or not (cfa.routes or any(each.team for each in cfa.destinations)):
         return
     has_owners = any(service.team for service in cfa.inventory.services.values())
@@ -89,10 +94,12 @@ def misfit_mutes(mutes: Iterable[Mute], inventory: Inventory) -> Iterator[str]:
                 if not inventory.services_of(team):
                     yield f"the {kind} {mute.id} is for the team {team}, which owns no service"
             continue
+        if not inventory.services:
+            continue
         patterns = [inventory.renames.name(each) for each in patterns_in("service", mute.scope.get("service", "*"))]
         misfits = [each for each in patterns if not any(fnmatchcase(name, each) for name in inventory.services)]
         effect = "has no effect" if misfits == patterns else "applies only in part"
-        for pattern in misfits if inventory.services else ():
+        for pattern in misfits:
             yield f"the {kind} {mute.id} {effect}: {unknown_service(pattern, inventory)}"
 
 

@@ -35,8 +35,9 @@ def _expand(kind: str, value: Any) -> Any:
     if not isinstance(value, dict):
         traits = KINDS[kind]
         is_secret_itself = traits.is_secret and _SECRET_ITSELF.fullmatch(str(value))
+        fields = traits.address or traits.options
         # For a secret address, the kind's first field takes the name of a file, and its second the secret itself.
-        value = {(traits.address or traits.options)[1 if is_secret_itself else 0]: value}
+        value = {fields[1] if is_secret_itself else fields[0]: value}
     return {"kind": kind, "severities": ["page", "ticket"]} | value
 
 

@@ -61,7 +61,9 @@ def _derive_region_config(config: Config, name: str, number: int) -> Config:
 
     ``number`` is the region's index in ``cluster.regions``; it determines how far the ports are shifted.
     """
-    port_offset, default, csm_port = REGION_PORTS * number, Config(), config.collector.customers.csm_port
+    port_offset = REGION_PORTS * number
+    default = Config()
+    csm_port = config.collector.customers.csm_port
     keys_to_reset = [f"{section}.{key}" for section, keys in FIRST_REGION_ONLY.items() for key in keys.split()]
     changes: dict[str, Any] = {
         "state_dir": config.state_dir / "regions" / name,

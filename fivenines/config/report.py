@@ -71,7 +71,9 @@ class ReportEntry(Schedule):
 
     def settings(self, services: Mapping[str, str | None]) -> dict[str, Any]:
         """Return the values for the alarm engine, given all services with their teams."""
-        values = self.model_dump(mode="json", exclude={"team"} | ({"time_zone"} - self.model_fields_set))
+        # Without a time zone of its own, a report has that of the whole configuration.
+        left_out = {"team"} if "time_zone" in self.model_fields_set else {"team", "time_zone"}
+        values = self.model_dump(mode="json", exclude=left_out)
         for receiver in values["to"]:
             if mail := receiver.pop("mail"):
                 receiver["smtp"] = mail["smtp"]

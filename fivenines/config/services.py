@@ -70,9 +70,10 @@ def _expand_service(value: Any) -> Any:
 def own_check_keys(keys: Collection[str]) -> list[str]:
     """Return those ``keys`` of a service that describe its single check, and not the service."""
     own = [key for key in keys if key not in _SERVICE_KEYS or key == "url"]
-    # ``table`` is a key of a ``dynamodb`` service, but also one of a database check.
-    has_table = "table" in keys and "dynamodb" not in keys
-    return [*own, "table"] if has_table and own != ["url"] else own
+    # ``table`` is a key of a ``dynamodb`` service, but also one of a database check, which a bare ``url`` never is.
+    if "table" in keys and "dynamodb" not in keys and own != ["url"]:
+        own.append("table")
+    return own
 
 
 def _require_mapping(value: Any) -> Any:
@@ -264,14 +265,16 @@ def expand_services(services: Mapping[str, Service], defaults: Defaults, used_na
     """Return the settings derived from ``services``; generated check names avoid ``used_names``."""
     if not services:
         return {}
-    names, checks, endpoints = dict.fromkeys(used_names, 1), [], []
+    last_numbers = dict.fromkeys(used_names, 1)
+    checks = []
+    endpoints = []
     for service, definition in services.items():
         if definition.dynamodb:
-            name = unique_name(service, names)
+            name = unique_name(service, last_numbers)
             own = {"name": name, "service": service, "from": _locations(definition, defaults)}
             endpoints.append(_dynamodb_endpoint(definition, definition.dynamodb) | own)
         for check in definition.all_checks:
-            name = unique_name(check_name(service, check), names)
+            name = unique_name(check_name(service, check), last_numbers)
             checks.append(
                 check.model_dump(mode="json")
                 | {"name": name, "service": service, "from": _locations(check, definition, defaults)}

@@ -1,9 +1,8 @@
 """Build each location's share of the checks and endpoints, and its digest (shell).
 
-A *share* is what one location must probe, with the settings for it. A *joined* location has no copy of the file, and
-gets its share from the gateway. Settings with variables are sent *unfilled*, as they are written. A check whose
-credential is written in the file is *withheld*: only the name of that setting is sent. Canaries report the digest back,
-which shows whether they run the current configuration.
+A joined location has no copy of the file, and gets its share from the gateway. Settings with variables are sent
+*unfilled*, as they are written. A check whose credential is written in the file is *withheld*: only the name of that
+setting is sent. Canaries report the digest back, which shows whether they run the current configuration.
 """
 
 import hashlib
@@ -29,7 +28,8 @@ CheckOrEndpoint = Check | EndpointConfig
 class TargetEntry:
     """The :class:`~canary.config.share.ShareEntry` of one check or endpoint, as JSON values.
 
-    ``whole`` is the entry with nothing withheld.
+    ``whole`` is the entry with nothing withheld. It has the validated ``settings``, and for a target with variables
+    also the keys of ``unfilled``: ``written`` and perhaps ``inherited``, each with the ``values`` from the file.
     """
 
     def __init__(self, target: CheckOrEndpoint, unfilled: dict[str, Any] | None) -> None:
@@ -129,7 +129,9 @@ class Shares:
 
 def _group(canary: CanaryConfig, name: str, unfilled: dict[str, Any], state_dir: Path) -> dict[str, Any]:
     """Return the entry of a group of settings, without the files that ``up`` made for the bundled store."""
-    keys = set(SETTING_GROUPS[name]) - set(unfilled["written"]["values"] if unfilled else ())
+    keys = set(SETTING_GROUPS[name])
+    if unfilled:  # these are sent as they are written
+        keys -= set(unfilled["written"]["values"])
     generated = (state_dir / "secrets", state_dir / "certificates")
     keys -= {key for key in keys if isinstance(path := getattr(canary, key), Path) and path.parent in generated}
     routers = tuple(hop for hop in canary.path_hops if hop.router != hop.address)  # the others are in Share.zones

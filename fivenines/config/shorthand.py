@@ -59,26 +59,34 @@ class Watched(BaseModel):
 
 def team_problems(watched: Watched) -> Iterator[tuple[KeyPath, str]]:
     """Yield the place and the message for each reference to a team that does not exist or cannot serve there."""
-    named: dict[KeyPath, str | None] = {("defaults", "team"): watched.defaults.team}
-    named |= {("services", name, "team"): service.team for name, service in watched.services.items()}
+    references: dict[KeyPath, str | None] = {("defaults", "team"): watched.defaults.team}
+    references |= {("services", name, "team"): service.team for name, service in watched.services.items()}
     for index, report in enumerate(watched.report if isinstance(watched.report, tuple) else [watched.report]):
-        named["report", index, "team"] = report.team if report else None
+        references["report", index, "team"] = report.team if report else None
         if report and report.team and report.services:
             yield ("report", index, "team"), "a report takes either team or services; remove one of them"
     for name, team in watched.teams.items():
         for index, step in enumerate(team.escalate):
-            named |= {("teams", name, "escalate", index, "to", n): to for n, to in enumerate(step.to)}
-    for place, name in ((place, name) for place, name in named.items() if name is not None):
-        if name not in watched.teams and len(split_names(name)) > 1:
-            yield place, f"only one team can be named here, not '{name}'"
-        elif name not in watched.teams:
-            yield place, f"there is no team '{name}'{nearest_name(name, watched.teams) or '; add it to teams'}"
-        elif place[0] == "report" and name not in watched.service_teams.values():
-            yield place, f"the team '{name}' owns no service; give it one, or remove team to report on all"
-        elif place[:2] == ("teams", name):
-            yield place, "this team has the page already; name another team, or set remind to repeat pages"
-        elif place[0] == "teams" and not any(each.destination.pages_someone for each in watched.teams[name].notify):
-            yield place, f"the team '{name}' has no destination for pages; add one to its notify"
+            references |= {("teams", name, "escalate", index, "to", n): to for n, to in enumerate(step.to)}
+    for place, name in references.items():
+        if name is not None and (problem := _reference_problem(watched, place, name)):
+            yield place, problem
+
+
+def _reference_problem(watched: Watched, place: KeyPath, name: str) -> str | None:
+    """Say why the team ``name`` cannot be named at ``place``, or return None."""
+    if name not in watched.teams:
+        if len(split_names(name)) > 1:
+            return f"only one team can be named here, not '{name}'"
+        return f"there is no team '{name}'{nearest_name(name, watched.teams) or '; add it to teams'}"
+    match place:
+        case ("report", *_) if name not in watched.service_teams.values():
+            return f"the team '{name}' owns no service; give it one, or remove team to report on all"
+        case ("teams", escalating_team, *_) if escalating_team == name:
+            return "this team has the page already; name another team, or set remind to repeat pages"
+        case ("teams", *_) if not any(each.destination.pages_someone for each in watched.teams[name].notify):
+            return f"the team '{name}' has no destination for pages; add one to its notify"
+    return None
 
 
 def expand_shorthand(values: dict[str, Any]) -> dict[str, Any]:
@@ -166,9 +174,11 @@ def _build_routes(watched: Watched) -> dict[str, Any]:
     if not by_service and not watched.teams:
         return {"destinations": _dump_destinations(global_destinations)} if global_destinations else {}
     destinations = list(_with_names(global_destinations))
-    routes: list[dict[str, Any]] = [{"to": [destination.name for destination in destinations]}] if destinations else []
-    # Unlike the route above, that of ``routes_to`` takes only tickets if none of its destinations pages a person.
-    routes = routes_to(destinations) if watched.teams else routes
+    routes: list[dict[str, Any]] = []
+    if watched.teams:
+        routes = routes_to(destinations)  # it takes only tickets if none of the destinations pages a person
+    elif destinations:
+        routes = [{"to": [destination.name for destination in destinations]}]
     for service, service_destinations in by_service.items():
         named_destinations = list(_with_names(service_destinations, f"{service}-"))
         destinations += named_destinations

@@ -24,9 +24,9 @@ def parse_uptime(value: object) -> float:
 
 def parse_credit(text: str, below: float = 1.0) -> CreditTier:
     """Return the tier that gives this credit."""
-    if match := re.fullmatch(r"(?i)(\d+(?:[.,]\d\d?)?)\s*(?:(d|days?)|x|×|times)", text.strip()):
-        amount = parse_ratio(match[1])
-        return CreditTier(below, days=amount) if match[2] else CreditTier(below, multiple=amount)
+    if match := re.fullmatch(r"(?i)(?P<amount>\d+(?:[.,]\d\d?)?)\s*(?:(?P<days>d|days?)|x|×|times)", text.strip()):
+        amount = parse_ratio(match["amount"])
+        return CreditTier(below, days=amount) if match["days"] else CreditTier(below, multiple=amount)
     try:
         percent = parse_ratio(text.strip().removesuffix("%"))
     except ValueError:
@@ -85,7 +85,8 @@ def _check_tiers(tiers: list[CreditTier], target: float) -> None:
     for higher, lower in pairwise(tiers):
         if lower.below == higher.below:
             raise ValueError(f"the tier {_percentage(lower.below)} is written twice; keep one of the two")
-        if lower.credit(1 - lower.below) < higher.credit(1 - lower.below):
+        downtime_share = 1 - lower.below  # a credit may be a multiple of the downtime, so both get the same
+        if lower.credit(downtime_share) < higher.credit(downtime_share):
             raise ValueError(
                 f"the credit below {_percentage(lower.below)} is smaller than that below "
                 f"{_percentage(higher.below)}; credits are not added up, so write each tier's whole credit"

@@ -1,7 +1,4 @@
-"""Parse ``status_pages``, and check the services and parts that they name (pure).
-
-A part is one tenant or route of a service, and is written like ``api/acme``.
-"""
+"""Parse ``status_pages``, and check the services and parts that they name (pure)."""
 
 import re
 from collections.abc import Iterable, Iterator, Mapping

@@ -68,14 +68,17 @@ def _kept_names(
 
     ``owners`` maps each derived name to its service. A former name that is ``in_use`` again is not taken.
     """
-    known, renames = {entry.get("name") for entry in previous}, config.cfa.inventory.renames
-    return {
-        name: kept
-        for name, service in owners.items()
-        if name not in known
-        for former in renames.all_names(service)[1:]
-        if (kept := name_under(name, service, former)) in known and kept not in in_use
-    }
+    previous_names = {entry.get("name") for entry in previous}
+    kept = {}
+    for name, service in owners.items():
+        if name in previous_names:
+            continue
+        _current, *former_services = config.cfa.inventory.renames.all_names(service)
+        for former_service in former_services:
+            former_name = name_under(name, service, former_service)
+            if former_name in previous_names and former_name not in in_use:
+                kept[name] = former_name
+    return kept
 
 
 def _with_destination_names(cfa: CfaConfig, names: Mapping[str, str]) -> CfaConfig:

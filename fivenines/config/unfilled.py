@@ -77,10 +77,13 @@ def _check_entry(tree: Node, location: KeyPath) -> dict[str, Any]:
     own = {"url": node} if node and isinstance(node.value, str) else _entries(node)
     if location[0] != "services":
         return _share_entry(own, {})
-    if len(location) == 2:  # the service is itself the check
+    service_path = location[:2]  # ("services", NAME)
+    if location == service_path:  # the service is itself the check
         own = {key: own[key] for key in own_check_keys(own)}
-    offered = _offered(_entries(node_at(tree, location[:2])), _entries(child(tree, "defaults")))
-    overridden = own.keys() & set(SHARED_OPTIONS) | ({"proxy_password_file"} if "proxy" in own else set())
+    offered = _offered(_entries(node_at(tree, service_path)), _entries(child(tree, "defaults")))
+    overridden = own.keys() & set(SHARED_OPTIONS)
+    if "proxy" in own:
+        overridden.add("proxy_password_file")
     return _share_entry(own, {key: value for key, value in offered.items() if key not in overridden})
 
 

@@ -32,8 +32,11 @@ _URL = re.compile(
 _UUID = re.compile(r"[0-9a-fA-F]{8}(-[0-9a-fA-F]{4}){3}-[0-9a-fA-F]{12}")
 _HEX = re.compile(r"[0-9a-fA-F-]+")
 _ASSIGNMENT = re.compile(r"""([\w-]+)["']?\s*[=:]\s*["']?(?:(?i:bearer|basic|token)\s+)?([^\s&;,"']+)""")
+"""The name and the value in ``token=abc``, ``"token": "abc"`` or ``Authorization: Bearer abc``."""
 _OPTION = re.compile(r"""(?<!\S)(--?[\w-]+)\s+["']?([^\s"'-][^\s"']*)""")
+"""The name and the value in ``--token abc``."""
 _LOGIN_OPTION = re.compile(r"""(?<!\S)(?:-u|--user)[ =]?["']?[^\s:]+:([^\s"']+)""")
+"""The password in curl's ``-u ann:abc``."""
 _PASSWORD_OPTION = re.compile(
     r"""\b(?:(?:mysql\w*|mariadb[\w-]*)\b[^|;&]*?\s-p|(?:redis|valkey)-cli\b[^|;&]*?\s-a\s+"""
     r"""|(?:sshpass|mongo(?:sh)?)\b[^|;&]*?\s-p\s*)["']?([^\s"']+)"""
@@ -55,9 +58,11 @@ def _in_settings(value: Any, shape: SchemaShape, path: tuple[str, ...]) -> Itera
     if Holds.PARAMETERS in shape.marks and isinstance(value, dict):
         yield from ((*path, name) for name, text in value.items() if _is_secret_parameter(name, _text(text)))
     elif Holds.FIELDS in shape.marks:
-        yield from [path] if _has_secret_field(value, "") else []
+        if _has_secret_field(value, ""):
+            yield path
     elif Holds.COMMAND in shape.marks:
-        yield from [path] if _has_secret_argument(" ".join(value) if isinstance(value, list) else value) else []
+        if _has_secret_argument(" ".join(value) if isinstance(value, list) else value):
+            yield path
     elif isinstance(value, dict):
         for name, entry in value.items():
             yield from _in_settings(entry, shape.child(name), (*path, name))

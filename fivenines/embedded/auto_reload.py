@@ -28,6 +28,7 @@ HALF_WRITTEN_SECONDS = 10.0
 RETRY_SECONDS = 30.0
 """The wait after a rejection whose cause lies outside the files, such as a missing secret or a port in use."""
 COMPONENT = "reload"
+_NEVER = math.inf
 
 
 class _Stamp(NamedTuple):
@@ -45,11 +46,16 @@ class AutoReload:
     def __init__(self, path: Path) -> None:
         self._path = path
         self._includes = Includes(os.environ)
-        # ``_tried`` is the digest of the content that was last loaded. ``_stamps`` is the files' metadata at the last
-        # poll, and ``_settled`` their metadata when they last stopped changing. A time of infinity means "not due".
         self._tried = self.read_content()
-        self._settled, self._stamps = self._read_stamps(), _Stamps()
-        self._changed_at, self._due_at, self._retry_at = -math.inf, math.inf, math.inf
+        """The digest of the content that was last loaded."""
+        self._stamps = _Stamps()
+        """The files' metadata at the last poll."""
+        self._settled = self._read_stamps()
+        """Their metadata when they last stopped changing."""
+        self._changed_at = -math.inf
+        self._due_at = _NEVER
+        """When the files will count as settled, if they do not change again."""
+        self._retry_at = _NEVER
         self.problems: Sequence[str] = ()
         """The reasons for which the content that was last tried was rejected."""
         self._reported: Sequence[str] = ()
@@ -72,7 +78,7 @@ class AutoReload:
             # A file may have changed meanwhile, or reading may have found new includes. Those must settle first.
             if not await asyncio.to_thread(self.is_unchanged):
                 return
-            self._settled, self._due_at = stamps, math.inf
+            self._settled, self._due_at = stamps, _NEVER
             if content != self._tried or now >= self._retry_at:
                 await reload()
         elif self._is_settled and self.problems != self._reported and now - self._changed_at >= HALF_WRITTEN_SECONDS:
@@ -84,7 +90,7 @@ class AutoReload:
         ``may_pass`` means that the cause of a rejection lies outside the files, so the same content is tried again.
         """
         self._tried, self.problems = content, tuple(problems)
-        self._retry_at = now + RETRY_SECONDS if may_pass else math.inf
+        self._retry_at = now + RETRY_SECONDS if may_pass else _NEVER
         if not problems:
             self._report()
 
@@ -106,7 +112,7 @@ class AutoReload:
 
     @property
     def _is_settled(self) -> bool:
-        return self._due_at == math.inf
+        return self._due_at == _NEVER
 
     def _files(self) -> list[Path]:
         includes = self._includes
@@ -137,7 +143,11 @@ class AutoReload:
 
 def _has_lost_content(before: _Stamps, after: _Stamps) -> bool:
     """Return True if a file is gone or emptied, or is shorter without having been replaced as a whole."""
-    return any(
-        (new := after.get(file)) is None or (new.size < old.size and (new.inode == old.inode or not new.size))
-        for file, old in before.items()
-    )
+    for file, old in before.items():
+        new = after.get(file)
+        if new is None:
+            return True
+        is_same_file = new.inode == old.inode
+        if new.size < old.size and (is_same_file or new.size == 0):
+            return True
+    return False

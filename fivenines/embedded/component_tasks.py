@@ -75,6 +75,7 @@ class ComponentTasks(ComponentRunner):
         def work() -> Awaitable[None]:
             if component.kind != "gateway":
                 return self.run(component, config, ready, self._canaries.get(component.name))
+            # After a crash, the gateway starts again with the configuration that it last distributed.
             if not has_started:
                 self._distributed = config
             return self._gateway.run(self._distributed or config, ready)

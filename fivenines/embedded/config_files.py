@@ -45,12 +45,11 @@ def find_problems(config: Config, files_of: Collection[str], *, permissions: boo
     """
     problems = list(_setting_problems(config, _settings_of(config, SECTIONS), files_of))
     yield from (problem for _, problem in problems)
+    reported_entries = {_entry_of(key) for key, _ in problems}
     if "canary" in files_of:
-        # The first three keys name an entry, such as canary.checks.0. One that has a problem is not reported again.
-        skip = {".".join(key.split(".")[:3]) for key, _ in problems}
-        yield from check_problems(config, skip, permissions=permissions)
+        yield from check_problems(config, skip=reported_entries, permissions=permissions)
     if "cfa" in files_of:
-        yield from _apprise_problems(config, {".".join(key.split(".")[:3]) for key, _ in problems})
+        yield from _apprise_problems(config, skip=reported_entries)
         for name, problem in token_problems(config.cfa.jobs).items():
             if all(key != f"cfa.jobs.{name}.token_file" for key, _ in problems):
                 is_shorthand = name in config.services
@@ -79,7 +78,7 @@ def destination_problems(config: Config) -> list[str]:
     """Return a line for each file, address or library that keeps a notification from being sent. Nothing is sent."""
     settings = (setting for setting in _settings_of(config, ["cfa"]) if setting.key.startswith(_DESTINATION_KEYS))
     problems = dict(_setting_problems(config, settings, files_of=["cfa"]))
-    skip = {".".join(key.split(".")[:3]) for key in problems}
+    skip = {_entry_of(key) for key in problems}
     return list(dict.fromkeys((*problems.values(), *_apprise_problems(config, skip))))
 
 
@@ -155,7 +154,7 @@ def _setting_problems(
         key, _, name, value = setting
         # An unset variable was replaced by a dummy value, which there is no point in checking.
         is_unknown = config.origin.unset and is_stand_in(str(value))
-        is_local = _section_of(key) in files_of and ".".join(key.split(".")[:3]) not in elsewhere
+        is_local = _section_of(key) in files_of and _entry_of(key) not in elsewhere
         try:
             if isinstance(value, str) and not is_unknown:
                 check_form(setting, value)
@@ -176,6 +175,11 @@ def _settings_of(config: Config, sections: Iterable[str]) -> Iterator[Setting]:
         if section == _STATUS_PAGES_SECTION:
             for name, page in config.status_pages.items():
                 yield from walk(page, f"status_pages.{name}")
+
+
+def _entry_of(key: str) -> str:
+    """Return the key of the list entry that has a setting: ``canary.checks.0`` for ``canary.checks.0.ca_file``."""
+    return ".".join(key.split(".")[:3])
 
 
 def _section_of(key: str) -> str:

@@ -45,6 +45,7 @@ logger = logging.getLogger("fivenines")
 
 REGISTRY_POLL_SECONDS = 0.25
 REGISTRY_RETRY_SECONDS = 30.0
+GATEWAY_FOLDER_POLL_SECONDS = 2.0
 _SHARED_KEYS = (
     "state_dir", "time_zone", "defaults", "services", "notify", "teams", "status_pages", "status_url",
     "slas", "customers", "supplier", "customer_mail",
@@ -182,6 +183,7 @@ class Reloader:
 
     async def _reload_changed_file(self, runner: ComponentRunner, auto: "AutoReload") -> None:
         def load_settled() -> Config:
+            """Load the file. If it was written meanwhile, neither the result nor an error means anything."""
             try:
                 return self._load_file()
             finally:
@@ -205,7 +207,7 @@ class Reloader:
         folder = self.config.gateway_folder
         registry = CachedRegistry(folder)
         while not os.path.exists(folder.path):  # noqa: PTH110, ASYNC240 - Path.exists raises without permission
-            await asyncio.sleep(REGISTRY_POLL_SECONDS * 8)  # no gateway has ever run here, so no canary is waiting
+            await asyncio.sleep(GATEWAY_FOLDER_POLL_SECONDS)  # no gateway has ever run here, so no canary is waiting
         while True:
             await asyncio.sleep(REGISTRY_POLL_SECONDS)
             names = registry().names
@@ -238,7 +240,8 @@ class Reloader:
     ) -> ReloadOutcome:
         """Reload, and tell ``auto`` what became of the files' present content."""
         async with self._lock:
-            content, may_pass = await asyncio.to_thread(auto.read_content) if auto else b"", False
+            content = await asyncio.to_thread(auto.read_content) if auto else b""
+            may_pass = False
             try:
                 outcome = await self._reload(runner, load, apply=apply)
             except ReloadRejected as rejection:
@@ -317,23 +320,27 @@ class Reloader:
             f"{place_of(new_config, key)}: {key} cannot change while running; restart for it"
             for key in keys_under(keys, runner.fixed)
         ]
-        problems += renamed_destination_problems(old, new) if "cfa" in own_sections else []
+        if "cfa" in own_sections:
+            problems += renamed_destination_problems(old, new)
         problems += runner.problems(old, new)
         resolved_keys = changed_keys(old.model_dump(exclude={"services"}), new.model_dump(exclude={"services"}))
         sections = {key.partition(".")[0] for key in (*keys, *resolved_keys)} & own_sections
-        # A component may also depend on other sections, as the gateway does on the collector's address and token. In
-        # these cases, ``keys or …`` makes sure that the outcome names some changed key.
+
+        # A component may also be affected by a change outside its own section. If no changed key has been found so
+        # far, the outcome names that outside cause.
         if "gateway" in own_sections and (collector_keys := keys_under(resolved_keys, COLLECTOR_KEYS)):
-            keys, sections = keys or collector_keys, sections | {"gateway"}
-        if "cfa" in own_sections and monitored_scopes(old) != monitored_scopes(
-            new
-        ):  # the alarm engine must restart to close the incidents of removed services
-            keys, sections = keys or ["canary"], sections | {"cfa"}
-        if old.cfa.inventory != new.cfa.inventory:  # it is derived from several sections, and is in no dump
-            keys, sections = keys or ["services"], sections | ({"canary", "cfa"} & own_sections)
+            sections.add("gateway")  # it uses the collector's address and token
+            keys = keys or collector_keys
+        if "cfa" in own_sections and monitored_scopes(old) != monitored_scopes(new):
+            sections.add("cfa")  # the alarm engine must restart to close the incidents of removed services
+            keys = keys or ["canary"]
+        has_new_inventory = old.cfa.inventory != new.cfa.inventory  # ``model_dump`` above leaves the inventory out
+        if has_new_inventory:
+            sections |= {"canary", "cfa"} & own_sections
+            keys = keys or ["services"]
         sections |= runner.further_sections(old, new)
         # The gateway hands changed checks to the joined locations without a restart, but that still counts as a change.
-        reassigned = "gateway" in own_sections and old.cfa.inventory != new.cfa.inventory
+        reassigned = "gateway" in own_sections and has_new_inventory
         if not (sections or reassigned or problems):
             # No component here is affected. Only the keys that the runner itself applies while running are reported.
             keys = keys_under(keys, runner.followed)

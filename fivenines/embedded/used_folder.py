@@ -82,8 +82,11 @@ def lost_files(resolved: Config) -> Iterator[str]:
     with contextlib.suppress(OSError, ValueError, LookupError, TypeError):
         expected = list(json.loads((resolved.state_dir / USED_FILE).read_bytes())["files"])
     for path, content in _state_files(resolved).items():
-        if path.stat().st_size == 0 if path.exists() else path.name in expected:
-            yield f"{path} is {'empty' if path.exists() else 'gone'}; it held {content}"
+        if not path.exists():
+            if path.name in expected:
+                yield f"{path} is gone; it held {content}"
+        elif path.stat().st_size == 0:
+            yield f"{path} is empty; it held {content}"
 
 
 def remember_files(resolved: Config) -> None:
