@@ -171,9 +171,9 @@ class Dataset:
 
     async def _read_book(self, start: float, end: float) -> UptimeBook:
         """Read the services' timelines of uptime, from the alarm engine's record of outages and the ledger's counts."""
-        now, first = self._clock(), interval_of(start)
-        # ``end`` is exclusive. Taking off a millisecond keeps an end on a boundary from adding another interval.
-        stop = max(first, interval_of(min(end - 1e-3, now)) + INTERVAL_SECONDS)
+        now = self._clock()
+        first = interval_of(start)
+        stop = max(first, min(_rounded_up(end), interval_of(now) + INTERVAL_SECONDS))
         # The first interval may hold the late counts of an earlier outage.
         record = await self._records.read_record(first - MAX_UNREAD_SECONDS, now)
         async with self._records.open_ledger((first, stop)) as ledger:
@@ -207,7 +207,7 @@ class Dataset:
     def _span(self, period: str | None, start: Time | None, end: Time | None) -> Period:
         """Return the time of :meth:`_exact_span`, widened to whole five-minute intervals."""
         first, last = self._exact_span(period, start, end)
-        return Period("", interval_of(first), interval_of(last - 1e-3) + INTERVAL_SECONDS, self.time_zone)
+        return Period("", interval_of(first), _rounded_up(last), self.time_zone)
 
     def _exact_span(self, period: str | None, start: Time | None, end: Time | None) -> Span:
         if period is not None:
@@ -229,6 +229,12 @@ class Dataset:
         return (
             moment if moment.tzinfo else moment.tz_localize(self.time_zone, ambiguous=True, nonexistent="shift_forward")
         ).timestamp()
+
+
+def _rounded_up(end: float) -> int:
+    """Return the end of the last five-minute interval that a time up to ``end`` touches."""
+    # ``end`` is exclusive. Taking off a millisecond keeps an end on a boundary from adding another interval.
+    return interval_of(end - 1e-3) + INTERVAL_SECONDS
 
 
 def _run(work: Coroutine[Any, Any, T]) -> T:

@@ -20,6 +20,8 @@ from fivenines_core.wire.totals import Ints, TotalKey, Totals
 DIMENSIONS = ("service", "check", "location", "table")
 PERIOD_FORMATS = {"day": "%Y-%m-%d", "week": "%G-W%V", "month": "%Y-%m"}
 STEPS = ("5min", "hour", *PERIOD_FORMATS)
+_NOT_COUNTED = -1
+"""The number of the group whose rows are dropped."""
 OUTAGE_COLUMNS = {
     "incident": "string",
     "episode": "int64",
@@ -68,12 +70,11 @@ class CountFrames:
         groups = np.array([self._group_of(key) for key in totals.keys], dtype=np.int64)[totals.key]
         good, bad = good_and_bad(totals)
         rows = pd.DataFrame({"start": self._step_starts(totals.start), "group": groups, "good": good, "bad": bad})
-        self._chunks.append(_sum(rows[(groups >= 0) & totals.counts.any(axis=0)]))
+        self._chunks.append(_sum(rows[(groups != _NOT_COUNTED) & totals.counts.any(axis=0)]))
 
     def _group_of(self, key: TotalKey) -> int:
-        # The group -1 makes ``add`` drop the key's rows.
         if not is_counted(key):
-            return -1
+            return _NOT_COUNTED
         # Counts that name no service belong to the store.
         service = service_of_key(key) or self._store
         names = {"service": service, "check": key.endpoint, "location": key.zone or None, "table": key.table}
@@ -81,8 +82,10 @@ class CountFrames:
         return self._groups.setdefault(group, len(self._groups))
 
     def _step_starts(self, starts: Ints) -> Ints:
-        if self._every in (None, "5min"):
-            return starts if self._every else np.zeros_like(starts)
+        if self._every is None:
+            return np.zeros_like(starts)  # the whole time is one step
+        if self._every == "5min":
+            return starts
         distinct, indexes = np.unique(starts, return_inverse=True)
         return np.array([self._step_start(at) for at in distinct.tolist()], dtype=np.int64)[indexes]
 
@@ -104,7 +107,8 @@ class CountFrames:
             frame.insert(0, "start", _to_times(sums["start"], self._zone))
         frame = frame.assign(good=sums["good"], bad=sums["bad"], requests=sums["good"] + sums["bad"])
         frame["availability"] = frame["good"] / frame["requests"]
-        return frame.sort_values([*["start"] * bool(self._every), *self._by, "source"], ignore_index=True)
+        order = [*self._by, "source"]
+        return frame.sort_values(["start", *order] if self._every else order, ignore_index=True)
 
     def _add_unobserved_services(self) -> None:
         """Give each configured service a row, as the report does. Its availability is NaN: unknown."""

@@ -23,6 +23,7 @@ from fivenines_core.io.durable_files import sync_file
 
 MANIFEST_NAME, CHECKSUM_NAME = "fivenines-backup.json", "fivenines-backup.json.sha256"
 MANIFEST_BYTES_MAX = 128 * 2**20
+CHECKSUM_BYTES_MAX = 1000
 CHUNK_BYTES = 2**20
 SYNC_BYTES = 8 * 2**20
 """An archive is synced in steps, because one large sync would delay the ledger's commits on the same disk."""
@@ -66,7 +67,9 @@ def pack(folder: Path, manifest: Manifest, archive: Path, progress: Progress, *,
     with open(archive, "xb", opener=lambda path, flags: os.open(path, flags, 0o600)) as file:
         output = _SyncedWriter(file)
         with (
-            gzip.GzipFile("", "wb", 1, output) if compress else contextlib.nullcontext(output) as stream,
+            gzip.GzipFile("", "wb", compresslevel=1, fileobj=output)
+            if compress
+            else contextlib.nullcontext(output) as stream,
             tarfile.open(fileobj=cast("IO[bytes]", stream), mode="w|") as tar,
         ):
             for name, data in ((MANIFEST_NAME, encoded), (CHECKSUM_NAME, _checksum_line(encoded))):
@@ -122,7 +125,7 @@ def unpack(archive: Path, folder: Path, known_formats: Mapping[str, int], progre
     """
     with _open(archive) as tar:
         encoded = _next_member(tar, MANIFEST_NAME, range(MANIFEST_BYTES_MAX)).read()
-        if _next_member(tar, CHECKSUM_NAME, range(1000)).read() != _checksum_line(encoded):
+        if _next_member(tar, CHECKSUM_NAME, range(CHECKSUM_BYTES_MAX)).read() != _checksum_line(encoded):
             raise InvalidArchive("it is damaged: the manifest does not match its checksum")
         manifest = decode_manifest(encoded, known_formats)
         done, total = 0, manifest.size or 1

@@ -173,8 +173,9 @@ def _finish(layout: Layout) -> None:
     for section, folder in layout.folders.items():
         if not folder.exists():
             continue
-        entries = [folder, *folder.glob("lock"), *layout.entries(section)]
-        for path in (*entries, *(path for entry in entries[1:] if entry.is_dir() for path in entry.rglob("*"))):
+        entries = [*folder.glob("lock"), *layout.entries(section)]
+        nested = [path for entry in entries if entry.is_dir() for path in entry.rglob("*")]
+        for path in (folder, *entries, *nested):
             if os.geteuid() == 0 and owner.st_uid != 0:
                 os.chown(path, owner.st_uid, owner.st_gid, follow_symlinks=False)
             sync_folder(path)  # the same call syncs a file

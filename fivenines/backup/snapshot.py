@@ -13,6 +13,7 @@ import shutil
 import sqlite3
 from collections.abc import Collection, Iterator
 from pathlib import Path
+from typing import NamedTuple
 
 from collector.ledger.file import FILE_NAME as LEDGER_DATABASE
 from fivenines.backup.archive import Progress
@@ -38,6 +39,12 @@ MAX_NAMED_FILE_MB = 50
 """A larger file that a setting names is left out. A check's command may name a database or a log, for example."""
 _DATABASE_SUFFIXES = (".db", ".sqlite")
 _MAIN_DATABASES = {ENGINE: Path(ENGINE_DATABASE), COLLECTOR: Path(LEDGER_DATABASE)}
+
+
+class _Version(NamedTuple):
+    inode: int
+    size: int
+    modified_ns: int
 
 
 def is_database(path: Path) -> bool:
@@ -79,7 +86,7 @@ def _copy_plain_files(layout: Layout, section: str, target: Path) -> None:
 
     Their owners only append to a file or replace it by renaming, so the files then belong together.
     """
-    copied: dict[Path, tuple[int, int, int]] = {}
+    copied: dict[Path, _Version] = {}
     files = _plain_files(layout, section)
     for _ in range(PASSES_MAX):
         for name in copied.keys() - files.keys():
@@ -92,15 +99,15 @@ def _copy_plain_files(layout: Layout, section: str, target: Path) -> None:
                     copied[name] = version
         files = _plain_files(layout, section)
         # Only the inodes are compared: a file that has merely grown needs no further pass, but a replaced one does.
-        if files.keys() == copied.keys() and all(files[name][0] == copied[name][0] for name in files):
+        if files.keys() == copied.keys() and all(files[name].inode == copied[name].inode for name in files):
             return
     raise BackupError(f"the files in {layout.folders[section]} change faster than they can be copied; try again")
 
 
-def _plain_files(layout: Layout, section: str) -> dict[Path, tuple[int, int, int]]:
+def _plain_files(layout: Layout, section: str) -> dict[Path, _Version]:
     files = layout.files(section).items()
     return {
-        name: (file.st_ino, file.st_size, file.st_mtime_ns)
+        name: _Version(file.st_ino, file.st_size, file.st_mtime_ns)
         for name, file in files
         if not is_database(name) and name.name != LEDGER_JOURNAL
     }
@@ -130,7 +137,7 @@ def _copy_databases(layout: Layout, names: Collection[tuple[str, Path]], target:
             with _explaining_errors(layout.folders[section] / name), contextlib.closing(sqlite3.connect(path)) as copy:
                 copy.execute("PRAGMA synchronous = OFF")
                 reader.backup(
-                    copy, pages=PAGES_PER_STEP, progress=lambda _, left, all_: progress(1 - left / (all_ or 1))
+                    copy, pages=PAGES_PER_STEP, progress=lambda _, left, pages: progress(1 - left / (pages or 1))
                 )
                 copy.execute("PRAGMA journal_mode = DELETE")  # so that reading the copy creates no other files
             reader.close()
@@ -151,7 +158,9 @@ def copy_config(files: ConfigFiles, layout: Layout, target: Path) -> tuple[dict[
     """
     if files.main is None:
         return {}, []
-    root, outside, left_out = files.main.parent, dict[str, str](), []
+    root = files.main.parent
+    outside: dict[str, str] = {}
+    left_out = []
     for path in (files.main, *files.included):
         if not path.is_file():
             left_out.append(f"{path}, which is gone")

@@ -43,11 +43,12 @@ def _other_counter(name: str, known: list[Candidate]) -> Iterator[str]:
 
     A name without the program's prefix is assumed to come from the user's own code, and to be chosen on purpose.
     """
-    # The candidates are sorted by their number of requests. Only the busiest, if there is any, is recommended.
-    for candidate in known[:1]:
-        program = candidate.program
-        if program.prefix and name.startswith(program.prefix) and name not in program.also_right:
-            yield f"{name} may miss failures, or hold other requests; for {program.name}, {candidate.counter} is usual"
+    if not known:
+        return
+    busiest = known[0]
+    program = busiest.program
+    if program.prefix and name.startswith(program.prefix) and name not in program.also_right:
+        yield f"{name} may miss failures, or hold other requests; for {program.name}, {busiest.counter} is usual"
 
 
 def _other_errors(settings: ServiceCounters, candidate: Candidate) -> Iterator[str]:

@@ -121,7 +121,11 @@ class Explorer:
         for name in sorted(wanted):
             query = prometheus_query.latest_query(f"{name}{{{job}}}")
             response = parse_response(await self._get(prometheus_query.query_url(url, query)))
-            metrics[name] = _valid([(series.metric, series.values[-1][1]) for series in response.named(name)])
+            latest = []
+            for series in response.named(name):
+                _time, value = series.values[-1]
+                latest.append((series.metric, value))
+            metrics[name] = _valid(latest)
         return Explored(url, is_prometheus=True, metrics=metrics, names=names)
 
     async def _names_in_prometheus(self, url: str) -> frozenset[str]:

@@ -36,7 +36,11 @@ _SHELL_VARIABLE = re.compile(r"\$([A-Z_][A-Z0-9_]*)\b")
 def import_blackbox(nodes: Sequence[Node], files: Files, environ: Mapping[str, str], findings: Findings) -> None:
     """Add an entry for each target that the jobs among ``nodes`` pass to a module."""
     configs = [node for node in nodes if any(has_key(module, "prober") for module in children(node, "modules"))]
-    modules = [pair for config in configs if isinstance(table := config.mapping()["modules"].value, dict) for pair in table.items()]  # fmt: skip
+    modules: list[tuple[str, Node]] = []
+    for config in configs:
+        by_name = config.mapping()["modules"].value
+        if isinstance(by_name, dict):
+            modules += by_name.items()
     known = {name for name, _ in modules}
     targets = []
     for target in find_targets(nodes, files, environ, findings.notes):
@@ -97,11 +101,9 @@ def _translate(entry: Entry, target: RequestedProbe, module: Section, rules: Seq
     timeout = min(module.seconds("timeout", available), available)
     entry.checks = [check]
     # The label ``instance`` becomes the title if it is a name that someone chose, rather than an address.
-    if (instance := target.labels.get("instance", "")) not in (
-        "",
-        target.address,
-        target.exporter,
-    ) and "://" not in instance:
+    instance = target.labels.get("instance", "")
+    is_address = instance in (target.address, target.exporter) or "://" in instance
+    if instance and not is_address:
         entry.settings["title"] = instance
     entry.settings |= {"every": duration_text(target.interval_seconds), "within": duration_text(timeout)}
     # A check's first setting is its URL, whatever its key.

@@ -17,6 +17,8 @@ from fivenines.importing.requests import (
 from fivenines.importing.texts import one_or_list, status_setting
 
 MAX_REDIRECTS = 10
+_IP_ADDRESS = re.compile(r"(\w+://)?(\d+(\.\d+){3}|\[.*\]|[0-9a-f]*(:[0-9a-f]*){2,})(:\d+)?(/.*)?")
+"""An IPv4 or IPv6 address, perhaps with a scheme, a port and a path. It leaves no choice of family."""
 
 
 def ip_setting(prober: Section, target: str) -> Settings:
@@ -24,8 +26,7 @@ def ip_setting(prober: Section, target: str) -> Settings:
     family = 6 if prober.text("preferred_ip_protocol") in ("", "ip6") else 4
     if not prober.flag("ip_protocol_fallback", default=True):
         return {"ip": family}
-    is_address = re.fullmatch(r"(\w+://)?(\d+(\.\d+){3}|\[.*\]|[0-9a-f]*(:[0-9a-f]*){2,})(:\d+)?(/.*)?", target)
-    return {} if is_address else {"ip": f"prefer-{family}"}
+    return {} if _IP_ADDRESS.fullmatch(target) else {"ip": f"prefer-{family}"}
 
 
 def tls_settings(prober: Section, files: Files) -> Settings:
@@ -54,8 +55,10 @@ def http_check(entry: Entry, http: Section, target: str, files: Files, hostname:
     if not all(status.isdecimal() for status in statuses):
         raise ValueError("valid_status_codes must be numbers")
     check["status"] = status_setting([int(status) for status in statuses] or range(200, 300))
-    # Unlike ``and``, ``&`` always reads both keys. A key that is never read is reported as not imported.
-    follows = http.flag("follow_redirects", default=True) & (not http.flag("no_follow_redirects"))
+    # Both keys are always read, because a key that is never read is reported as not imported.
+    is_on = http.flag("follow_redirects", default=True)
+    is_turned_off = http.flag("no_follow_redirects")
+    follows = is_on and not is_turned_off
     check["follow"] = MAX_REDIRECTS if follows else False
     check |= _login(entry, http, files) | _body_expectations(http) | _header_expectations(http)
     if http.flag("fail_if_not_ssl") and (follows or not url.startswith("https://")):

@@ -11,6 +11,8 @@ from fivenines.importing.texts import one_or_list
 
 _GROUP = re.compile(r"\$\{(\d+|[a-z]\w*)\}|\$(\d+)\b")
 _RECORD_SECTIONS = {"answer": "answers", "authority": "authority", "additional": "additional"}
+_SEND, _EXPECT, _START_TLS = range(3)
+"""The order of the actions within a step of fivenines."""
 
 
 def tcp_check(_entry: Entry, tcp: Section, target: str, files: Files) -> Settings:
@@ -33,29 +35,28 @@ def _dialogue(tcp: Section) -> list[Settings]:
 
     A step of blackbox_exporter expects and then sends, whereas one of fivenines does the reverse.
     """
-    # Each action begins with its position within a step of fivenines: 0 to send, 1 to expect, 2 to start TLS. An action
-    # whose position is not after that of the previous one begins a new step.
     actions: list[tuple[int, str, object]] = []
     for step in tcp.sections("query_response"):
         step.ignore("labels")
         if expect := step.text("expect"):
-            actions.append((1, "expect", from_go(expect)))
+            actions.append((_EXPECT, "expect", from_go(expect)))
         if expected_bytes := step.text("expect_bytes"):
-            actions.append((1, "expect_bytes", expected_bytes))
+            actions.append((_EXPECT, "expect_bytes", expected_bytes))
         if data := step.binary("send"):
-            actions.append((0, "send_hex", (data + b"\n").hex()))
+            actions.append((_SEND, "send_hex", (data + b"\n").hex()))
         elif send := step.text("send"):
             # A reference to a group of the expected pattern is respelled: ${1} becomes {{1}}.
-            text = _GROUP.sub(lambda group: f"{{{{{group[1] or group[2]}}}}}", send) if expect else send
-            actions.append((0, "send", f"{text}\n"))
+            text = _GROUP.sub(lambda group: "{{" + (group[1] or group[2]) + "}}", send) if expect else send
+            actions.append((_SEND, "send", f"{text}\n"))
         if step.flag("starttls"):
-            actions.append((2, "starttls", True))
+            actions.append((_START_TLS, "starttls", True))
     talk: list[Settings] = []
-    previous = 2
+    previous = _START_TLS  # nothing can follow it within a step, so the first action begins one
     for position, key, value in actions:
         if position <= previous:
             talk.append({})
-        talk[-1][key], previous = value, position
+        talk[-1][key] = value
+        previous = position
     return talk
 
 

@@ -16,8 +16,11 @@ from fivenines_core.io.yaml_node import Node
 ENDPOINT_INTERVAL_SECONDS = 60.0
 SUITE_INTERVAL_SECONDS = 600.0
 SUITE_TIMEOUT_SECONDS = 300.0
-# The groups are: 1 the brace after $$, if any; 2 and 3 the name and default in ${NAME:-default}; 4 the name in $NAME.
-_DOLLAR = re.compile(r"\$\$(\{?)|\$\{(\w+)(?::?[-=]([^}]*))?\}|\$([A-Za-z_]\w*)")
+_DOLLAR = re.compile(
+    r"\$\$(?P<brace>\{?)"  # $$ or $${
+    r"|\$\{(?P<braced_name>\w+)(?::?[-=](?P<default>[^}]*))?\}"  # ${NAME} or ${NAME:-default}
+    r"|\$(?P<bare_name>[A-Za-z_]\w*)"  # $NAME
+)
 _CONTEXT = re.compile(r"\[CONTEXT\]\.([\w.-]+)")
 _JOURNEY_KEYS = ("verify", "proxy", "proxy_password_file", "certificate_file", "key_file", "min_days")
 """Settings of the connection, which all steps of a journey share."""
@@ -98,9 +101,10 @@ def _with_variables(config: Node, findings: Findings, *, escaped: bool) -> Node:
     """
 
     def respell(match: re.Match[str]) -> str:
-        if name := match[2] or match[4]:
-            return f"${{{name}:-{match[3]}}}" if match[3] else f"${{{name}}}"
-        if not match[1]:
+        if name := match["braced_name"] or match["bare_name"]:
+            default = f":-{match['default']}" if match["default"] else ""
+            return "${" + name + default + "}"
+        if not match["brace"]:
             return "$"
         reading = "a variable, as after Flux" if escaped else "text, as by Gatus; remove one $ to make it a variable"
         findings.notes.append(f"{config.file}: $${{NAME}} is read as {reading}")
@@ -140,6 +144,7 @@ def _heartbeat(entry: Entry, endpoint: Section, setup: _Setup) -> None:
     if not interval:
         raise ValueError("it has no heartbeat.interval; add one, since a heartbeat needs a schedule, and import again")
     token = endpoint.text("token")
+    # Gatus has no grace time. A job gets a tenth of its interval, but at least ten seconds and at most an hour.
     grace = min(max(interval / 10, 10), 3600)
     # Each job needs a token of its own. In place of an empty one, the user is asked to set a variable.
     entry.settings["heartbeat"] = heartbeat_settings(entry, "" if token in setup.tokens else token, interval, grace)
@@ -162,7 +167,7 @@ def _suite(entry: Entry, suite: Section, setup: _Setup) -> None:
         endpoint = suite.wrap(_with_context(node, values))
         step, timeout = _step(entry, endpoint, setup.files)
         # Later steps refer to a value that this one stores as {{name}}.
-        values |= {key: f"{{{{{_kept_name(key)}}}}}" for key in endpoint.pairs("store")}
+        values |= {key: "{{" + _kept_name(key) + "}}" for key in endpoint.pairs("store")}
         connection = {key: step.pop(key) for key in _JOURNEY_KEYS if key in step}
         if steps and connection != journey:
             entry.changes.append(f"all steps share these settings: {', '.join(journey | connection)}")

@@ -31,8 +31,9 @@ class Alerting:
             try:
                 alert = self._with_defaults(node)
                 if alert.flag("enabled", default=True):
-                    failures = alert.number("failure-threshold")
-                    waits.append(((failures if failures > 0 else DEFAULT_FAILURES) - 1) * interval)
+                    threshold = alert.number("failure-threshold")
+                    failures = threshold if threshold > 0 else DEFAULT_FAILURES
+                    waits.append((failures - 1) * interval)  # from the first failure to the one that alerts
                     reminders.append(alert.seconds("minimum-reminder-interval"))
                     entry.destinations.append(self._destination(alert.text("type"), endpoint.text("group"), alert.node))
                 entry.notes += alert.leftovers()

@@ -35,13 +35,17 @@ class Condition:
     @property
     def glob(self) -> str | None:
         """The argument of ``pat()``, if the value is one."""
-        return self.value[4:-1] if self.value.startswith("pat(") and self.value.endswith(")") else None
+        return (
+            self.value.removeprefix("pat(").removesuffix(")")
+            if self.value.startswith("pat(") and self.value.endswith(")")
+            else None
+        )
 
     @property
     def options(self) -> list[str]:
         """The arguments of ``any()``, or else the value alone."""
         if self.value.startswith("any(") and self.value.endswith(")"):
-            return [option.strip() for option in self.value[4:-1].split(",")]
+            return [option.strip() for option in self.value.removeprefix("any(").removesuffix(")").split(",")]
         return [self.value]
 
     def holds(self, actual: str) -> bool:
@@ -77,7 +81,9 @@ def parse_condition(text: str) -> Condition | None:
         return None
     if right:
         operator = _MIRRORED.get(operator, operator)
-    return Condition(text, match[1] or "", match[2].upper(), match[3], operator, sides[1 if left else 0])
+    function, placeholder, path = match.groups(default="")
+    value = sides[1] if left else sides[0]
+    return Condition(text, function, placeholder.upper(), path, operator, value)
 
 
 def number(text: str) -> float | None:

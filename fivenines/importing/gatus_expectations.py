@@ -71,7 +71,8 @@ class Expectations:
         # The split keeps the joiners, so conditions are at the even indexes and && or || at the odd ones.
         pieces = _JOINED.split(text)
         parsed = [parse_condition(piece) or self._parse_unspaced(piece) for piece in pieces[::2]]
-        conditions, joiners = [condition for condition in parsed if condition], set(pieces[1::2])
+        conditions = [condition for condition in parsed if condition]
+        joiners = set(pieces[1::2])
         if joiners == {"||"} and all(parsed):
             conditions = _alternatives(conditions)
         if not conditions or not all(parsed) or len(joiners) > 1:
@@ -139,19 +140,19 @@ class Expectations:
         if self._kind == "dns":
             return self._record_type in _PLAIN_RECORDS and self._record(condition)
         if self._kind in ("tcp", "tls") and condition.operator == "==":
-            self.reply_patterns.append(_whole(condition, r"^\s*", r"\s*$"))
+            self.reply_patterns.append(_value_pattern(condition, r"^\s*", r"\s*$"))
             return True
         return False
 
     def _record(self, condition: Condition) -> bool:
         """Expect a DNS record. Its value ends the line, after the type, an MX priority or a quote mark."""
-        key = "any" if condition.operator == "==" else "none"
+        wanted = condition.operator == "=="
         if not condition.value:
             # "The body is not empty" means at least one record. "The body is empty" is not imported.
             self._settings["min_answers"] = 1
-            return key == "none"
-        pattern = _whole(condition, r'\tIN\t\w+\t(?:\d+ |")?', '"?$')
-        self._settings.setdefault("answers", {}).setdefault(key, []).append(pattern)
+            return not wanted
+        pattern = _value_pattern(condition, r'\tIN\t\w+\t(?:\d+ |")?', '"?$')
+        self._settings.setdefault("answers", {}).setdefault("any" if wanted else "none", []).append(pattern)
         self._entry.changes.append("[BODY] is compared with every record of a DNS answer; Gatus takes the last one")
         return True
 
@@ -169,7 +170,7 @@ class Expectations:
             # The setting holds one value, so a second condition with another value is not imported.
             return bool(self._settings.setdefault("expect_whole_body", condition.value) == condition.value)
         else:
-            self._add("expect_body_pattern" if wanted else "lacks_pattern", _whole(condition, r"^\s*", r"\s*$"))
+            self._add("expect_body_pattern" if wanted else "lacks_pattern", _value_pattern(condition, r"^\s*", r"\s*$"))
         return True
 
     def _json(self, condition: Condition) -> bool:
@@ -227,7 +228,9 @@ class Expectations:
         if limit != int(limit):
             self._entry.changes.append(f"Gatus cuts off the fraction in {condition.text}; it is imported as meant")
         elif operator in (">", "<=") and limit >= 0 and not condition.function:
-            operator, limit = {">": ">=", "<=": "<"}[operator], limit + 1
+            # "> 5" becomes ">= 6", and "<= 5" becomes "< 6". A length has no fraction, so it needs no such change.
+            operator = ">=" if operator == ">" else "<"
+            limit += 1
         self._add("require", f"{subject} {operator} {int(limit) if limit == int(limit) else limit}")
         return True
 
@@ -255,9 +258,7 @@ def _alternatives(conditions: list[Condition]) -> list[Condition]:
     if first.placeholder == "STATUS" and all(other.placeholder == "STATUS" for other in conditions):
         codes = sorted(_candidate_statuses([other.text for other in conditions]))
         options = [str(code) for code in codes if any(other.holds(str(code)) for other in conditions)]
-    elif all(
-        replace(other, text="", value="") == replace(first, text="", value="", operator="==") for other in conditions
-    ):
+    elif all(other.operator == "==" and _left_side(other) == _left_side(first) for other in conditions):
         options = [option for other in conditions for option in other.options]
     else:
         return []
@@ -266,7 +267,11 @@ def _alternatives(conditions: list[Condition]) -> list[Condition]:
     return [replace(first, operator="==", value=f"any({', '.join(options)})")]
 
 
-def _whole(condition: Condition, start: str, end: str) -> str:
+def _left_side(condition: Condition) -> tuple[str, str, str]:
+    return condition.function, condition.placeholder, condition.path
+
+
+def _value_pattern(condition: Condition, start: str, end: str) -> str:
     """Return a pattern for the condition's value between ``start`` and ``end``."""
     if condition.glob is not None:
         return from_glob(condition.glob, start, end)

@@ -23,6 +23,10 @@ from fivenines.importing.requests import (
 )
 from fivenines.importing.texts import duration_text, json_spellings, status_setting
 
+DEFAULT_INTERVAL_SECONDS = 60
+DEFAULT_TIMEOUT_SHARE = 0.8
+"""A monitor without a timeout may take this share of its interval."""
+MIN_GRACE_SECONDS = 10
 _CONTENT_TYPES = {
     "json": "application/json",
     "form": "application/x-www-form-urlencoded",
@@ -47,18 +51,19 @@ def translate_monitor(entry: Entry, monitor: Section, tokens: set[str]) -> None:
     ``tokens`` collects the push tokens of the monitors translated so far. No two heartbeats may share a token, so a
     repeated one is replaced by a variable that the user must set.
     """
-    kind, interval = monitor.text("type"), monitor.number("interval") or 60
+    kind = monitor.text("type")
+    interval = monitor.number("interval") or DEFAULT_INTERVAL_SECONDS
     if monitor.number("upside_down") or monitor.text("expected_tls_alert") != "none":
         raise ValueError("it expects a failure, which no check can")
     if kind == "group":
         raise ValueError("it is a group; each of its monitors gets its notifications")
     # Kuma notifies only after all retries have failed, which takes this many seconds.
     wait = monitor.number("maxretries") * (monitor.number("retry_interval") or interval)
-    timeout = _timeout(monitor) or interval * 0.8
+    timeout = _timeout(monitor) or interval * DEFAULT_TIMEOUT_SHARE
     if kind == "push":
         token = monitor.text("push_token")
         entry.settings["heartbeat"] = heartbeat_settings(
-            entry, "" if token in tokens else token, interval, max(wait, 10)
+            entry, "" if token in tokens else token, interval, max(wait, MIN_GRACE_SECONDS)
         )
         tokens.add(token)
         entry.changes.append("its job needs the new URL; a failure is /fail, not status=down, and pages at once")
@@ -99,7 +104,7 @@ def _http(entry: Entry, monitor: Section) -> Settings:
     # The monitor's own Authorization header wins over its login. A client certificate does not use that header.
     if monitor.text("auth_method") == "mtls" or "authorization" not in map(str.lower, own):
         check |= _login(entry, monitor)
-    check |= {"status": _statuses(monitor), "follow": _at_most(entry, monitor, "maxredirects", 50) or False}
+    check |= {"status": _statuses(monitor), "follow": _at_most(entry, monitor, "maxredirects", limit=50) or False}
     if monitor.number("ignore_tls"):
         check["verify"] = False
     if family := {"ipv4": 4, "ipv6": 6}.get(monitor.text("ip_family")):
@@ -187,7 +192,11 @@ def _port(_entry: Entry, monitor: Section) -> Settings:
 
 def _ping(entry: Entry, monitor: Section) -> Settings:
     url = f"icmp://{bracketed(monitor.text('hostname').strip())}"
-    return {"url": url, "packets": _at_most(entry, monitor, "ping_count", 10), "size": monitor.number("packet_size")}
+    return {
+        "url": url,
+        "packets": _at_most(entry, monitor, "ping_count", limit=10),
+        "size": monitor.number("packet_size"),
+    }
 
 
 def _dns(entry: Entry, monitor: Section) -> Settings:

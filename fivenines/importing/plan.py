@@ -23,6 +23,9 @@ _CONNECTION_KEYS = ("verify", "ca_file", "proxy", "ip")
 _IMPLIED_KEYS = ("status", "expect_status", "expect", *_CONNECTION_KEYS)
 """An imported check without one of these needs its default value, so a service that sets another differs from it."""
 
+_IMPLIED_VALUES = (None, "200", "true")
+"""These keys have their default if they are absent, or are written as ``status: 200`` or ``verify: true``."""
+_BUILT_IN_DEFAULTS = {"follow": "false"}
 Validate = Callable[[Settings], str | None]
 """Returns what is wrong with a configuration, or None."""
 NameSecret = Callable[[Secret], str]
@@ -46,14 +49,13 @@ def plan_additions(findings: Findings, existing: Settings, validate: Validate, n
     if validate({"services": {f"s{index}": service for index, service in enumerate(definitions.values())}}):
         for entry, service in definitions.items():
             entry.omission = validate({"services": {entry.service: service}})
-    new = dict(
-        _new_services({entry: service for entry, service in definitions.items() if not entry.omission}, existing)
-    )
+    valid = {entry: service for entry, service in definitions.items() if not entry.omission}
+    new = dict(_new_services(valid, existing))
     if not new:
         return {}
     is_first = not existing.get("services") and not existing.get("canary")
     defaults = _common_settings(list(new.values())) if is_first and not existing.get("defaults") else {}
-    inherited = {"follow": "false"} | (existing.get("defaults") or _as_text(defaults))
+    inherited = _BUILT_IN_DEFAULTS | (existing.get("defaults") or _as_text(defaults))
     notify = _route(new, existing, findings.notes, is_first=is_first)
     if others := [key for key in existing.get("defaults") or {} if key not in (*SHARED_KEYS, *_HARMLESS_DEFAULTS)]:
         findings.notes.append(f"the file's defaults also apply to the new services: {', '.join(others)}")
@@ -63,14 +65,24 @@ def plan_additions(findings: Findings, existing: Settings, validate: Validate, n
 
 def _definition(entry: Entry) -> Settings:
     """Return the entry as a service. A single check is written directly under it."""
-    title = {"title": shorten(one_line(entry.settings["title"]), MAX_TITLE_CHARS)} if "title" in entry.settings else {}
-    # A GET expects status 200 by default, so that need not be written.
-    checks = [
-        {key: value for key, value in check.items() if (key, value) != ("status", 200) or "get" not in check}
-        for check in entry.checks
-    ]
-    # The title is merged twice: first to make it the first key, and last to replace the unshortened one.
-    return title | (checks[0] if len(checks) == 1 else {"checks": checks} if checks else {}) | entry.settings | title
+    checks = [_without_default_status(check) for check in entry.checks]
+    if len(checks) == 1:
+        definition = checks[0] | entry.settings
+    elif checks:
+        definition = {"checks": checks} | entry.settings
+    else:  # a heartbeat
+        definition = dict(entry.settings)
+    if "title" not in definition:
+        return definition
+    title = shorten(one_line(definition.pop("title")), MAX_TITLE_CHARS)
+    return {"title": title} | definition  # it is the first key in the file
+
+
+def _without_default_status(check: Settings) -> Settings:
+    """Leave out the status 200 of a GET, which expects it by default."""
+    if "get" in check and check.get("status") == 200:
+        return {key: value for key, value in check.items() if key != "status"}
+    return check
 
 
 def _as_text(value: Any) -> Any:
@@ -89,7 +101,8 @@ def _new_services(definitions: Mapping[Entry, Settings], existing: Settings) -> 
 
     A service is there already if one with its name has the same targets, or one with any name has the same settings.
     """
-    services, defaults = existing.get("services") or {}, {"follow": "false"} | (existing.get("defaults") or {})
+    services = existing.get("services") or {}
+    defaults = _BUILT_IN_DEFAULTS | (existing.get("defaults") or {})
     by_targets: dict[frozenset[str], list[str]] = {}
     for name, service in services.items():
         by_targets.setdefault(_targets(service), []).append(name)
@@ -132,7 +145,7 @@ def _differences(service: Settings, written: Any, defaults: Settings) -> list[st
     # A URL without a method is a GET.
     actual = {"get": own.get("url")} | defaults | own
     changed = [key for key, value in _as_text(service).items() if key != "title" and actual.get(key) != value]
-    return changed + [key for key in _IMPLIED_KEYS if key not in service and own.get(key) not in (None, "200", "true")]
+    return changed + [key for key in _IMPLIED_KEYS if key not in service and own.get(key) not in _IMPLIED_VALUES]
 
 
 def _as_definition(written: Any) -> Settings:
@@ -173,9 +186,10 @@ def _route(new: Mapping[Entry, Settings], existing: Settings, notes: list[str], 
     written = existing.get("notify") or []
     present = written if isinstance(written, list) else [written]
     own = {entry: [each.notify for each in entry.destinations if not each.omission] for entry in new}
-    shared = [
-        notice for notice in next(iter(own.values())) if is_first and all(notice in rest for rest in own.values())
-    ]
+    shared = []
+    if is_first:
+        of_first_service, *of_others = own.values()
+        shared = [notice for notice in of_first_service if all(notice in notices for notices in of_others)]
     for entry, notices in own.items():
         if not notices and not present and any(own.values()):
             entry.changes.append("it has no destination, so its pages go to the other destinations")

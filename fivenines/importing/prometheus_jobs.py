@@ -13,6 +13,7 @@ DEFAULT_MODULE = "http_2xx"
 DEFAULT_INTERVAL_SECONDS = 60.0
 OPERATOR_INTERVAL_SECONDS = 30.0
 DEFAULT_TIMEOUT_SECONDS = 10.0
+HELM_TIMEOUT_SECONDS = 30
 _SCRAPE_RESOURCES = ("ScrapeConfig", "ServiceMonitor", "PodMonitor")
 
 
@@ -150,7 +151,8 @@ def _relabelled(
         return
     parameters = {key.removeprefix("__param_"): value for key, value in labels.items() if key.startswith("__param_")}
     # Labels can override the job's interval and timeout. Wrapping them in a Section lets it parse those durations.
-    timing = job.wrap(replace(job.node, value={key: replace(job.node, value=text) for key, text in labels.items()}))
+    label_nodes = {key: replace(job.node, value=text) for key, text in labels.items()}
+    timing = job.wrap(replace(job.node, value=label_nodes))
     # Alerting rules select probes by the labels of the resulting metric, so work those out too.
     series = {"instance": labels.get("__address__", ""), "__name__": "probe_success"} | labels
     address, module = parameters.pop("target", ""), parameters.pop("module", DEFAULT_MODULE)
@@ -232,7 +234,7 @@ def _helm_targets(monitor: Section) -> Iterator[RequestedProbe]:
             address=url,
             module=target.text("module") or defaults.text("module", DEFAULT_MODULE),
             interval_seconds=target.seconds("interval") or defaults.seconds("interval", OPERATOR_INTERVAL_SECONDS),
-            timeout_seconds=target.seconds("scrapeTimeout") or defaults.seconds("scrapeTimeout", 30),
+            timeout_seconds=target.seconds("scrapeTimeout") or defaults.seconds("scrapeTimeout", HELM_TIMEOUT_SECONDS),
             labels={"instance": url, "target": name},
             parameters={"hostname": target.text("hostname")} if "hostname" in target else {},
         )

@@ -5,7 +5,7 @@ import re
 from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
-from typing import Literal
+from typing import Literal, NamedTuple
 
 from fivenines.importing.documents import Section, has_key, origin
 from fivenines.importing.model import Entry
@@ -34,6 +34,14 @@ _SHAPES: tuple[tuple[Meaning, str], ...] = (
 """The expressions that are understood."""
 
 
+class LabelCondition(NamedTuple):
+    """One condition in a rule's selector, such as ``job!~"dev.*"``."""
+
+    label: str
+    pattern: re.Pattern[str]
+    must_match: bool
+
+
 @dataclass(frozen=True, slots=True)
 class Rule:
     """An alerting rule. ``meaning`` says what makes it fire.
@@ -43,8 +51,7 @@ class Rule:
     """
 
     meaning: Meaning
-    # Each matcher is a label's name, a pattern, and whether the label must match it (True) or must not (False).
-    matchers: tuple[tuple[str, re.Pattern[str], bool], ...]
+    matchers: tuple[LabelCondition, ...]
     seconds: float
 
     def selects(self, labels: Labels) -> bool:
@@ -88,9 +95,10 @@ def _limit_seconds(match: re.Match[str]) -> float:
     return math.prod(map(float, [*divisors, *match["limit"].split("*")]))
 
 
-def _matcher(name: str, operator: str, double_quoted: str, single_quoted: str) -> tuple[str, re.Pattern[str], bool]:
+def _matcher(name: str, operator: str, double_quoted: str, single_quoted: str) -> LabelCondition:
     value = re.sub(r"\\(.)", r"\1", double_quoted or single_quoted)
-    return name, re.compile(from_go(value) if "~" in operator else re.escape(value)), not operator.startswith("!")
+    pattern = from_go(value) if "~" in operator else re.escape(value)
+    return LabelCondition(name, re.compile(pattern), must_match=not operator.startswith("!"))
 
 
 def apply_rules(entry: Entry, rules: Sequence[Rule], labels: Labels, *, timeout: float, has_tls: bool) -> None:

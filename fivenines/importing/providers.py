@@ -17,6 +17,9 @@ from fivenines_core.model.name_lists import split_recipients
 
 _SMTPS_PORT = "465"
 _SUBMISSION_PORT = "587"
+_NTFY_PRIORITIES = {1: "min", 2: "low", 3: "default", 4: "high", 5: "max"}
+"""Apprise's names for ntfy's priorities."""
+_NTFY_DEFAULT_PRIORITY = 3
 
 
 def translate_provider(destination: Destination, kind: str, section: Section) -> None:
@@ -98,8 +101,8 @@ def _telegram(section: Section, kind: str) -> Settings:
 
 
 def _ntfy(section: Section, kind: str) -> Settings:
-    # These are Apprise's names for ntfy's priorities 1 to 5.
-    priority = ("min", "low", "default", "high", "max")[min(max(section.number("priority") or 3, 1), 5) - 1]
+    level = min(max(section.number("priority") or _NTFY_DEFAULT_PRIORITY, min(_NTFY_PRIORITIES)), max(_NTFY_PRIORITIES))
+    priority = _NTFY_PRIORITIES[level]
     query = f"mode=private&priority={priority}"
     login = ""
     if section.text("token"):

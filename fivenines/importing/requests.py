@@ -10,7 +10,11 @@ from fivenines_core.model.masking import SECRET_NAME, without_secrets
 
 METHOD_KEYS = ("get", "head", "options", "post", "put", "patch", "delete")
 CERTIFICATE_NOTE = "a certificate within its min_days opens a ticket, and does not count as an outage"
-_USER_INFO = re.compile(r"(?<=://)([^/@:?#]*)(?::([^/?#]*))?@")
+_USER_INFO = re.compile(r"(?<=://)(?P<user>[^/@:?#]*)(?::(?P<password>[^/?#]*))?@")
+_DATABASE_PASSWORDS = (
+    re.compile(r"(?P<before>://[^:/@]*):(?P<password>[^/]+)(?=@)"),  # in the login
+    re.compile(r"(?P<before>[?&])password=(?P<password>[^&]+)&?"),  # as a parameter
+)
 
 
 def secret_setting(key: str, value: str, name: str) -> Settings:
@@ -59,7 +63,7 @@ def without_login(url: str) -> str:
 def url_login(name: str, url: str) -> Settings:
     """Return the settings for the user and password in a URL, if it has them."""
     login = _USER_INFO.search(url)
-    return basic_login(name, unquote(login[1]), unquote(login[2] or "")) if login else {}
+    return basic_login(name, unquote(login["user"]), unquote(login["password"] or "")) if login else {}
 
 
 def server_name_setting(url: str, headers: Mapping[str, str]) -> Settings:
@@ -89,18 +93,18 @@ def basic_login(service: str, username: str, password: str) -> Settings:
 def proxy_settings(service: str, url: str) -> Settings:
     """Return the settings for a proxy of a Go program, which leaves it to a SOCKS proxy to resolve names."""
     url = re.sub(r"^socks5://", "socks5h://", url)
-    if (login := _USER_INFO.search(url)) and login[2] and not has_variable(login[2]):
-        password = Secret(f"{service}-proxy-password", unquote(login[2]))
-        return {"proxy": url.replace(login[0], f"{login[1]}@", 1), "proxy_password_file": password}
+    if (login := _USER_INFO.search(url)) and login["password"] and not has_variable(login["password"]):
+        password = Secret(f"{service}-proxy-password", unquote(login["password"]))
+        return {"proxy": url.replace(login[0], f"{login['user']}@", 1), "proxy_password_file": password}
     return {"proxy": url}
 
 
 def database_check(service: str, url: str) -> Settings:
     """Return a check of a URL, with the password from its login or its parameters in a file."""
-    for pattern in (r"(://[^:/@]*):([^/]+)(?=@)", r"([?&])password=([^&]+)&?"):
-        if (match := re.search(pattern, url)) and not has_variable(match[2]):
-            rest = url.replace(match[0], match[1], 1).replace("://@", "://").rstrip("?&")
-            return {"url": rest} | secret_setting("password", unquote(match[2]), f"{service}-password")
+    for pattern in _DATABASE_PASSWORDS:
+        if (match := pattern.search(url)) and not has_variable(match["password"]):
+            rest = url.replace(match[0], match["before"], 1).replace("://@", "://").rstrip("?&")
+            return {"url": rest} | secret_setting("password", unquote(match["password"]), f"{service}-password")
     return {"url": url}
 
 

@@ -25,8 +25,9 @@ def service_name(text: str) -> str:
     name = re.sub(r"[^a-z0-9.]+", "-", letters.replace(". ", " ")).strip("-.")
     if name and len(name) <= MAX_SERVICE_CHARS and not any(char.isalnum() and not char.isascii() for char in letters):
         return name
-    digest = hashlib.sha256(text.encode(errors="replace")).hexdigest()[:4]
-    return f"{name[: MAX_SERVICE_CHARS - 5].rstrip('-.') or 'check'}-{digest}"
+    suffix = "-" + hashlib.sha256(text.encode(errors="replace")).hexdigest()[:4]
+    stem = name[: MAX_SERVICE_CHARS - len(suffix)].rstrip("-.") or "check"
+    return stem + suffix
 
 
 def duration_text(seconds: float) -> str:
@@ -60,11 +61,14 @@ def status_setting(codes: Collection[int]) -> Any:
     parts: list[int | str] = []
     # Consecutive codes have the same difference from their index, so each group is an unbroken range.
     for _, run in groupby(enumerate(sorted(set(codes))), lambda pair: pair[1] - pair[0]):
-        first, *rest = (code for _, code in run)
-        if len(rest) < 2:
-            parts += [first, *rest]
+        in_range = [code for _, code in run]
+        first, last = in_range[0], in_range[-1]
+        if len(in_range) <= 2:
+            parts += in_range
+        elif first % 100 == 0 and last == first + 99:
+            parts.append(f"{first // 100}xx")
         else:
-            parts.append(f"{first // 100}xx" if first % 100 == 0 and len(rest) == 99 else f"{first}-{rest[-1]}")
+            parts.append(f"{first}-{last}")
     return parts[0] if len(parts) == 1 else parts
 
 

@@ -17,8 +17,14 @@ CONFIRMATION_SECONDS = 12
 """Upptime tries again after 2 s and after another 10 s before it opens an issue."""
 CERTIFICATE_DAYS = 7
 TCP_TIMEOUT_SECONDS = 5
-# The groups hold the name in ${{ secrets.NAME }}, ${NAME} and $NAME. Upptime fills in only the third form.
-_DOLLAR = re.compile(r"\$\{\{\s*secrets\.(\w+)\s*\}\}|\$\{([A-Z_][A-Z0-9_]*)\}|\$([A-Z_][A-Z0-9_]*)|\$\{")
+DEFAULT_INTERVAL_SECONDS = 300
+DEFAULT_TIMEOUT_SECONDS = 60
+_DOLLAR = re.compile(
+    r"\$\{\{\s*secrets\.(?P<secret>\w+)\s*\}\}"  # ${{ secrets.NAME }}
+    r"|\$\{(?P<braced>[A-Z_][A-Z0-9_]*)\}"  # ${NAME}
+    r"|\$(?P<bare>[A-Z_][A-Z0-9_]*)"  # $NAME, the only form that Upptime fills in
+    r"|\$\{"
+)
 _UNRELATED_KEYS = ("icon", "assignees", "tags", "link", "description", "verbose", "maxRetries", "ipv6", "location")
 
 
@@ -49,8 +55,8 @@ def _with_variables(entry: Entry, site: Node) -> Node:
     """Rewrite ``$NAME``, which Upptime fills from the repository's secrets, as ``${NAME}``. Escape a stray ``${``."""
 
     def respell(match: re.Match[str]) -> str:
-        name = match[1] or match[2] or match[3]
-        if name and not match[3]:
+        name = match["secret"] or match["braced"] or match["bare"]
+        if name and not match["bare"]:
             entry.changes.append(f"Upptime does not fill in {match[0]}; it is imported as meant")
         elif name in ("DYNAMIC_RANDOM_NUMBER", "DYNAMIC_ALPHANUMERIC_STRING"):
             entry.changes.append(f"${name} is always 1, not a random value")
@@ -73,7 +79,7 @@ def _interval(entry: Entry, schedule: str) -> float:
         entry.changes.append(f"workflowSchedule.uptime, {schedule}, is not a valid schedule; it is checked every 5m")
     elif len(gaps) > 1:
         entry.notes.append(f"the schedule {schedule} became its shortest interval")
-    return min(gaps, default=300)
+    return min(gaps, default=DEFAULT_INTERVAL_SECONDS)
 
 
 def _site(entry: Entry, site: Section) -> None:
@@ -89,7 +95,8 @@ def _site(entry: Entry, site: Section) -> None:
     hosted = site.text("type") == "globalping"
     if hosted:
         entry.notes.append("it is probed from your canaries, not from Globalping's locations")
-    kind, timeout = site.text("check", "http"), site.number("requestTimeout") or 60
+    kind = site.text("check", "http")
+    timeout = site.number("requestTimeout") or DEFAULT_TIMEOUT_SECONDS
     host = bracketed(re.sub(r"^\w+://|[/?#].*", "", re.sub(r"^\w+://", "", url)))
     if kind == "ssl":
         entry.checks = [{"url": f"tls://{host}:{site.text('port', '443')}", "min_days": CERTIFICATE_DAYS}]
@@ -150,10 +157,12 @@ def _http(entry: Entry, site: Section, url: str, *, hosted: bool) -> Settings:
     if "connectTimeout" in site:
         site.ignore("connectTimeout")
         entry.notes.append("connectTimeout has no limit of its own; within covers the whole request")
-    peer, host = site.flag("__dangerous__disable_verify_peer"), site.flag("__dangerous__disable_verify_host")
-    if (insecure := site.flag("__dangerous__insecure") or (peer and host)) or peer or host:
+    skips_issuer = site.flag("__dangerous__disable_verify_peer")
+    skips_name = site.flag("__dangerous__disable_verify_host")
+    skips_both = site.flag("__dangerous__insecure") or (skips_issuer and skips_name)
+    if skips_both or skips_issuer or skips_name:
         check["verify"] = False
-        if not insecure:
+        if not skips_both:
             entry.changes.append("neither the certificate's issuer nor its name is verified; Upptime verified one")
     for key, setting in (
         ("__dangerous__body_down", "lacks"),

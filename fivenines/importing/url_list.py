@@ -62,19 +62,20 @@ def _cells(text: str, delimiter: str) -> dict[int, list[str]]:
 def _below_heading(table: dict[int, list[str]]) -> Iterator[_Row]:
     """Yield the rows below the heading, or nothing without one. The heading must come before the first address."""
     headings: list[str] = []
-    column, has_begun = 0, False
+    column, has_seen_address = 0, False
     for line, cells in table.items():
         names = [" ".join(cell.lower().split()) for cell in cells]
-        has_begun = has_begun or any(_URL.search(cell) or _HOST.fullmatch(cell) for cell in cells)
+        has_seen_address = has_seen_address or any(_URL.search(cell) or _HOST.fullmatch(cell) for cell in cells)
         found = [index for form in _URL_HEADINGS for index, name in enumerate(names) if re.fullmatch(form, name)]
-        if found and not has_begun:
+        if found and not has_seen_address:
             headings, column = names, found[0]
         elif headings and names != headings:
             pairs = list(zip_longest(headings, cells, fillvalue=""))
-            address = pairs.pop(column)[1].strip(_DECORATION)
+            _, address = pairs.pop(column)
             others = {heading or "without a heading": cell for heading, cell in pairs if cell}
-            name = others.pop(next(filter(_NAME_HEADING.fullmatch, others), ""), "")
-            yield _Row(line, address, name, others)
+            name_heading = next(filter(_NAME_HEADING.fullmatch, others), None)
+            name = others.pop(name_heading) if name_heading else ""
+            yield _Row(line, address.strip(_DECORATION), name, others)
 
 
 def _without_heading(table: dict[int, list[str]]) -> Iterator[_Row]:

@@ -65,6 +65,7 @@ class LogLedger:
             return Totals.empty(kind)
         if parts == "summed":
             sums = _summed_by_part(sums)
+        # Only the parts with requests get a key. ``key_of_parts`` maps a part's number to its index in ``keys``.
         has_requests = np.bincount(sums.part) > 0
         key_of_parts = has_requests.cumsum() - 1
         keys = tuple(self._keys[kind][number] for number in np.flatnonzero(has_requests))

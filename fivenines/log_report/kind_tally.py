@@ -1,6 +1,8 @@
 """Find the doubtful kind of request, if any, that has most of the failures of a service or of a part (pure).
 
-A kind that also has most of the successes is simply the service's traffic, as the one route of a GraphQL API is.
+A *kind* is a group of requests whose failures may be no outage: those whose caller gave up, those that fell idle, those
+without a tenant, or those for one route. A request may be of several kinds. A kind that also has most of the successes
+is simply the service's traffic, as the one route of a GraphQL API is.
 """
 
 from collections import Counter, defaultdict
@@ -32,8 +34,11 @@ SUCCESSES_OF_A_BLOCK = 50
 WHOLE_SERVICE = -1
 """It stands in place of a part's number."""
 _ALL, _GAVE_UP, _FELL_IDLE, _NO_TENANT, _FIRST_ROUTE = range(5)
-"""The numbers of the kinds. Each request is also counted under ``_ALL``."""
+"""The numbers of the kinds. The routes are numbered from ``_FIRST_ROUTE`` on. Every request is of the kind ``_ALL``."""
+_NO_ROUTE = -1
+"""It stands in place of a route's number, for a route that is empty, too long, or one too many."""
 
+_QUARTER_COLUMN = 0
 _Ints = NDArray[np.int64]
 
 
@@ -52,8 +57,8 @@ class KindTally:
         self._log = log
         self._parts = parts
         self._route_numbers: dict[str, int] = {}
-        self._failures: list[_Ints] = [np.zeros((4, 0), np.int64)]
-        """Tables with a row each for the start of a quarter of an hour, the part, the kind and the failures."""
+        self._failures: list[_Ints] = [np.zeros((0, 4), np.int64)]
+        """Tables with four columns: the start of a quarter of an hour, the part, the kind and the failures."""
         self._successes = Counter[tuple[int, int]]()
 
     def add(self, lines: ParsedLines, requests: Requests) -> None:
@@ -67,10 +72,11 @@ class KindTally:
 
     def majorities(self, period: Span = (-inf, inf)) -> dict[int, Majority]:
         """Return the kind with over half of a period's failures, for each part that has one and for the service."""
-        table = np.concatenate(self._failures, axis=1)
+        table = np.concatenate(self._failures)
         start, end = period
+        in_period = (start <= table[:, _QUARTER_COLUMN]) & (table[:, _QUARTER_COLUMN] < end)
         by_part: defaultdict[int, Counter[int]] = defaultdict(Counter)
-        for _, part, kind, failures in table[:, (start <= table[0]) & (table[0] < end)].T.tolist():
+        for _quarter, part, kind, failures in table[in_period].tolist():
             by_part[part][kind] += failures
             by_part[WHOLE_SERVICE][kind] += failures
         routes = list(self._route_numbers)
@@ -90,7 +96,7 @@ class KindTally:
         quarters = (requests.ended_at // QUARTER_SECONDS * QUARTER_SECONDS).astype(np.int64)
         indexes, kinds = self._kinds_of(lines, requests)
         keys = Counter(zip(quarters[indexes].tolist(), requests.part[indexes].tolist(), kinds.tolist(), strict=True))
-        self._failures.append(np.array([(*key, failures) for key, failures in keys.items()]).T)
+        self._failures.append(np.array([(*key, failures) for key, failures in keys.items()]))
 
     def _add_successes(self, lines: ParsedLines, requests: Requests) -> None:
         indexes, kinds = self._kinds_of(lines, requests)
@@ -102,13 +108,14 @@ class KindTally:
         is_whole = lines.columns[PATH].converted(bool) if lines.has(PATH) else np.ones(len(lines), np.bool_)
         indexes = np.flatnonzero(is_whole & (requests.verdict == Verdict.GOOD))
         if self._successes[WHOLE_SERVICE, _ALL] >= FIRST_SUCCESSES:
-            indexes = indexes[:: 1 + len(indexes) // SUCCESSES_OF_A_BLOCK]
+            step = 1 + len(indexes) // SUCCESSES_OF_A_BLOCK
+            indexes = indexes[::step]
         is_sampled = np.zeros(len(lines), np.bool_)
         is_sampled[indexes] = True
         return is_sampled
 
     def _kinds_of(self, lines: ParsedLines, requests: Requests) -> tuple[_Ints, _Ints]:
-        """Return the index of a request and the number of a kind, for each kind that each request is of."""
+        """Return two arrays that pair the indexes of requests with their kinds. A request has one entry per kind."""
         paths = lines.columns[PATH]
         routes = np.array(list(map(self._number_of_route, routes_of(paths.values))))[paths.indexes]
         marks = {
@@ -120,7 +127,7 @@ class KindTally:
         indexes = [np.flatnonzero(is_marked) for is_marked in marks.values()]
         kinds = [np.full(len(own), kind) for kind, own in zip(marks, indexes, strict=True)]
         # A route that the proxy has lost had been served, so its callers are no robots.
-        with_route = np.flatnonzero((routes != _ALL) & (requests.verdict != Verdict.LOST_ROUTE))
+        with_route = np.flatnonzero((routes != _NO_ROUTE) & (requests.verdict != Verdict.LOST_ROUTE))
         return np.concatenate([*indexes, with_route]), np.concatenate([*kinds, routes[with_route]])
 
     def _without_tenant(self, lines: ParsedLines, requests: Requests) -> NDArray[np.bool_]:
@@ -130,7 +137,7 @@ class KindTally:
         return lines.columns[HOST].converted(lambda host: bool(host) and not as_label(HOST, host))
 
     def _number_of_route(self, route: str) -> int:
-        """Return the number of a route's kind, or ``_ALL`` if it has none of its own."""
+        """Return the number of a route's kind, or ``_NO_ROUTE``."""
         if 0 < len(route) <= VALUE_LENGTH_MAX and len(self._route_numbers) < ROUTES_MAX:
             self._route_numbers.setdefault(route, _FIRST_ROUTE + len(self._route_numbers))
-        return self._route_numbers.get(route, _ALL)
+        return self._route_numbers.get(route, _NO_ROUTE)

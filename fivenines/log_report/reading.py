@@ -51,11 +51,11 @@ class LogReading(WholeLog):
         self.routes = RouteTally(log, period)
         self.kinds = KindTally(log, self.judge.parts)
         self.real_parts: set[int] = set()
-        """The parts with a success or a failure. The setting ``good`` lets a scanner's 404s count, too."""
+        """The parts with a failure, or a success that is no 4xx. With ``good``, a scanner's 404 may be a success."""
         self.samples: deque[Block] = deque(maxlen=SAMPLES)
         """The beginnings of the latest blocks of lines. A pipe could not be read again for a sample."""
         self._excerpt: Excerpt | None = None
-        """That of the latest file with an unreadable line."""
+        """The lines that a refusal would quote. They are from the latest file with an unreadable line."""
         self.compose_services: set[str] = set()
         self.unnamed_seconds = 0.0
         """The time at the start that is left out, because none of its requests has a part."""
@@ -113,7 +113,8 @@ class LogReading(WholeLog):
             self.add(judged, path)
             tally.add(judged.tally)
             excerpt.offer(block, parsed, judged.tally)
-            if tally.unreadable == tally.possible_requests >= EARLY_VERDICT_LINES:
+            is_all_unreadable = tally.unreadable == tally.possible_requests
+            if is_all_unreadable and tally.unreadable >= EARLY_VERDICT_LINES:
                 break
         if tally.is_unreadable:
             raise LogFileError(f"{path}: {self._refusal(tally, excerpt)}")

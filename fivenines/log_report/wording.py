@@ -1,7 +1,6 @@
 """Write the texts of a report from access logs: its method, its caveats and its table of the worst parts (pure).
 
-A *part* is the requests of a service that share one value of a label. Typically that is one *tenant*, a customer of
-the service, so the texts for users say "tenant".
+The parts of a service are typically its tenants, so the texts for users say "tenant".
 """
 
 from collections.abc import Iterator, Sequence
@@ -11,6 +10,7 @@ from cfa.reports.figures.accounting import REQUEST_NOTES
 from cfa.reports.model.period import Period
 from cfa.reports.model.report import Report
 from cfa.reports.rendering.tenants import tenant_rows
+from cfa.uptime.part_book import PartUptime
 from fivenines.log_report.counted_log import CountedLog, Statement
 from fivenines.log_report.terms import covered_share
 from fivenines_core.model.contracts import Sla
@@ -69,21 +69,24 @@ def origin(*, has_given_downtime: bool) -> str:
 
 def limits_of_figures(report: Report) -> Iterator[str]:
     """Yield the ways in which the tenants' figures may look better than the truth."""
-    understated = [
-        line
-        for line in report.parts
-        if line.failed_requests >= UNDERSTATED_FAILURES
-        and line.failed_requests / line.requests > max(UNDERSTATED_FACTOR * (1 - (line.uptime or 0)), UNDERSTATED_SHARE)
-    ]
-    understated.sort(key=lambda line: -line.failed_requests / line.requests)
+    understated = sorted(filter(_may_be_understated, report.parts), key=_failed_share, reverse=True)
     if understated:
-        shares = [
-            f"{line.part} {failed_percent(line.failed_requests / line.requests)}" for line in understated[:WORST_PARTS]
-        ]
+        shares = [f"{line.part} {failed_percent(_failed_share(line))}" for line in understated[:WORST_PARTS]]
         # Under business hours, only the failures within them are known, but the requests of all hours.
         at_least = "" if report.counts_all_time else ", at least"
         yield f"Downtime may be too low for tenants that are often idle. A far larger share of their requests failed{at_least}: {', '.join(shares)}."
     yield from without_a_part(report)
+
+
+def _failed_share(line: PartUptime) -> float:
+    return line.failed_requests / line.requests
+
+
+def _may_be_understated(line: PartUptime) -> bool:
+    if line.failed_requests < UNDERSTATED_FAILURES:
+        return False
+    downtime_share = 1 - (line.uptime or 0)
+    return _failed_share(line) > max(UNDERSTATED_FACTOR * downtime_share, UNDERSTATED_SHARE)
 
 
 def without_a_part(report: Report) -> Iterator[str]:
@@ -97,7 +100,9 @@ def without_a_part(report: Report) -> Iterator[str]:
 def uncovered_time(log: CountedLog, period: Period, names: Sequence[ServiceOrPart] = ()) -> Iterator[str]:
     """Yield notes, which a customer may read, on the time in which the service or these parts were not watched."""
     watched = union([*log.watched, *log.downtime_in(period, names)])
-    if covered_share([(watched[0][0], watched[-1][1])], period) < 1 - NOTABLE_SHARE:
+    first_watched, _ = watched[0]
+    _, last_watched = watched[-1]
+    if covered_share([(first_watched, last_watched)], period) < 1 - NOTABLE_SHARE:
         first, last = (f"{period.local(at):%d %b %Y %H:%M}" for at in (log.sums.first_at, log.sums.last_at))
         yield f"The logs reach from {first} to {last}. The rest of the period was not watched."
     yield from long_silences(watched, period)

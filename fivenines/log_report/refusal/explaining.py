@@ -38,20 +38,32 @@ def as_yaml(settings: Mapping[str, str]) -> str:
 
 
 def explain(excerpt: Excerpt, log: LoggedRequests, spell: Spelling, elsewhere: str = "") -> Iterator[str]:
-    """Yield the paragraphs of a refusal. ``elsewhere`` has lines from all over the log, which a format must read too."""
+    """Return the paragraphs of a refusal. ``elsewhere`` has lines from all over the log, which a format must read too."""
     judged = excerpt.read(log)
-    if 2 * len(judged.unknown) <= judged.tally.unreadable:
-        place, text = excerpt.find(log, lambda part: part.tally.unreadable > len(part.unknown))
-        duration_cause = unreadable_duration(judged, text) if log.fails_after_seconds else None
-        if cause := spoilt_time(text) or duration_cause:
-            yield f"{place}:\n{shown(text)}\n{cause}"
-            return
-        yield f"{place}:\n{shown(text)}\n{_cause_in_a_known_format(judged, excerpt.valid.now)}"
-        if log.format is None and judged.tally.of(Verdict.UNREADABLE) and not _is_ahead(judged, excerpt.valid.now):
-            lines = list(map(without_wrapper, excerpt.block.text.splitlines()))
-            yield from _offer(proposals_for(excerpt, log, lines), spell)
-        return
+    is_format_unknown = 2 * len(judged.unknown) > judged.tally.unreadable
+    if is_format_unknown:
+        return _explain_unknown_format(excerpt, judged, log, spell, elsewhere)
+    return _explain_unreadable_values(excerpt, judged, log, spell)
 
+
+def _explain_unreadable_values(
+    excerpt: Excerpt, judged: JudgedBlock, log: LoggedRequests, spell: Spelling
+) -> Iterator[str]:
+    """Explain lines that are in a known format, but whose time, for example, cannot be used."""
+    place, text = excerpt.find(log, lambda part: part.tally.unreadable > len(part.unknown))
+    duration_cause = unreadable_duration(judged, text) if log.fails_after_seconds else None
+    if cause := spoilt_time(text) or duration_cause:
+        yield f"{place}:\n{shown(text)}\n{cause}"
+        return
+    yield f"{place}:\n{shown(text)}\n{_cause_in_a_known_format(judged, excerpt.valid.now)}"
+    if log.format is None and judged.tally.of(Verdict.UNREADABLE) and not _is_ahead(judged, excerpt.valid.now):
+        lines = list(map(without_wrapper, excerpt.block.text.splitlines()))
+        yield from _offer(proposals_for(excerpt, log, lines), spell)
+
+
+def _explain_unknown_format(
+    excerpt: Excerpt, judged: JudgedBlock, log: LoggedRequests, spell: Spelling, elsewhere: str
+) -> Iterator[str]:
     requests = [line for line in judged.unknown if not is_message(line)]
     lines = requests if len(requests) > STRAY_LINES else judged.unknown
     example = typical(lines)[0]
@@ -69,7 +81,9 @@ def explain(excerpt: Excerpt, log: LoggedRequests, spell: Spelling, elsewhere: s
         yield cause
     elif not proposals:
         are_messages_among_requests = judged.requests and is_message(example)
-        yield _BY_HAND if are_messages_among_requests else spoilt_time(example.text) or missing_field(lines) or _BY_HAND
+        if not are_messages_among_requests:
+            cause = spoilt_time(example.text) or missing_field(lines)
+        yield cause or _BY_HAND
     yield from _offer(proposals, spell)
     if proposals and excerpt.read(proposals[0].log, elsewhere).tally.is_unreadable:
         yield "Other parts of the log are not read with that. Read the lines of each format separately."

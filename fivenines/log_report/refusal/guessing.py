@@ -14,10 +14,15 @@ from collector.logs.lines.log_format import HOST, METHOD, METHODS, PATH, STATUS,
 from collector.logs.lines.times import ANY_TIME
 
 EPOCH = r"(?<![\w./=-])1\d{9}(?:\.\d+|(?:\d{3}){0,3})(?![\w.])"
+"""A Unix time in seconds, milliseconds, microseconds or nanoseconds."""
 STATUS_SHARE = 0.98
+"""A column is taken for the status if this share of its numbers are usual statuses."""
 RIVAL_SHARE = 0.5
+"""No column is taken for the status if a second one reaches this share."""
+MAX_NESTING = 5
 _MEASURE = r"size|bytes?|len(?:gth)?|sent|took|dur(?:ation)?|elapsed|latency|time|millis|ms"
 _MEASURED = re.compile(rf"\b(?:{_MEASURE}|in)\W{{1,3}}\d+|\b\d+ (?:[mµu]?s|msecs?|bytes|k?B)\b(?![=:])", re.IGNORECASE)
+"""A size or a duration, such as ``took=200`` or ``404 ms``, whose number could be mistaken for a status."""
 _VALUES = {METHOD: METHODS, PATH: r"/\S*", HOST: r"(?:[a-z\d-]+\.)+[a-z]{2,}(?::\d+)?"}
 _THE_TIME = "\0"
 """It stands in for a line's time, which may have blanks, while the line is cut into words."""
@@ -27,8 +32,15 @@ _VARIABLES = {
     "$request_uri": _VALUES[PATH],
     "$host": _VALUES[HOST],
 }
-_WORD = re.compile(r'("[^"\0]*"(?!:)|\0|/[^\s|,;"\0]*|[A-Za-z_]+(?=:[\d\0])|(?!:(?!:))[^\s|,;=()\[\]{}"\0]+)')
+_WORD = re.compile(
+    r'("[^"\0]*"(?!:)'  # a text in quotes, unless it is a key
+    r"|\0"  # _THE_TIME
+    r'|/[^\s|,;"\0]*'  # a path
+    r"|[A-Za-z_]+(?=:[\d\0])"  # the key in status:200
+    r'|(?!:(?!:))[^\s|,;=()\[\]{}"\0]+)'  # anything else between separators
+)
 _CLOCK = re.compile(r"(?<!\d)\d\d?([:.])\d\d\1\d\d(?:([.,])\d{1,6})?(?!\d)( [AP]M)?(?:( ?)(?:Z|[-+]\d\d:?\d\d)\b)?")
+"""A time of day, such as ``9:05:01,250 PM +01:00``. :func:`_clock_format` names its groups."""
 _DATES = {
     r"\b\d{4}([-/.])\d\d\1\d\d": ("%Y %m %d",),
     r"\b\d\d?([-/.])\d\d?\1\d{4}": ("%d %m %Y", "%m %d %Y"),
@@ -66,7 +78,7 @@ def _rows(lines: Sequence[str], heading: str) -> Iterator[Entry]:
 
 def _flat(entry: Entry, outer: str = "") -> Iterator[tuple[str, str]]:
     for key, value in entry.items():
-        if isinstance(value, dict) and outer.count(".") < 5:
+        if isinstance(value, dict) and outer.count(".") < MAX_NESTING:
             yield from _flat(value, f"{outer}{key}.")
         elif isinstance(value, str | int | float):
             yield f"{outer}{key}", str(value)
@@ -89,7 +101,10 @@ def share_of_statuses(values: Sequence[str]) -> float:
 
 
 def guess_templates(example: str, lines: Sequence[str]) -> Iterator[str]:
-    """Yield a template for the lines that are like the example, or two if the day and the month could be swapped."""
+    """Yield a template for the lines that are like the example, or two if the day and the month could be swapped.
+
+    For ``2026-11-16T10:00:00Z INFO GET /cart 200``, it is ``$time_local $other $request_method $request_uri $status``.
+    """
     rows = [_WORD.split(_without_measures(_cut_out_time(line)[0])) for line in lines]
     text, time_variables = _cut_out_time(example)
     pieces = _WORD.split(_without_measures(text))  # separators and words take turns
@@ -107,8 +122,9 @@ def guess_templates(example: str, lines: Sequence[str]) -> Iterator[str]:
         variable = variables.get(index, "$other")
         pieces[index] = f'"{variable}"' if pieces[index].startswith('"') else variable
     last = max(variables)
-    # A variable at the end takes the rest of the line, so one more word follows it.
-    template = "".join(pieces[: last + (1 if last == status else 3)]).replace("\t", r"\t")
+    # A variable at the end takes the rest of the line, so a separator and one more word follow it.
+    trailing_pieces = 0 if last == status else 2
+    template = "".join(pieces[: last + 1 + trailing_pieces]).replace("\t", r"\t")
     for variable in time_variables:
         yield template.replace(_THE_TIME, variable)
 
