@@ -32,6 +32,9 @@ from fivenines.discovery.comparing import departures
 from fivenines_core.wire.observation import Outcome
 from fivenines_core.wire.status_counts import StatusCounts
 
+_UNIT_NAMES = {1000: "s", 1: "ms", 0.001: "us"}
+"""The units of a histogram, by their length in milliseconds."""
+
 
 class CounterCheckResult(msgspec.Struct, frozen=True):
     """The result of scraping one server, or of sampling one log.
@@ -191,7 +194,7 @@ def _check_histogram(
             f"the unit of {counters.duration} is unknown (bounds {_format_bounds(bounds)}); set duration_unit: ms or s",
             "unknown_unit",
         )
-    unit_name = {1000: "s", 1: "ms", 0.001: "us"}.get(unit, "ns")
+    unit_name = _UNIT_NAMES.get(unit, "ns")
     description = f"durations with bounds {_format_bounds(bounds)} {unit_name}"
     if slow_ms is None:
         return description, ""

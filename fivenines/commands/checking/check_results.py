@@ -59,7 +59,9 @@ class CheckResult(msgspec.Struct, frozen=True):
     @property
     def finding(self) -> Verdict:
         """The failure, or else the warning."""
-        return self.verdict if self.verdict.reason else self.trace.warning or self.verdict
+        if not self.verdict.reason and self.trace.warning:
+            return self.trace.warning
+        return self.verdict
 
     @property
     def total_ms(self) -> float:

@@ -27,8 +27,10 @@ from fivenines.embedded.reserved_names import hidden_modules
 from fivenines_core.model.plain_text import shorten
 from fivenines_core.model.similar_names import similar_names
 
-RETRY_SECONDS, WRITING_RETRY_SECONDS, PROGRESS_SECONDS = 2.0, 20.0, 10.0
-"""The pauses between attempts, between attempts of a check that may change data, and between lines of progress."""
+RETRY_SECONDS = 2.0
+WRITING_RETRY_SECONDS = 20.0
+"""A check that may change data is repeated less often."""
+PROGRESS_SECONDS = 10.0
 _UNFINISHED = Case("fivenines", "fivenines test", SETUP, "The command did not finish. Its output says why.")
 
 
@@ -52,7 +54,11 @@ def run_tests(
     results = asyncio.run(run_until_passing(loaded, chosen, wait_seconds))
     cases = [*_cases(results, chosen), *skipped]
     count = Counter(case.label for case in cases)
-    status = USAGE if count[SETUP] else FINDING if count[FAILS] else 0
+    status = 0
+    if count[SETUP]:
+        status = USAGE
+    elif count[FAILS]:
+        status = FINDING
     if as_json:
         tested = {key: value for key, value in results.as_json().items() if key in ("checks", "endpoints")}
         left_out = [{"name": case.name, "detail": case.message} for case in skipped]
@@ -78,7 +84,8 @@ def _load(path: Path | None, named: Collection[str]) -> tuple[Config, CanarySect
     # The file is loaded twice. The first load shows where each service is written, so that the second can do without
     # the variables of the services that are not tested.
     outline = load_config_or_exit(path, purpose=NO_COMPONENT)
-    owners, tree = list(map(_service_of, _targets(outline.canary))), outline.origin.tree
+    tree = outline.origin.tree
+    owners = [_service_of(target) for target in _targets(outline.canary)]
     known = dict.fromkeys((*outline.cfa.inventory.services, *owners))
     if not known:
         fail("fivenines test: there are no services to test; add some to fivenines.yaml, or name a file with --config")
@@ -87,9 +94,10 @@ def _load(path: Path | None, named: Collection[str]) -> tuple[Config, CanarySect
             choices = ", ".join(similar_names(name, known) or known)
             fail(f"fivenines test: there is no service {name!r}; choose from: {shorten(choices, 200)}")
     wanted = dict.fromkeys(named) or known
-    # ``owners`` has the service of each check and endpoint. A "location" or place is here a path of keys in the file.
+    # Each place is a path of keys in the file. ``owners`` is in the same order: first the checks, then the endpoints.
     places = zip(owners, (*check_locations(tree), *endpoint_locations(tree)), strict=False)
-    unused = {place for name, place in (*places, *((name, ("services", name)) for name in known)) if name not in wanted}
+    unused = {place for name, place in places if name not in wanted}
+    unused |= {("services", name) for name in known if name not in wanted}
     config = load_config_or_exit(path, purpose=Purpose(("canary",), unused=unused))
     checks = tuple(check for check in config.canary.checks if _service_of(check) in wanted)
     endpoints = tuple(endpoint for endpoint in config.canary.endpoints if _service_of(endpoint) in wanted)
@@ -111,17 +119,18 @@ def _load(path: Path | None, named: Collection[str]) -> tuple[Config, CanarySect
 async def run_until_passing(config: Config, chosen: CanarySection, wait_seconds: float) -> PreflightResults:
     """Return the latest results once each check has passed, one cannot run, or ``wait_seconds`` are over."""
     now = asyncio.get_running_loop().time
-    deadline, write_at, report_at = now() + wait_seconds, now(), now()
+    deadline = now() + wait_seconds
+    next_write_at = next_progress_at = now()
     latest: dict[str, list[CheckResult]] = {}
     failing = list(chosen.checks)
     while True:
         is_last = now() >= deadline
-        may_write = is_last or now() >= write_at
+        may_write = is_last or now() >= next_write_at
         due = [check for check in failing if may_write or not check.may_write]
         with spinner("running the checks"):
             probed, tables = await asyncio.gather(run_configured_checks(config, due), check_tables(chosen))
         if may_write:
-            write_at = now() + WRITING_RETRY_SECONDS
+            next_write_at = now() + WRITING_RETRY_SECONDS
         latest |= {check.name: [] for check in due}
         for result in probed:
             latest[result.check.name].append(result)
@@ -131,9 +140,9 @@ async def run_until_passing(config: Config, chosen: CanarySection, wait_seconds:
         # After the deadline, stop only after a round that included the checks that write, so that each gets a last try.
         if not awaited or (may_write and left <= 0) or any(result.label == SETUP for result in probed):
             return PreflightResults([result for results in latest.values() for result in results], tables)
-        if now() >= report_at and left > 0:
+        if now() >= next_progress_at and left > 0:
             typer.echo(f"Waiting up to {left:.0f} s for {shorten(', '.join(awaited), 200)}", err=True)
-            report_at = now() + PROGRESS_SECONDS
+            next_progress_at = now() + PROGRESS_SECONDS
         await asyncio.sleep(min(RETRY_SECONDS, left))
 
 

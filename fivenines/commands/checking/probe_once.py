@@ -37,10 +37,10 @@ async def run_configured_checks(config: Config, checks: Iterable[Kind] | None = 
     """Run ``checks`` of a loaded file, or all that this machine runs, with remedies in the terms of that file."""
     tree, written = config.origin.tree, {}
     for check, location in zip(config.canary.checks, check_locations(tree), strict=False):
-        # ``location`` is the check's path of keys in the file. Note which keys it has, and whether it is under
-        # ``services``.
-        node = locate(location, tree)[1]
-        written[check.name] = Written(node.value if isinstance(node.value, dict) else (), location[0] == "services")
+        _, node, _ = locate(location, tree)  # ``location`` is the check's path of keys in the file
+        own_keys = node.value if isinstance(node.value, dict) else ()
+        is_shorthand = location[0] == "services"
+        written[check.name] = Written(own_keys, is_shorthand)
     checks = config.canary.share_of(*config.own_zones).checks if checks is None else checks
     results = await run_checks(checks, config.canary)
     return [msgspec.structs.replace(result, written=written.get(result.check.name, Written())) for result in results]

@@ -62,7 +62,8 @@ def render_overview(
         head.append(_line(note, "dim"))
     head += [_line("")] if alone else []
     # Three rows go to the table's heading, its caption and the footer.
-    room, by_location = ROWS - len(head) - 3, render_locations(figures, overview.at, MAX_LOCATIONS)
+    room = ROWS - len(head) - 3
+    by_location = render_locations(figures, overview.at, MAX_LOCATIONS)
     if room - len(by_location) < min(MIN_SERVICES, overview.total):
         by_location = []
     rows = overview.services[: room - len(by_location)]
@@ -191,17 +192,21 @@ def _line(text: str, style: str = "") -> Text:
 
 
 def _summary_line(overview: Services, *, monitoring_ok: bool) -> Text:
-    counts, open_count = {state: n for state, n in overview.counts.items() if n}, overview.incidents_open
+    counts = {state: n for state, n in overview.counts.items() if n}
+    open_count = overview.incidents_open
     # Tickets for standing errors (steady failures that are no outage) do not count. The list may be cut off, but they
     # come last, so if it has one, it has all other incidents.
     if any(each.is_about_standing_errors for each in overview.incidents):
         open_count = sum(not each.is_about_standing_errors for each in overview.incidents)
     # The alarm engine lists the states worst first.
     worst = next(iter(counts), "unknown")
-    worst = "degraded" if worst == "ok" and (open_count or not monitoring_ok) else worst
-    prefix = (
-        "All healthy: " if worst == "ok" else f"{open_count} incident{'s' * (open_count > 1)}: " if open_count else ""
-    )
+    if worst == "ok" and (open_count or not monitoring_ok):
+        worst = "degraded"
+    prefix = ""
+    if worst == "ok":
+        prefix = "All healthy: "
+    elif open_count:
+        prefix = "1 incident: " if open_count == 1 else f"{open_count} incidents: "
     states = ", ".join(f"{n:,} {state}" for state, n in counts.items()) or "No service has results yet"
     sign, style = STATES[worst]
     at = local_time(overview.at, overview.time_zone)

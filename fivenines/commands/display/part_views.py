@@ -12,6 +12,7 @@ from fivenines.commands.display.views import escape_for_terminal
 from fivenines_core.model.formatting import duration, local_time, objective_percent
 from fivenines_core.model.uptime_wording import uptime_text
 from fivenines_core.wire.api_parts import Parts, PartWithOutages
+from fivenines_core.wire.part import Part
 
 MAX_OUTAGES = 15
 
@@ -30,7 +31,7 @@ def render_part(part: PartWithOutages, overflow_warning: str | None = None) -> R
     uptime = uptime_text(part)
     style = "bold red" if part.uptime_verdict == "missed" else "bold"
     lines: list[RenderableType] = [
-        _line(f"{part.service}/{part.part}   {uptime}   {part_wording.verdict(part)}", style),
+        _line(f"{Part(part.service, part.part)}   {uptime}   {part_wording.verdict(part)}", style),
         _line(f"Objective: {objective_percent(part.objective)}; {part_wording.allowance(part)}."),
     ]
     if part.outages:

@@ -24,9 +24,10 @@ def service_lines(services: Sequence[Service], at: float, width: int, time_zone:
     need its room, and then that of the periods. A service that is only a job shows its runs instead of figures.
     """
     measured = [service for service in services if not service.job_only]
-    in_time = any(service.has_uptime for service in measured)
-    headings = {"ratio": "uptime" if in_time else "availability", "objective": "objective"}
-    headings |= ({"down": "downtime"} if in_time else {}) | {"budget": "budget"}
+    if any(service.has_uptime for service in measured):
+        headings = {"ratio": "uptime", "objective": "objective", "down": "downtime", "budget": "budget"}
+    else:
+        headings = {"ratio": "availability", "objective": "objective", "budget": "budget"}
     periods = {overview.period(service, time_zone) for service in measured if service.figure is not None}
     if len(periods) > 1:
         headings["period"] = "measured"
@@ -40,7 +41,7 @@ def service_lines(services: Sequence[Service], at: float, width: int, time_zone:
     for key in ("objective", "period"):
         if room < name_width and key in widths:
             room += widths.pop(key) + 2
-    name_width = max(7, min(name_width, room))  # the heading "service" must fit
+    name_width = max(len("service"), min(name_width, room))  # the heading must fit
 
     def line(sign: str, name: str, state: str, rest: dict[str, str] | str) -> str:
         text = rest if isinstance(rest, str) else "  ".join(rest[key].rjust(size) for key, size in widths.items())
@@ -107,7 +108,11 @@ def _caption(services: Sequence[Service], periods: set[str]) -> str:
 
 def _shorten(name: str, width: int) -> str:
     """Shorten a name in the middle, because names often differ at their ends."""
-    return name if len(name) <= width else f"{name[: width // 2]}…{name[width // 2 + 1 - width :]}"
+    if len(name) <= width:
+        return name
+    head = width // 2
+    tail = width - head - len("…")
+    return f"{name[:head]}…{name[-tail:]}"
 
 
 def _rough_duration(seconds: float) -> str:

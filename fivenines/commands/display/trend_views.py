@@ -1,7 +1,6 @@
 """Lay out trends as lines for the terminal (shell).
 
-A trend's ``headline`` is its uptime or, if it has none, its share of good requests. A "blip" is an outage that was too
-short to page.
+A trend's ``headline`` is its uptime or, if it has none, its share of good requests.
 """
 
 import textwrap
@@ -17,6 +16,8 @@ from fivenines.commands.display.views import escape_for_terminal
 from fivenines_core.model.uptime_wording import all_failed
 
 BARS, SHADES = "▁▂▃▄▅▆▇█", "·░▒▓█"
+BURN_BOUNDS = (0, 0.25, 0.5, 1, 2, 5, 10)
+"""A week's bar rises by one step for each of these multiples of its budget that it exceeds."""
 SPARK_WEEKS = 12
 MIN_NAME_WIDTH = 12
 MAX_WARNED_SERVICES = 10
@@ -70,16 +71,20 @@ def _overview(trends: Trends, width: int) -> Iterator[Text]:
 def _table(trends: Trends, width: int) -> Iterator[Text]:
     """Yield a line for each service. The names get the room that the figures leave."""
     figure = "Uptime" if any(trend.has_uptime for trend in trends.services) else "Available"
-    head = [Text(label, "bold") for label in ("Service", figure, "Down", "By week", "Pages", "Blips", "Budget")]
+    labels = ("Service", figure, "Down", "By week", "Pages", "Blips", "Budget")
+    head = [Text(label, "bold") for label in labels]
     rows = [head, *map(_cells, trends.services)]
     widths = [max(cell.cell_len for cell in column) for column in zip(*rows, strict=True)]
     gap = "  " if sum(widths) + 2 * len(widths) <= width else " "
-    widths[0] = min(widths[0], max(MIN_NAME_WIDTH, width - sum(own + len(gap) for own in widths[1:])))
-    for row in rows:
-        row[0].truncate(widths[0], overflow="ellipsis")
-        for cell, own, side in zip(row, widths, "<>><>>>", strict=True):
-            cell.align("left" if side == "<" else "right", own)
-        yield Text(gap).join(row)
+    name_width, *figure_widths = widths
+    room_for_names = width - sum(own + len(gap) for own in figure_widths)
+    name_width = min(name_width, max(MIN_NAME_WIDTH, room_for_names))
+    for name, *figures in rows:
+        name.truncate(name_width, overflow="ellipsis")
+        name.align("left", name_width)
+        for cell, own, label in zip(figures, figure_widths, labels[1:], strict=True):
+            cell.align("left" if label == "By week" else "right", own)
+        yield Text(gap).join([name, *figures])
 
 
 def _cells(trend: ServiceTrend) -> list[Text]:
@@ -97,7 +102,8 @@ def _cells(trend: ServiceTrend) -> list[Text]:
 
 
 def _detail(trend: ServiceTrend, trends: Trends, width: int) -> Iterator[Text]:
-    title, objective = trend.title + " (removed)" * trend.removed, wording.percent(trend.objective)
+    title = f"{trend.title} (removed)" if trend.removed else trend.title
+    objective = wording.percent(trend.objective)
     yield from _wrap(f"{title}: {trend_wording.headline(trend)}, objective {objective}", width, "bold")
     counted_by = "" if trend.source == "canary" else f". Counted by: {wording.SOURCES[trend.source]}"
     yield from _wrap(trend_wording.span(trends) + counted_by, width, "dim")
@@ -106,7 +112,8 @@ def _detail(trend: ServiceTrend, trends: Trends, width: int) -> Iterator[Text]:
     yield Text(f"{'Week':<8}  {'From':<6} {figure:>10} {loss:>11} {'Pages':>6} {'Blips':>6}", "bold")
     max_burn = max(1.0, *(_burn(week, trend.objective) for week in trend.weeks))
     for week in trend.weeks:
-        line = Text(f"{week.week}  {trend_wording.date(week.start, trends).partition(' ')[2]:>6} ")
+        _weekday, _, day_and_month = trend_wording.date(week.start, trends).partition(" ")
+        line = Text(f"{week.week}  {day_and_month:>6} ")
         if week.headline is None:
             yield line.append(f"{'no data':>10}", "dim")
             continue
@@ -127,8 +134,8 @@ def _detail(trend: ServiceTrend, trends: Trends, width: int) -> Iterator[Text]:
 
 
 def _heat_map(trend: ServiceTrend) -> Iterator[Text]:
-    # ``trend.hours`` is sorted with the worst hour first.
-    bad, max_bad = {(hour.weekday, hour.hour): hour.bad for hour in trend.hours}, trend.hours[0].bad
+    bad = {(hour.weekday, hour.hour): hour.bad for hour in trend.hours}
+    max_bad = trend.hours[0].bad  # the worst hour comes first
     title = f"Failed {trend_wording.unit(trend)}s by hour of the week"
     yield Text.assemble((title, "bold"), (f" (· none, █ up to {max_bad:,})", "dim"))
     yield Text("     " + "".join(f"{hour:02d}:00 " for hour in range(0, 24, 3)).rstrip(), "dim")
@@ -143,7 +150,7 @@ def _spark(week: WeekTrend, objective: float) -> tuple[str, str]:
     """Return a week's bar in the column "By week", and its style. The bars from ▅ up exceed the objective's budget."""
     if week.headline is None:
         return " ", ""
-    level = sum(_burn(week, objective) > bound for bound in (0, 0.25, 0.5, 1, 2, 5, 10))
+    level = sum(_burn(week, objective) > bound for bound in BURN_BOUNDS)
     return BARS[level], _warning_style(week, objective) or "green"
 
 
@@ -164,7 +171,7 @@ def _burn(week: WeekTrend, objective: float) -> float:
 def _figure(trend: ServiceTrend | WeekTrend, objective: float) -> str:
     if trend.has_only_failures:
         return all_failed(trend.failed_requests)
-    return "~" * trend.uptime_estimated + wording.against(trend.headline, objective)
+    return ("~" if trend.uptime_estimated else "") + wording.against(trend.headline, objective)
 
 
 def _count(counts: Iterable[int | None]) -> str:

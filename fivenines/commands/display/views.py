@@ -1,8 +1,6 @@
 """Render the alarm engine's JSON responses (status, incidents, silences) as terminal tables and text (pure).
 
-In the status, a "cell" holds the recent probe results for one endpoint, operation and connection type from one zone,
-and the "matrix" is the list of all cells. The connection type is "fresh" (newly opened) or "pooled" (reused). A row's
-"side" is read or write. A "mute" is a silence or a maintenance window.
+The status's "matrix" is the list of all cells, each with its recent probe results. A row's "side" is read or write.
 """
 
 import re
@@ -112,10 +110,9 @@ def overload_lines(health: Health) -> list[Text]:
 def render_banner(status: Status, incidents: list[Incident]) -> Text:
     """Render the overall state, in the same wording as the console."""
     at = local_time(status.at, status.time_zone)
-    opened, closed = (
-        [incident for incident in incidents if (incident.state == "open") is is_open and not incident.is_blip]
-        for is_open in (True, False)
-    )
+    without_blips = [incident for incident in incidents if not incident.is_blip]
+    opened = [incident for incident in without_blips if incident.state == "open"]
+    closed = [incident for incident in without_blips if incident.state != "open"]
     summary = choose_banner(status, None, opened, closed)
     text = Text(f"{status.region}  {at}  objective {objective_percent(status.objective or 0.0)}  ")
     return text.append(f"{summary.symbol} {summary.title}", style=_BANNER_STYLES[summary.mood]).append(
@@ -127,10 +124,12 @@ def render_matrix(cells: list[Cell]) -> list[Table]:
     """Render the probe results: one table for DynamoDB operations, and one for any checks, such as URLs."""
     check_cells = [cell for cell in cells if is_check(cell.operation)]
     dynamodb_cells = [cell for cell in cells if not is_check(cell.operation)]
-    return [
-        *([_store_table(dynamodb_cells)] if dynamodb_cells or not check_cells else []),
-        *([_checks_table(check_cells)] if check_cells else []),
-    ]
+    tables = []
+    if dynamodb_cells or not check_cells:  # without any results, an empty table is shown
+        tables.append(_store_table(dynamodb_cells))
+    if check_cells:
+        tables.append(_checks_table(check_cells))
+    return tables
 
 
 def _checks_table(probed: list[Cell]) -> Table:
@@ -162,9 +161,9 @@ def _store_table(probed: list[Cell]) -> Table:
     table.add_column("operation")
     for endpoint in endpoints:
         table.add_column(endpoint, justify="right")
-    present = {key[1] for key in cells}
+    present = {cell.operation for cell in probed}
     operations = [name for name in OPERATIONS if name in present] + sorted(present.difference(OPERATIONS))
-    for zone in sorted({key[0] for key in cells}):
+    for zone in sorted({cell.zone for cell in probed}):
         for operation in operations:
             cell_pairs = ([cells.get((zone, operation, e, c)) for c in ("fresh", "pooled")] for e in endpoints)
             table.add_row(zone, operation.replace("_", " "), *(_format_cell_pair(*pair) for pair in cell_pairs))
@@ -260,10 +259,8 @@ def breakdown_table(service: ServiceDetail) -> Table:
 
     The parts with the most failures in the last five minutes come first.
     """
-    table, key_labels = (
-        _new_table(counts_heading(service) if service.has_uptime else "Rolling availability"),
-        {"endpoint": "check" if service.kind == "service" else "endpoint"},
-    )
+    table = _new_table(counts_heading(service) if service.has_uptime else "Rolling availability")
+    key_labels = {"endpoint": "check" if service.kind == "service" else "endpoint"}
     if service.parts_omitted:
         table.caption = f"{service.parts_omitted:,} more are not shown; fivenines tables lists all."
     table.add_column("part", overflow="fold")
@@ -360,10 +357,13 @@ def mute_text(mute: Mute, zone: str = "UTC") -> str:
     """Format a silence or maintenance window as one line, with its times in the time zone ``zone``."""
     only = f" {'+'.join(mute.operations)}" if mute.operations else ""
     upto = "" if mute.severity == "page" else f" up to {mute.severity}"
-    state = "" if mute.in_force else " (ended)" if mute.expired_at else " (not in force)"
+    state = ""
+    if not mute.in_force:
+        state = " (ended)" if mute.expired_at else " (not in force)"
     excluded = " (excluded)" if mute.exclude or mute.exclusion else ""
     ends_at = mute.expired_at or mute.span.ends_at
     comment = f": {escape_for_terminal(mute.comment)}" if mute.comment else ""
     times = f"{format_timestamp(mute.span.starts_at, zone)} – {format_timestamp(ends_at, zone)}"
-    what, when = f"{format_scope(mute.shown_scope)}{only}{upto}", f"{format_recurrence(mute)}{times}{excluded}"
+    what = f"{format_scope(mute.shown_scope)}{only}{upto}"
+    when = f"{format_recurrence(mute)}{times}{excluded}"
     return f"{mute.id}{state}  {what}  {when}  {mute.author}{comment}"

@@ -87,7 +87,9 @@ def _wait_for_decision(client: AlarmEngineClient, query: dict[str, Any], seconds
 
     After the first response, errors are tolerated until the time is up, because the alarm engine may be restarting.
     """
-    response, began, next_progress_at = client.gate(query), time.monotonic(), 0.0
+    response = client.gate(query)
+    began = time.monotonic()
+    next_progress_at = 0.0
     reason = response["reason"]
     while response["decision"] == "hold" and (waited := time.monotonic() - began) < seconds:
         if waited >= next_progress_at:

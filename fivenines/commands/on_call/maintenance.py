@@ -49,6 +49,7 @@ from fivenines_core.model.part_scopes import parts_in
 from fivenines_core.model.subject import owner_of
 from fivenines_core.wire.api_monitoring import Mute
 from fivenines_core.wire.api_reading import read
+from fivenines_core.wire.part import Part
 
 maintenance = typer.Typer(
     help="Schedule and manage maintenance windows.\n\nA window covers services, a team, or a zone, router or node. Failures within it do not page; failures elsewhere page sooner.\n\nExample: fivenines maintenance add --scope service=shop --for 2h",
@@ -173,7 +174,9 @@ def _suggested_filters(scope: dict[str, str]) -> list[dict[str, str]]:
     if _fits_ledger(scope):
         return [_ledger_filter(scope)]
     # Without its tenant, check or zone, the exclusion would erase the downtime of the others too.
-    parts = [part if _is_exact(part) else f"{owner_of(part)}/NAME" for part in parts_in(scope.get("table", ""))]
+    parts = [
+        part if _is_exact(part) else str(Part(owner_of(part), "NAME")) for part in parts_in(scope.get("table", ""))
+    ]
     narrowing: dict[str, str] = {key: scope[key] for key in ("endpoint", "zone") if key in scope}
     return [{"service": name, **narrowing} for name in parts or ["NAME"]]
 

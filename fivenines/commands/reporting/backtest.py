@@ -151,7 +151,9 @@ async def _replay(
         # The replay starts early, so that the alarm engine has learnt its baselines by ``since``.
         async for source_entry, is_original in merge_entries(sources, since - WARM_SECONDS, until):
             entry = sequencer.next(source_entry)
-            total, originals = total + 1, originals + is_original
+            total += 1
+            if is_original:
+                originals += 1
             for run in backtests:
                 run.ingest(entry)
             if time.monotonic() - last_progress_at > PROGRESS_SECONDS:

@@ -2,8 +2,7 @@
 
 A backtest replays past results through the alarm engine. Recent results come from the collector's feed, its ordered log
 of entries for the alarm engine. The feed keeps entries only for a limited time. Older entries are rebuilt from the
-ledger, the collector's database of request counts per five-minute interval and series (a combination of labels such as
-host, endpoint and operation).
+ledger's five-minute counts.
 """
 
 import itertools

@@ -4,8 +4,7 @@ The ledger is the collector's database of request counts per five-minute interva
 exclude time spans from availability, and query the availability of tables.
 
 When an interval's counts change, for example through an exclusion, the ledger adds a new "version" of the interval and
-keeps the old one. A count's "vantage" is its source: a canary, a customer or a server. "Recused" counts come from a
-canary host that failed its own health checks, and are not used.
+keeps the old one.
 """
 
 import asyncio
@@ -84,8 +83,11 @@ def verify_(
         history_storages = [_open_history_storage(settings, address) for address in history or ()]
         if empty := [storage.address for storage in history_storages if not storage.list()]:
             fail(f"fivenines ledger verify: nothing to verify: {', '.join(empty)} is empty or does not exist")
-        folders = data_dir or ([] if history else [collector.data_dir])
-        ledgers = [(folder, None if history else _collector_history_storage(settings, folder)) for folder in folders]
+        if history:  # it replaces each collector's own history, and may be verified without any collector
+            ledgers = [(folder, None) for folder in data_dir or ()]
+        else:
+            folders = data_dir or [collector.data_dir]
+            ledgers = [(folder, _collector_history_storage(settings, folder)) for folder in folders]
         with spinner("verifying the ledger"):
             audit = verify(ledgers, history_storages)
     except (OSError, ValueError) as error:
@@ -256,16 +258,21 @@ def availability(
         fail(f"fivenines ledger availability: {error}")
     if as_json:
         print_json(rows)
-    for row in () if as_json else rows:
-        ratio = "nothing seen" if row["availability"] is None else format_percent(row["availability"])
-        omitted = "".join(f", {row[name]:,} {name}" for name in ("recused", "excluded") if row[name])
-        versions = ", ".join(f"{count} at version {number}" for number, count in row["versions"].items())
-        typer.echo(
-            f"{row['vantage']} {row['level']}s: {ratio} ({row['good']:,} good, {row['bad']:,} bad{omitted}; "
-            f"{row['seen']} of {row['intervals']} intervals seen: {versions or 'none'})"
-        )
+    else:
+        for row in rows:
+            typer.echo(_availability_line(row))
     if not rows:  # scripts must not mistake missing data for an objective that was met
         fail(f"Nothing was observed for {table or 'any table'} in this time. Check the name.", FINDING)
+
+
+def _availability_line(row: dict[str, Any]) -> str:
+    ratio = "nothing seen" if row["availability"] is None else format_percent(row["availability"])
+    omitted = "".join(f", {row[name]:,} {name}" for name in ("recused", "excluded") if row[name])
+    versions = ", ".join(f"{count} at version {number}" for number, count in row["versions"].items())
+    return (
+        f"{row['vantage']} {row['level']}s: {ratio} ({row['good']:,} good, {row['bad']:,} bad{omitted}; "
+        f"{row['seen']} of {row['intervals']} intervals seen: {versions or 'none'})"
+    )
 
 
 def _load_settings(path: Path | None) -> "Config":

@@ -231,7 +231,7 @@ def _choose_report(cfa: CfaConfig, choice: str | None, *, send: bool) -> ReportC
     if choice is None:
         found = [each for each in cfa.all_reports if each.to and not each.content]
     else:
-        found = [each for n, each in numbered.items() if choice.casefold() in (n, each.title.casefold() or n)]
+        found = [each for number, each in numbered.items() if choice == number or _has_title(each, choice)]
     if send and not any(each.to for each in found or cfa.all_reports):
         raise ValueError("--send needs receivers. Add report: {to: [boss@example.org]} to the configuration.")
     if len(found) != 1:
@@ -243,22 +243,28 @@ def _choose_report(cfa: CfaConfig, choice: str | None, *, send: bool) -> ReportC
     return found[0]
 
 
+def _has_title(report: ReportConfig, title: str) -> bool:
+    return bool(title) and report.title.casefold() == title.casefold()
+
+
+def _last_final_period(chosen: ReportConfig) -> Period:
+    """Return the last period whose counts are final, which they are ``SEALED_SECONDS`` after its end at the latest."""
+    first_unfinished = period_at(chosen, time.time() - SEALED_SECONDS)
+    return period_at(chosen, first_unfinished.start - 1)
+
+
 def _load_report(
     settings: Config, chosen: ReportConfig, given: Period | None, history: str | None, services: list[str]
 ) -> Report:
-    # The default is the last period whose counts are final. They are so ``SEALED_SECONDS`` after its end at the latest.
-    period = given or period_at(chosen, period_at(chosen, time.time() - SEALED_SECONDS).start - 1)
+    period = given or _last_final_period(chosen)
     with spinner(f"Reading the ledger for {period.name}"):
         if history is not None:
             content = _from_history(settings, history, chosen, period)
         else:
             content = _from_engine(settings.cfa, chosen, period, services)
     has_results = content.figures or any(total.n for total in content.totals)
-    if (
-        given is None
-        and not (has_results or chosen.public or content.named_parts)
-        and settings.cfa.inventory.expects_results
-    ):
+    may_be_empty = chosen.public or content.named_parts or not settings.cfa.inventory.expects_results
+    if given is None and not has_results and not may_be_empty:
         fail(_no_results_message(chosen.unit, period, period_at(chosen, time.time())))
     return content
 

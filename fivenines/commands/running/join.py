@@ -166,7 +166,8 @@ def _token(text: str | None, file: Path | None, saved: Membership | None) -> tup
 
 def _health_address(text: str) -> tuple[str, int]:
     with contextlib.suppress(ValueError):
-        host, port = host_and_port(f"0.0.0.0:{bare}" if (bare := text.removeprefix(":")).isdecimal() else text, 0)
+        bare_port = text.removeprefix(":")
+        host, port = host_and_port(f"0.0.0.0:{bare_port}" if bare_port.isdecimal() else text, 0)
         if port:
             return host, port
     raise JoinError(f"--health-port: write PORT or HOST:PORT, not {text!r}")

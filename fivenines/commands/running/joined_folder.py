@@ -25,6 +25,7 @@ from fivenines_core.model.join_token import TOKEN_VARIABLES
 from fivenines_core.model.plain_text import one_line
 
 CONFIG_FILES = (Path("fivenines.yaml"), Path("fivenines.yml"))
+USUAL_QUEUED_BATCHES = 2
 
 StateDirOption = Annotated[
     Path | None, typer.Option("--state-dir", help="Directory for the token and unsent results. Default: .fivenines.")
@@ -112,7 +113,7 @@ def _status_lines(saved: Status, url: str, *, is_running: bool) -> list[str]:
     else:
         rows.append(("Centre", f"{url}, connected" if saved.connected else saved.problem or f"{url}, connecting"))
         rows.append(("Canary", f"running {count_checks(saved.checks)}"))
-        if not saved.connected or saved.queued_batches > 2:
+        if not saved.connected or saved.queued_batches > USUAL_QUEUED_BATCHES:
             rows.append(("Unsent", f"{saved.queued_batches} batches of results wait on disk"))
         if saved.clock_offset_seconds and abs(saved.clock_offset_seconds) > WRONG_CLOCK_SECONDS:
             rows.append(("Clock", describe_clock(saved.clock_offset_seconds)))

@@ -219,10 +219,14 @@ def _open(
         folder, name = schedule.to, None
     else:
         raise BackupError("name a file, a folder or an s3:// URL, or set backup.to in fivenines.yaml")
-    # The first three pieces of s3://BUCKET/PREFIX are the scheme, an empty text and the bucket.
-    if schedule and folder.split("/")[:3] == schedule.to.split("/")[:3]:
+    if schedule and _bucket_of(folder) == _bucket_of(schedule.to):
         endpoint_url, region = endpoint_url or schedule.endpoint_url, region or schedule.region
     return open_storage(folder, endpoint_url, region), name
+
+
+def _bucket_of(location: str) -> str:
+    """Return ``s3://BUCKET`` for ``s3://BUCKET/PREFIX``."""
+    return "/".join(location.split("/")[:3])
 
 
 @contextlib.contextmanager

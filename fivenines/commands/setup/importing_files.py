@@ -65,7 +65,8 @@ class SourceFiles:
         parts = PurePosixPath(pattern).parts
         for start in range(len(parts)):
             end = PurePosixPath(*parts[start:])
-            if start and start == len(parts) - 1 and end.name.startswith("*"):
+            has_lost_all_folders = start > 0 and len(end.parts) == 1
+            if has_lost_all_folders and end.name.startswith("*"):
                 break  # without its folder, *.yml would match unrelated files
             folder = Path(near).parent / end.parent
             matches = []

@@ -89,7 +89,10 @@ def add(
 
 def _register(config: Config, name: str, token_file: Path | None, *, replace: bool) -> JoinToken:
     """Return the location's token: the one in ``token_file`` if that is valid, or else a new one."""
-    zones = config.canary.zones if config.services or "zones" in config.canary.model_fields_set else (OWN_LOCATION,)
+    # Until the file has services or zones, ``canary.zones`` has the demo's zones. The centre's own location will be
+    # ``OWN_LOCATION`` instead.
+    has_real_zones = config.services or "zones" in config.canary.model_fields_set
+    zones = config.canary.zones if has_real_zones else (OWN_LOCATION,)
     if name in zones:
         fail(f"{name} is a location in canary.zones, whose canary reads the file itself. Choose another name.")
     if problem := name_problem(name, (*zones, *config.joined_locations)):
@@ -102,7 +105,7 @@ def _register(config: Config, name: str, token_file: Path | None, *, replace: bo
 
     def change(registry: Registry) -> Registry:
         nonlocal token
-        saved = _read_token(token_file)
+        saved = _read_token(token_file) if token_file else None
         owner = registry.location_of(saved.secret) if saved else None
         if saved and owner == name:
             # The secret stays valid. The token's other half, which pins the gateway's certificate, is brought up to
@@ -134,12 +137,12 @@ def _declaring_file(config: Config, name: str) -> Path | None:
     return folder / name if folder is not None and name in declared_names(folder) else None
 
 
-def _read_token(file: Path | None) -> JoinToken | None:
+def _read_token(file: Path) -> JoinToken | None:
     """Return the token in ``file``, or None if that is missing or empty. Exit rather than overwrite something else."""
     with contextlib.suppress(FileNotFoundError):
-        if file is not None and file.exists() and not file.is_file():
+        if file.exists() and not file.is_file():
             fail(f"{file} is not a regular file. To print the token, use --token-only.")
-        if file is not None and (text := file.read_text(encoding="utf-8-sig", errors="replace").strip()):
+        if text := file.read_text(encoding="utf-8-sig", errors="replace").strip():
             try:
                 return JoinToken.parse(text)
             except ValueError:

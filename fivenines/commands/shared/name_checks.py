@@ -24,6 +24,7 @@ from fivenines.commands.shared.output import fail
 from fivenines_core.model.name_lists import unknown_name_remedy
 from fivenines_core.model.similar_names import similar_names
 from fivenines_core.model.subject import service_of
+from fivenines_core.wire.interval import INTERVAL_SECONDS
 from fivenines_core.wire.observation import OperationClass, Vantage
 
 AnywayOption = Annotated[bool, typer.Option("--anyway", help="Accept a name that does not exist yet.")]
@@ -95,11 +96,10 @@ def check_exclusion_filters(
     fixed_values: dict[str, set[str]] = {"vantage": set(Vantage), "operation": set(OperationClass)}
     for key, value in filters.items():
         try:
-            # The last hour is searched first, then the excluded span. The margin of 300 s is one interval of the
-            # ledger.
-            names = fixed_values.get(key) or _names_in_ledger(client, key, now - 3600, now + 300)
+            # The last hour is searched first, then the excluded span.
+            names = fixed_values.get(key) or _names_in_ledger(client, key, now - 3600, now + INTERVAL_SECONDS)
             if value not in names and start < end:
-                names |= _names_in_ledger(client, key, start - 300, end + 300)
+                names |= _names_in_ledger(client, key, start - INTERVAL_SECONDS, end + INTERVAL_SECONDS)
         except CollectorUnreachable:
             names = fixed_values.get(key) or names_offline(folder, key)
         if value not in names:
@@ -122,8 +122,10 @@ def _known_names(client: AlarmEngineClient, instance: Instance) -> dict[str, set
     scopes += [{"service": name} for name in instance.services]
     scopes += [{"endpoint": name} for name in instance.endpoints]
     known: dict[str, set[str]] = defaultdict(set)
-    # ``matrix`` has the recent probe results. While there are none, the zones come from the configuration.
-    known |= {key: set() for key in ALWAYS_LISTED} if status.matrix else {"zone": set(instance.zones)}
+    if status.matrix:  # it has the recent probe results
+        known |= {key: set() for key in ALWAYS_LISTED}
+    else:
+        known["zone"] = set(instance.zones)
     for scope in scopes:
         for key, name in with_table_alias(scope).items():
             if name:

@@ -15,6 +15,8 @@ _DAY = r"(?P<day>\d{4}[-/]\d\d?[-/]\d\d?|\d{8}|(?!noon|midnight|[ap]m\b)[a-z]{2,
 _DAY_FIRST = re.compile(rf"{_DAY}(?:,? (?P<clock>.+))?")
 _DAY_LAST = re.compile(rf"(?P<clock>.+?),? {_DAY}")
 _TWELVE_HOUR_TIME = re.compile(r"^[\d:.]+ ?[ap]\.?m\b\.?")
+_MISPLACED_FRACTION = re.compile(r"(?<!:\d\d:\d\d)(?<!\d{6})(?<!^\d{4}-\d\d-\d\d)[.,]")
+"""A point or comma that follows neither the seconds (``14:30:00`` or ``143000``) nor the date."""
 _SEASON = dt.timedelta(days=91)
 _DAYS_TO_SEARCH = 15
 """Two weeks, because the clocks may skip the wanted time in one of them."""
@@ -103,7 +105,7 @@ def _parse_iso(words: str, zone: dt.tzinfo | None) -> dt.datetime:
     # Pad single digits with a zero, and then turn a time such as 09.30 into 09:30.
     iso = re.sub(r"(?<=[- T+])(\d)(?!\d)", r"0\1", iso)
     iso = re.sub(r"(?<=[ T])\d\d(\.\d\d){1,2}(?!\d)", lambda clock: clock[0].replace(".", ":"), iso)
-    if re.search(r"(?<!:\d\d:\d\d)(?<!\d{6})(?<!^\d{4}-\d\d-\d\d)[.,]", iso):
+    if _MISPLACED_FRACTION.search(iso):
         raise ValueError("only seconds may have a fraction")  # Python would read 14,30 as 14:00:00.30
     parsed = dt.datetime.fromisoformat(re.sub(r" (?=[-+Z])", "", iso))
     if not 1970 <= parsed.year < 9999:
