@@ -147,13 +147,12 @@ class DurabilityChecker:
     def _check_copies(self, group: Watched, lsn: int, ballot: Ballot) -> None:
         """Check that an acknowledged log entry is durable on enough nodes, in enough zones."""
         self.acknowledged += 1
+        states = self._deleted.get(group.name, {}) | self._stored[group.name]
         holders = {
-            node: True
-            for node, stored in (self._deleted.get(group.name, {}) | self._stored[group.name]).items()
-            if stored.entries.get(lsn) == ballot or lsn <= stored.applied_lsn
+            node for node, stored in states.items() if stored.entries.get(lsn) == ballot or lsn <= stored.applied_lsn
         }
         holders |= {
-            node: True for node in self._exempt if self._lost_to_damage.get((group.name, node), {}).get(lsn) == ballot
+            node for node in self._exempt if self._lost_to_damage.get((group.name, node), {}).get(lsn) == ballot
         }
         zones = {self._zone_of[node] for node in holders}
         if len(holders) < COPIES or len(zones) < COPIES:

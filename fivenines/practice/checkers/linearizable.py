@@ -20,19 +20,20 @@ from fivenines.practice.checkers.history import UNRETURNED, WRITES, Operation, O
 
 State = tuple[str | None, ...]
 """The values of a partition key's slots."""
+NO_SLOT = -1
 
 
 @dataclass(frozen=True, slots=True)
 class SearchStep:
     """An operation as the search models it: it ``needs`` slots to hold given values, then puts ``value`` in ``slot``.
 
-    ``slot`` is -1 for a read. An ``optional`` step may never have happened. ``of`` is the original operation.
+    ``slot`` is ``NO_SLOT`` for a read. An ``optional`` step may never have happened. ``of`` is the original operation.
     """
 
     called_at: float
     returned_at: float
     needs: tuple[tuple[int, str | None], ...]
-    slot: int = -1
+    slot: int = NO_SLOT
     value: str | None = None
     optional: bool = False
     of: Operation | None = None
@@ -43,7 +44,7 @@ class SearchStep:
 
     def apply(self, state: State) -> State:
         """Return the state after the step has taken effect."""
-        if self.slot < 0:
+        if self.slot == NO_SLOT:
             return state
         return (*state[: self.slot], self.value, *state[self.slot + 1 :])
 
@@ -142,7 +143,7 @@ def _candidate_writes(steps: list[SearchStep], candidates: list[int], state: Sta
     deleted: set[int] = set()
     for i in candidates:
         step = steps[i]
-        if step.slot < 0 or not step.fits(state):
+        if step.slot == NO_SLOT or not step.fits(state):
             continue
         if step.optional and step.value is None:
             if step.slot in deleted or state[step.slot] is None:
@@ -156,6 +157,7 @@ def _apply_reads(steps: list[SearchStep], done: int, first: int, state: State) -
     """Apply every read that may come next and matches the state.
 
     Return the bit mask of applied steps, the index of the first step not yet applied, and the steps that may come next.
+    Bit ``i`` of ``done`` is set once ``steps[i]`` has been applied.
     """
     while True:
         candidates: list[int] = []
@@ -169,7 +171,7 @@ def _apply_reads(steps: list[SearchStep], done: int, first: int, state: State) -
             step = steps[i]
             if step.called_at > until:  # a candidate returned before this step began, so it must come first
                 break
-            if step.slot < 0 and step.fits(state):
+            if step.slot == NO_SLOT and step.fits(state):
                 done |= 1 << i
                 applied = True
                 break

@@ -75,6 +75,7 @@ def add(
         values = _parse_pairs(settings or [], "=")
         for end in ("from", "to"):
             # Each end of a network path is a name such as az1-router-1, or a selector such as zone:az1,role:router.
+            # Only a name has two dashes.
             if end in values and values[end].count("-") < 2:
                 values[end] = _parse_pairs(values[end].split(","), ":")
         fault = Fault.model_validate({"kind": kind, **values})

@@ -1,7 +1,4 @@
-"""Add a panel to the demo's web console, with buttons that start a drill and the notifications that follow (shell).
-
-A drill is a short, deliberate outage. An incident is *flapping* if its failure came back soon after it was resolved.
-"""
+"""Add a panel to the demo's web console, with buttons that start a drill and the notifications that follow (shell)."""
 
 import asyncio
 import math

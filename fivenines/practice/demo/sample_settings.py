@@ -14,6 +14,7 @@ from fivenines.practice.demo.sample.story import DAY_SECONDS, SAMPLE_SECONDS, en
 from fivenines.practice.demo.shop.config import has_shop
 from fivenines.practice.demo.shop.faults import BROKEN_TENANT
 from fivenines.practice.demo.shop.names import SERVICE
+from fivenines_core.wire.part import Part
 
 CUSTOMER = BROKEN_TENANT
 SLA = "sample"
@@ -50,7 +51,7 @@ def _with_customer(resolved: Config, until: int) -> Config:
     # In every time zone, this day begins after the history does.
     first_day = dt.datetime.fromtimestamp(until - SAMPLE_SECONDS + 2 * DAY_SECONDS, dt.UTC).date()
     customer = CustomerSettings(
-        title="Elm Ltd. (sample)", sla=SLA, services=(f"{SERVICE}/{BROKEN_TENANT}",), since=first_day
+        title="Elm Ltd. (sample)", sla=SLA, services=(str(Part(SERVICE, BROKEN_TENANT)),), since=first_day
     )
     slas = {**resolved.slas, SLA: SlaSettings.model_validate(CONTRACT)}
     return resolved.model_copy(update={"slas": slas, "customers": {CUSTOMER: customer}})

@@ -29,6 +29,8 @@ MAX_LOG_BYTES = 20 * 1024 * 1024
 LOG_POLL_SECONDS = 60.0
 READY_POLL_SECONDS = 0.1
 STOP_TIMEOUT_SECONDS = 8.0
+RESTART_DELAYS_SECONDS = (0.5, 1.0, 2.0, 4.0, 5.0)
+"""The wait before the first restart, the second, and so on. The last one applies to all further restarts."""
 INSUFFICIENT_STORAGE = 507
 
 
@@ -149,7 +151,7 @@ class Supervisor:
         if self._stopping or child.holders or child.process is not process:
             return
         child.restarts += 1
-        delay = min(0.5 * 2 ** min(child.restarts - 1, 4), 5.0)
+        delay = RESTART_DELAYS_SECONDS[min(child.restarts, len(RESTART_DELAYS_SECONDS)) - 1]
         logger.warning("part_ended part=%s code=%s restart_in_seconds=%.1f", child.spec.name, code, delay)
         await asyncio.sleep(delay)
         await self.start(child.spec.name)

@@ -1,8 +1,4 @@
-"""Point the monitoring components at the bundled store, and list the components of the whole stack (shell).
-
-The *stack* is the store with its monitoring: the canaries, which probe it, the collector, the alarm engine (``cfa``) and
-the console. To *resolve* a configuration is to fill in the addresses, paths and other settings that the user left out.
-"""
+"""Point the monitoring components at the bundled store, and list the components of the whole stack (shell)."""
 
 from pathlib import Path
 from typing import Any
@@ -32,6 +28,7 @@ FRESH_CADENCE_SECONDS = 6.0
 One machine pays for both ends of every TLS handshake, and needs headroom for the extra probes during an outage. With
 three frequent operations, each host still opens a connection to each endpoint every two seconds.
 """
+FIRST_CANARY_ADMIN_PORT = 8091
 STRICT_TABLE = "orders"
 STRICT_OBJECTIVE = 0.99999
 
@@ -137,7 +134,7 @@ def _canary_values(config: Config, topology: Topology, state_dir: Path) -> dict[
         "partitions": canary_table.partitions if canary_table else cluster.default_partitions,
         "path_hops": hops,
         "secret_access_key_file": secrets / "store_key",
-        "admin_ports": {zone: 8091 + index for index, zone in enumerate(cluster.zones)},
+        "admin_ports": {zone: FIRST_CANARY_ADMIN_PORT + index for index, zone in enumerate(cluster.zones)},
     }
 
 

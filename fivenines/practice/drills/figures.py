@@ -151,6 +151,14 @@ class _SelectorReader:
 _SUFFIXES = {"counter": ("_total",), "histogram": ("_bucket", "_count", "_sum")}
 
 
+class _Sample(NamedTuple):
+    """What one scrape adds to a figure. A line's value is its amount divided by its divisor, or else by that of ""."""
+
+    at: float
+    amounts: dict[str, float]
+    divisors: dict[str, float]
+
+
 class FigureRecorder:
     """Collects the samples of one figure during a drill."""
 
@@ -159,18 +167,17 @@ class FigureRecorder:
         self._readers = [
             _SelectorReader(expression, figure) for expression in (figure.value, figure.rate, figure.per) if expression
         ]
-        self._samples: list[tuple[float, dict[str, float], dict[str, float]]] = []
-        """The time, amounts by line and divisors by line of each sample. The divisor under "" is the default."""
+        self._samples: list[_Sample] = []
         self._at: float | None = None
 
     def add_sample(self, at: float, scrape: MetricsByServer) -> None:
         """Add a sample taken ``at`` seconds after the start of the drill."""
         amounts, *divisors = [reader.read(scrape) for reader in self._readers]
         if self.figure.value:
-            self._samples.append((at, amounts, dict.fromkeys(amounts, 1.0)))
+            self._samples.append(_Sample(at, amounts, dict.fromkeys(amounts, 1.0)))
         elif self._at is not None:
             # Divide by the increase of the ``per`` counter, or else by the seconds since the previous sample.
-            self._samples.append((at, amounts, divisors[0] if divisors else {"": at - self._at}))
+            self._samples.append(_Sample(at, amounts, divisors[0] if divisors else {"": at - self._at}))
         self._at = at
 
     def evaluate(self, expectations: Iterable[ExpectedFigure]) -> MeasuredFigure:
@@ -180,7 +187,7 @@ class FigureRecorder:
             return MeasuredFigure(
                 name, {}, [FigureCheck(f"{name}: no server has the metric {unknown[0]}", None, False)]
             )
-        lines = sorted({line for _, amounts, _ in self._samples for line in amounts}) or [""]
+        lines = sorted({line for sample in self._samples for line in sample.amounts}) or [""]
         checks = [
             _check_bounds(expected, line, self._points(line))
             for expected in expectations

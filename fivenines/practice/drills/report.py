@@ -38,18 +38,17 @@ def format_verdict(verdict: Verdict) -> list[str]:
 
 
 def _format_region_loss(loss: RegionLoss) -> list[str]:
-    noticed, converged = (
-        "never" if seconds is None else f"after {seconds:.1f} s"
-        for seconds in (loss.noticed_seconds, loss.converged_seconds)
-    )
+    def when(seconds: float | None) -> str:
+        return "never" if seconds is None else f"after {seconds:.1f} s"
+
     rows = (
         (
             "survivor's probes",
             f"{loss.probes} good while {loss.region} was down, {loss.global_probes} on the global table",
         ),
-        ("outage shown", noticed),
+        ("outage shown", when(loss.noticed_seconds)),
         ("writes", f"{loss.writes} acknowledged, {loss.writes_failed} failed"),
-        ("converged", converged),
+        ("converged", when(loss.converged_seconds)),
         ("scrub", loss.scrub),
     )
     return [f"      {label:<18} {value}" for label, value in rows]

@@ -1,7 +1,5 @@
 """Run a scenario with scheduled faults, on a real or simulated stack, and evaluate the alarms that follow (shell).
 
-The *stack* is the bundled store with its monitoring. A *drill* is one run of a scenario.
-
 The drill sees only what an on-call engineer sees: the incidents and pages in the alarm engine's API. The time at which
 a fault took effect is reported by the component that applied it.
 """
@@ -203,7 +201,7 @@ async def _watch_until_settled(
                 reported[incident["id"]] = current
                 progress(f"incident {incident['state']} ({incident['severity']}): {incident['title']}")
         now = time.time()
-        if now - faults_start(faults, now) > _give_up_seconds(scenario):
+        if faults.in_force_at and now - faults.in_force_at > _give_up_seconds(scenario):
             return
         has_settled = is_settled(scenario, watcher, faults.in_force_at, faults.over_at, now)
         if has_settled and time.monotonic() - started >= (scenario.lasts or 0.0):
@@ -212,11 +210,6 @@ async def _watch_until_settled(
         if faults.in_force_at and _has_open_ended_fault(scenario) and _all_expected_raised(scenario, watcher):
             faults.finish()
         await asyncio.sleep(poll_seconds)
-
-
-def faults_start(faults: _FaultScheduler, now: float) -> float:
-    """Return the time at which the first fault took effect, or ``now`` if none has yet."""
-    return faults.in_force_at or now
 
 
 def _has_open_ended_fault(scenario: Scenario) -> bool:

@@ -1,7 +1,7 @@
 """The schema and YAML parser of drill scenarios (pure).
 
-A scenario lists the faults to inject and the incidents and pages that must follow. A *scope* is the set of labels that
-names the affected part of the system, such as ``{zone: az1}``. ``verdict.py`` compares a run with the scenario.
+A scenario lists the faults to inject and the incidents and pages that must follow. ``verdict.py`` compares a run with
+the scenario.
 """
 
 from typing import Annotated, Literal, Self
@@ -266,16 +266,13 @@ def _to_file_location(
     location: tuple[str | int, ...], fault_indexes: list[int], random_index: int
 ) -> tuple[str | int, ...]:
     """Translate the location of a validation error in the models to its location in the file."""
-    if location[:1] == ("power_offs",):
-        return ("faults", random_index, "random", *location[1:])
-    if (
-        len(location) > 1
-        and location[0] == "faults"
-        and isinstance(location[1], int)
-        and location[1] < len(fault_indexes)
-    ):
-        rest = ["for" if part == "lasts" else part for part in location[2:] if part != "fault"]
-        return ("faults", fault_indexes[location[1]], *rest)
+    match location:
+        case ("power_offs", *keys):
+            return ("faults", random_index, "random", *keys)
+        case ("faults", int(index), *keys) if index < len(fault_indexes):
+            # In the file, ``lasts`` is called ``for``, and a fault's own keys are not nested under ``fault``.
+            written = ["for" if key == "lasts" else key for key in keys if key != "fault"]
+            return ("faults", fault_indexes[index], *written)
     return tuple(part for part in location if part not in _UNION_BRANCHES)
 
 
@@ -284,7 +281,9 @@ def _is_other_union_branch(location: tuple[str | int, ...], kind: str, value: ob
     branch = next((part for part in location if part in _UNION_BRANCHES), None)
     if branch is None:
         return False
-    return kind == "model_type" if branch == "ExpectedIncident" else isinstance(value, dict)
+    if branch == "ExpectedIncident":
+        return kind == "model_type"  # pydantic's error for an input that is no mapping
+    return isinstance(value, dict)
 
 
 _UNION_BRANCHES = frozenset({"ExpectedIncident", "literal['none','any']"})

@@ -1,8 +1,4 @@
-"""Decide whether a drill passed, by comparing the observed incidents and pages with the expected ones (pure).
-
-A drill injects the faults of a scenario and watches the alarm engine. An incident's *scope* is the set of labels that
-names the affected part of the system, such as ``{zone: az1}``.
-"""
+"""Decide whether a drill passed, by comparing the observed incidents and pages with the expected ones (pure)."""
 
 from collections.abc import Sequence
 from dataclasses import asdict, dataclass, field
@@ -185,15 +181,14 @@ def match_incidents(
 ) -> list[tuple[ExpectedIncident, ApiObject | None]]:
     """Pair each expected incident with an actual one: by scope if possible, else the most severe, then the earliest."""
     unmatched = sorted(incidents, key=_by_severity_then_time)
-    matches: dict[int, ApiObject | None] = {}
-    for by_scope in (True, False):
-        for index, wanted in enumerate(expected):
-            if matches.get(index) is None:
-                candidates = (incident for incident in unmatched if not by_scope or incident["scope"] in wanted.scopes)
-                chosen = next(candidates, None)
-                matches[index] = chosen
-                unmatched = [incident for incident in unmatched if incident is not chosen]
-    return [(wanted, matches[index]) for index, wanted in enumerate(expected)]
+    matches: list[ApiObject | None] = []
+    for wanted in expected:
+        in_scope = next((incident for incident in unmatched if incident["scope"] in wanted.scopes), None)
+        matches.append(in_scope)
+        unmatched = [incident for incident in unmatched if incident is not in_scope]
+    # An expectation that no incident fits takes the next one that is left over, so that the verdict can show both.
+    left_over = iter(unmatched)
+    return [(wanted, match or next(left_over, None)) for wanted, match in zip(expected, matches, strict=True)]
 
 
 def _most_severe(incidents: Sequence[ApiObject]) -> ApiObject | None:

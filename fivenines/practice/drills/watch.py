@@ -1,7 +1,4 @@
-"""Poll the alarm engine during a drill: wait for a healthy stack, then collect incidents and pages (shell).
-
-A *drill* is a rehearsed outage. The *stack* is the bundled store with its monitoring.
-"""
+"""Poll the alarm engine during a drill: wait for a healthy stack, then collect incidents and pages (shell)."""
 
 import asyncio
 import contextlib
@@ -13,6 +10,7 @@ from fivenines.clients.alarm_engine import EngineUnreachable
 from fivenines.practice.demo.shop.names import SERVICE
 from fivenines.practice.drills.environment import AlarmEngineApi, ZoneAdminApi
 from fivenines.practice.drills.replication_health import find_incomplete_groups
+from fivenines_core.wire.part import parse_part
 
 Progress = Callable[[str], None]
 
@@ -86,7 +84,8 @@ def holds_up_drills(incident: dict[str, Any]) -> bool:
     """
     scope = incident.get("scope", {})
     # An incident about one of the shop's customers has a scope such as {"table": "shop/NAME"}.
-    is_about_a_tenant = scope.get("table", "").startswith(f"{SERVICE}/")
+    part = parse_part(scope.get("table", ""))
+    is_about_a_tenant = part is not None and part.service == SERVICE
     return scope != {"service": SERVICE} and not is_about_a_tenant
 
 

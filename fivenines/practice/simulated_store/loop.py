@@ -85,6 +85,7 @@ class VirtualLoop(asyncio.BaseEventLoop):
         ready, timers = self._ready, self._timers
         if not ready and not self._stopping:
             self._advance_to_next_timer()
+        # ``timers[0]`` is the earliest timer: ``[0]`` of it is its due time, and ``[2]`` its handle.
         while timers and timers[0][0] <= self._now:
             ready.append(heappop(timers)[2])
         for _ in range(len(ready)):
@@ -100,11 +101,13 @@ class VirtualLoop(asyncio.BaseEventLoop):
 
     def _advance_to_next_timer(self) -> None:
         timers = self._timers
-        while timers and timers[0][2].callback is None:
-            heappop(timers)
-        if not timers:
-            raise DeadlockError(f"at {self._now:.3f} s no timer is due and every task is waiting, which is a deadlock")
-        self._now = max(self._now, timers[0][0])
+        while timers:
+            due_at, _, handle = timers[0]
+            if handle.callback is not None:
+                self._now = max(self._now, due_at)
+                return
+            heappop(timers)  # it was cancelled
+        raise DeadlockError(f"at {self._now:.3f} s no timer is due and every task is waiting, which is a deadlock")
 
     def call_soon_threadsafe(self, callback: Callable[..., object], *args: Any) -> _Handle:  # type: ignore[override]
         """Schedule the callback like ``call_soon``. Only Ctrl-C calls this, and the loop never needs waking."""

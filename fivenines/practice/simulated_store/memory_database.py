@@ -61,7 +61,7 @@ class MemoryDatabase:
         self.lock_file = _lock_folder() / str(next(_numbers))
         log, mark = (self._read_file(suffix) for suffix in ("-wal", "-mark"))
         progress = inspect(log or b"", mark)
-        if progress is None:
+        if progress is None:  # the WAL is not needed, and must be removed
             for suffix in ("-mark", "-wal"):
                 self.step()
                 del directory.files[f"{name}{suffix}"]

@@ -10,6 +10,8 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field
 
 SECTOR_BYTES = 512
+IN_ORDER_CHANCE = 0.7
+GARBAGE_CHANCE = 0.3
 
 
 @dataclass(slots=True)
@@ -69,23 +71,30 @@ class MemoryFile:
 
     def _surviving_writes(self, rng: random.Random) -> Iterator[_UnsyncedWrite]:
         """Yield the writes that survive: usually a prefix whose last write is torn, sometimes an arbitrary subset."""
-        in_order = rng.random() < 0.7
-        last = rng.randint(0, len(self._unsynced))
+        in_order = rng.random() < IN_ORDER_CHANCE
+        interrupted = rng.randint(0, len(self._unsynced))  # the number of the write during which the power failed
         for number, write in enumerate(self._unsynced):
-            intact = number < last if in_order else rng.random() < 0.5
-            if intact:
+            if in_order:
+                is_intact = number < interrupted
+                may_be_torn = number == interrupted
+            else:
+                is_intact = rng.random() < 0.5
+                may_be_torn = True
+            if is_intact:
                 yield write
-            elif write.data and (number == last or not in_order) and (torn := _tear(write, rng)).data:
-                yield torn
+            elif may_be_torn and write.data:  # a truncation cannot be torn
+                torn = _tear(write, rng)
+                if torn.data:
+                    yield torn
 
 
 def _tear(write: _UnsyncedWrite, rng: random.Random) -> _UnsyncedWrite:
     """Return a possibly empty prefix of the write, sometimes followed by garbage up to the end of its sector."""
     length = rng.randint(0, len(write.data))
     data = write.data[:length]
-    if data and rng.random() < 0.3:
-        rest = min(-(write.offset + length) % SECTOR_BYTES, len(write.data) - length)
-        data += rng.randbytes(rest)
+    if data and rng.random() < GARBAGE_CHANCE:
+        to_end_of_sector = -(write.offset + length) % SECTOR_BYTES
+        data += rng.randbytes(min(to_end_of_sector, len(write.data) - length))
     return _UnsyncedWrite(write.offset, data, b"", write.size)
 
 

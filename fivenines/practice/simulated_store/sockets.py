@@ -15,7 +15,7 @@ import random
 import ssl
 from collections.abc import Callable
 from types import SimpleNamespace
-from typing import Any, Protocol, cast
+from typing import Any, NamedTuple, Protocol, cast
 
 ProtocolFactory = Callable[[], asyncio.BaseProtocol]
 Respond = Callable[[bytes], bytes | None]
@@ -157,12 +157,18 @@ class SimulatedListener:
         """Return at once, because closing is immediate."""
 
 
+class _Listening(NamedTuple):
+    listener: SimulatedListener
+    accept: ProtocolFactory
+    certificates: CertificateSource | None
+
+
 class SimulatedSockets:
     """The listeners and connections of all simulated hosts."""
 
     def __init__(self, loop: asyncio.AbstractEventLoop, rng: random.Random) -> None:
         self.loop, self._rng = loop, rng
-        self._listening: dict[tuple[str, int], tuple[SimulatedListener, ProtocolFactory, CertificateSource | None]] = {}
+        self._listening: dict[tuple[str, int], _Listening] = {}
         self._datagrams: dict[tuple[str, int], Respond] = {}
         self._ends: dict[str, dict[ConnectionEnd, None]] = {}
         """The server ends of open connections, by host. Unlike a set, a dict has the same order in every run."""
@@ -189,12 +195,12 @@ class SimulatedSockets:
         if (host, port) in self._listening:
             raise OSError(errno.EADDRINUSE, os.strerror(errno.EADDRINUSE))
         listener = SimulatedListener(self, (host, port))
-        self._listening[host, port] = (listener, factory, certificates)
+        self._listening[host, port] = _Listening(listener, factory, certificates)
         return listener
 
     def unlisten(self, address: tuple[str, int], listener: SimulatedListener) -> None:
         """Stop accepting connections at the address, unless another listener has taken it over."""
-        if address in self._listening and self._listening[address][0] is listener:
+        if address in self._listening and self._listening[address].listener is listener:
             del self._listening[address]
 
     async def connect(
@@ -289,7 +295,7 @@ class SimulatedSockets:
     def kill(self, host: str) -> None:
         """Kill a host's programs: remove its listeners and close its connections."""
         self.thaw(host)
-        for address in [address for address in self._listening if address[0] == host]:
-            del self._listening[address]
+        for port in [port for listening_host, port in self._listening if listening_host == host]:
+            del self._listening[host, port]
         for end in list(self._ends.pop(host, {})):
             end.close()

@@ -17,6 +17,7 @@ from fivenines.practice.demo.shop.names import SERVICE, TENANTS
 from fivenines_core.model.subject import owner_of
 from fivenines_core.wire.interval import INTERVAL_SECONDS, MINUTES_PER_INTERVAL, intervals_between
 from fivenines_core.wire.observation import Connection, OperationClass, Outcome, Vantage
+from fivenines_core.wire.part import Part
 from fivenines_core.wire.series import Reading, Series
 
 Counts = NDArray[np.int64]
@@ -83,7 +84,7 @@ def _shop_rates(config: Config) -> Iterator[tuple[Series, float]]:
     for zone in config.canary.zones:
         yield _probes(SERVICE, zone, check, OperationClass.CHECK), shop.probes_per_second / len(config.canary.zones)
     for vantage, tenant in product(COUNTING_VANTAGES, TENANTS):
-        yield _requests(f"{SERVICE}/{tenant}", vantage, OperationClass.CHECK), TENANTS[tenant]
+        yield _requests(str(Part(SERVICE, tenant)), vantage, OperationClass.CHECK), TENANTS[tenant]
 
 
 def _probes(table: str, zone: str, endpoint: str, operation: OperationClass) -> Series:
@@ -118,7 +119,7 @@ def _failed_share(outage: SampleOutage, series: Series) -> float:
             return 1.0
         case "zone" if not is_shop and not is_probe:
             return FAILOVER_SHARE
-        case "tenant" if series.table == f"{SERVICE}/{BROKEN_TENANT}":
+        case "tenant" if series.table == str(Part(SERVICE, BROKEN_TENANT)):
             return 1.0
         case "balancer" if is_shop and series.vantage is Vantage.CUSTOMER:
             return 1 / DROPPED_ONE_IN

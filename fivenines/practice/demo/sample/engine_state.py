@@ -92,6 +92,7 @@ def _add_requests(counter_set: CounterSet, counts: SampleCounts) -> None:
     for index, series in enumerate(counts.series):
         if series.vantage in VANTAGES:
             subject = counter_set.table_index.register(VANTAGES.index(series.vantage), series.table)
+            # The counter set has one row for each side (read or write) of each table or tenant.
             rows[index] = len(SIDES) * subject + SIDES.index(series.operation.side)
     counter_set.reserve()
     hours, by_series = _by_hour(counts)

@@ -19,6 +19,7 @@ from fivenines_core.model.spans import Stretch
 from fivenines_core.model.subject import WHOLE_STORE
 from fivenines_core.wire.incident import AffectedService, IncidentEvidence, RecoveryEvidence, TimelineEntry
 from fivenines_core.wire.observation import Vantage
+from fivenines_core.wire.part import Part
 from fivenines_core.wire.traffic import ALL_SOURCES, EvidenceSource, FailedShare, FailingTraffic
 
 VANTAGES = {"checks": Vantage.CANARY, "servers": Vantage.SERVER, "clients": Vantage.CUSTOMER}
@@ -204,5 +205,5 @@ def _scope_of(outage: SampleOutage) -> dict[str, str]:
     if outage.kind == "zone":
         return {"zone": outage.zone}
     if outage.kind == "tenant":
-        return {"service": SERVICE, "table": f"{SERVICE}/{BROKEN_TENANT}"}
+        return {"service": SERVICE, "table": str(Part(SERVICE, BROKEN_TENANT))}
     return {"service": SERVICE}

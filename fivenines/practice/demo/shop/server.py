@@ -1,6 +1,6 @@
 """Serve the demo's web shop, which keeps its sessions in the bundled store, and run its recurring job (shell).
 
-The monitoring's checks log in directly at the shop's server. The shop's customers, the *tenants*, request their products
+The monitoring's checks log in directly at the shop's server. The shop's customers, its tenants, request their products
 through a load balancer. To save a process, the balancer is only a handler that calls the server's handler, and
 the query string says which of its machines is meant.
 """
