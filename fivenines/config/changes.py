@@ -36,12 +36,14 @@ def edited_keys(old: Config, new: Config, changed: list[str]) -> list[str]:
 
     ``changed`` also has what is derived from the shorthand sections (``Watched``), such as ``canary.checks``.
     """
+    if not changed:
+        return []
     sections = {key.partition(".")[0] for key in changed}.union(Watched.model_fields)
     before, after = _written_values(old.origin.tree), _written_values(new.origin.tree)
     return [
         key
         for section in after | before
-        if changed and section in sections
+        if section in sections
         for key in changed_keys(before.get(section) or {}, after.get(section) or {}, section)
     ]
 

@@ -41,9 +41,8 @@ def unreachable_quorums(tree: Node, cfa: CfaConfig, locations: tuple[str, ...]) 
             shorthand = ("services", name, "quorum") if name else ("defaults", "quorum")
             path, node, _ = locate(shorthand, tree)
             if path != shorthand:
-                path, node, _ = locate(
-                    ("cfa", "alerts", *(("services", name) if name else ("default",)), "quorum"), tree
-                )
+                in_full = ("cfa", "alerts", "services", name) if name else ("cfa", "alerts", "default")
+                path, node, _ = locate((*in_full, "quorum"), tree)
             yield node.message(
                 path,
                 f"there are not {settings.quorum} locations that probe, so a failure seen by all of them pages; "

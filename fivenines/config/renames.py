@@ -23,7 +23,8 @@ def current_names(remembered: Mapping[str, str], services: Mapping[str, Service]
         # The keys of ``remembered`` are former names, so ``latest`` has the names that are not recorded as former.
         latest = [name for name in names if name not in remembered]
         # A name in ``services`` is preferred. A service that has been removed keeps its latest name.
-        current = next(iter([name for name in latest if name in services] or in_use or latest or names))
+        latest_in_use = [name for name in latest if name in services]
+        current, *_ = (*latest_in_use, *in_use, *latest, *names)
         renamed |= {name: current for name in names if name != current and name not in services}
     return renamed
 
@@ -45,9 +46,11 @@ def reused_names(remembered: Mapping[str, str], services: Mapping[str, Service])
     """Yield each service that would share another's history: its name, the former name that it uses, and the other."""
     for names in _connected_names(remembered, services):
         in_use = [name for name in names if name in services]
-        # False sorts first. The history belongs to the name that is recorded as current, or else to a new name, and
-        # only as a last resort to a former one.
-        owner = min(in_use, key=lambda name: (name in remembered, name not in remembered.values()), default="")
+        # The history belongs to the name that is recorded as current, or else to a new name, and only as a last resort
+        # to a former one. ``min`` takes the first such name, because False sorts before True.
+        is_former = {name: name in remembered for name in in_use}
+        is_current = {name: name in remembered.values() for name in in_use}
+        owner = min(in_use, key=lambda name: (is_former[name], not is_current[name]), default="")
         for name in (name for name in in_use if name != owner):
             known: Collection[str] = {*remembered, *remembered.values()}
             yield name, next((used for used in (name, *services[name].was) if used in known), name), owner

@@ -68,8 +68,8 @@ def team_problems(watched: Watched) -> Iterator[tuple[KeyPath, str]]:
     for name, team in watched.teams.items():
         for index, step in enumerate(team.escalate):
             references |= {("teams", name, "escalate", index, "to", n): to for n, to in enumerate(step.to)}
-    for place, name in references.items():
-        if name is not None and (problem := _reference_problem(watched, place, name)):
+    for place, named in references.items():
+        if named is not None and (problem := _reference_problem(watched, place, named)):
             yield place, problem
 
 

@@ -39,18 +39,28 @@ def probed_elsewhere(tree: Node, zone: str | None) -> set[KeyPath]:
 
     ``zone`` is the only zone whose canary runs here, or None for all of ``canary.zones``.
     """
-    here, elsewhere, used = {zone} if zone else _own_zones(tree), set[KeyPath](), set[KeyPath]()
-    for location in (*check_locations(tree), *endpoint_locations(tree)):
-        chosen = next((keys["from"] for keys in written_in(tree, location) if "from" in keys), None)
+    here = {zone} if zone else _own_zones(tree)
+    used: set[KeyPath] = set()
+    elsewhere: set[KeyPath] = set()
+    for check_path in (*check_locations(tree), *endpoint_locations(tree)):
+        chosen = next((keys["from"] for keys in written_in(tree, check_path) if "from" in keys), None)
         runs_here = chosen is None or chosen.is_null or not here.isdisjoint(_names(chosen))
-        # A single check may be written without a list. Its path in the file then lacks the index 0.
-        is_single = (
-            location[-1:] == (0,) and (node := node_at(tree, location[:-1])) and not isinstance(node.value, list)
-        )
-        owners = [location[:2], ("defaults",)] if location[0] == "services" else []
-        (used if runs_here else elsewhere).update([location[:-1] if is_single else location, *owners])
+        paths = {_as_written(tree, check_path)}
+        if check_path[0] == "services":
+            service_path = check_path[:2]
+            paths |= {service_path, ("defaults",)}
+        if runs_here:
+            used |= paths
+        else:
+            elsewhere |= paths
     # A service's settings and ``defaults`` are needed as soon as one check that inherits from them runs here.
     return elsewhere - used
+
+
+def _as_written(tree: Node, check_path: KeyPath) -> KeyPath:
+    """Drop the index 0 from the path of a single check that is written without a list."""
+    parent = node_at(tree, check_path[:-1]) if check_path[-1] == 0 else None
+    return check_path[:-1] if parent and not isinstance(parent.value, list) else check_path
 
 
 def _own_zones(tree: Node) -> set[str]:

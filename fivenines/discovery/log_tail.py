@@ -55,7 +55,7 @@ def _newest_of_each_rotation(files: Iterable[SeenFile]) -> list[SeenFile]:
 def _lines_from(file: OpenFile, start: int, size: int) -> Iterator[str]:
     offset = start
     while offset < start + size and (lines := file.read(offset, start + size)):
-        begins_within_a_line = offset == start > 0
+        begins_within_a_line = offset == start and start > 0
         yield decoded(lines.data.partition(b"\n")[2] if begins_within_a_line else lines.data)
         offset = lines.offset
         if not lines.has_more:

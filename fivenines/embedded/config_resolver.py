@@ -1,8 +1,7 @@
 """Resolve each configuration once during a reload, so that a rollback restores exactly what was running (shell).
 
-To *resolve* the user's configuration is to fill in addresses, secret files and the names of checks. A check takes its
-name from the configuration in effect. If a rollback resolved the old configuration again, its checks would therefore
-take their names from the one that has just failed.
+Resolving also names the checks, and a check takes its name from the configuration in effect. If a rollback resolved the
+old configuration again, its checks would therefore take their names from the one that has just failed.
 """
 
 from typing import NamedTuple

@@ -74,8 +74,10 @@ class LogFile(logging.StreamHandler[TextIO]):
         size = os.fstat(self._descriptor).st_size
         room = max(0, self._max_bytes - size)
         end = len(data) if len(data) <= room else data.rfind(b"\n", 0, room) + 1
-        if end or not size:
-            return os.write(self._descriptor, data[: end or None])
+        if end:
+            return os.write(self._descriptor, data[:end])
+        if size == 0:  # the first line is longer than a whole file, so a new file would not help
+            return os.write(self._descriptor, data)
         os.close(self._descriptor)
         self._descriptor = None
         self._path.replace(f"{self._path}.1")

@@ -46,7 +46,9 @@ class Item:
     @property
     def status(self) -> Status:
         """The verdict on the translation."""
-        return "left out" if self.omission else "changed" if self.changes else "same"
+        if self.omission:
+            return "left out"
+        return "changed" if self.changes else "same"
 
     @property
     def reasons(self) -> list[str]:

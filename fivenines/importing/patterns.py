@@ -23,13 +23,13 @@ _POSIX_CLASSES = {
 # anchor (^+), or any other character.
 _GO_TOKEN = re.compile(r"(?s)\\Q.*?(?:\\E|\Z)|\\.|\[\^?\]?(?:\[:\w+:\]|\\.|[^\]])*\]|\$\{\w+\}|\(\?<|\^\+|.")
 _GLOB_TOKEN = re.compile(rf"(?s){VARIABLE.pattern}|\\.|\[\^?(?:\\.|[^\]])+\]|.")
+_VARIABLE_OR_SPECIAL = re.compile(VARIABLE.pattern + r"|(?P<special>[\\.^$*+?()\[\]{}|])")
 _FLAGS = re.compile(r"\(\?([ims]+)\)")
 
 
 def escape(text: str) -> str:
     """Escape only what a regular expression would misread, so that the result stays readable. Variables stay."""
-    # VARIABLE has two groups, so group 3 is the special character.
-    return re.sub(rf"{VARIABLE.pattern}|([\\.^$*+?()\[\]{{}}|])", lambda m: f"\\{m[0]}" if m[3] else m[0], text)
+    return _VARIABLE_OR_SPECIAL.sub(lambda match: f"\\{match[0]}" if match["special"] else match[0], text)
 
 
 def from_go(pattern: str, *, multiline_text: bool = False) -> str:
@@ -85,8 +85,10 @@ def from_glob(glob: str, start: str = "^", end: str = "$") -> str:
             parts.append("")
         elif piece == "?":
             parts[-1] += "."
+        elif piece.startswith("[") and piece != "[":  # a character class is the same in both
+            parts[-1] += piece
         else:
-            parts[-1] += piece if piece[0] == "[" and len(piece) > 1 else escape(piece.removeprefix("\\"))
+            parts[-1] += escape(piece.removeprefix("\\"))
     if len(parts) == 1:
         return f"(?s){start}{parts[0]}{end}" if "?" in glob else f"{start}{parts[0]}{end}"
     first, *middle, last = parts

@@ -7,7 +7,7 @@ from fivenines.importing.documents import Section
 from fivenines.importing.patterns import from_go, grouped
 
 Labels = dict[str, str]
-_REFERENCE = re.compile(r"\$\$|\$\{(\w+)\}|\$(\w+)")
+_REFERENCE = re.compile(r"\$\$|\$\{(?P<braced>\w+)\}|\$(?P<bare>\w+)")
 
 
 def relabel(labels: Labels, rules: Iterable[Section]) -> Labels | None:
@@ -53,9 +53,10 @@ def _expand(template: str, match: re.Match[str]) -> str:
     groups = {"0": match[0], **{str(index): text for index, text in enumerate(match.groups(), 1)}, **match.groupdict()}
 
     def group(reference: re.Match[str]) -> str:
-        name = reference[1] or reference[2]
+        name = reference["braced"] or reference["bare"]
         if name is None:
             return "$"
-        return reference[0] if name not in groups and reference[1] and name.isupper() else groups.get(name) or ""
+        is_variable = reference["braced"] and name.isupper() and name not in groups
+        return reference[0] if is_variable else groups.get(name) or ""
 
     return _REFERENCE.sub(group, template)

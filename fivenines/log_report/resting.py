@@ -47,6 +47,7 @@ def _missed_in(report: Report, log: CountedLog) -> Iterator[str]:
         if part.uptime_verdict == "missed":
             missed[Part(part.service, part.part)] = part.downtime_seconds
     for name, downtime_seconds in missed.items():
+        # If most of the downtime was given with --downtime, the result rests on that, and not on failed requests.
         given_seconds = length(log.downtime_in(report.span, [name]))
         if 2 * given_seconds <= (downtime_seconds or 0.0):
             yield name.name if isinstance(name, Part) else THE_SERVICE

@@ -45,7 +45,8 @@ async def send_test_pages(config: CfaConfig, by: str) -> list[PageDeliveryResult
     opening_events = start_drill({"region": config.region}, by, now)
     events = [*opening_events, close_incident(opening_events[-1].incident, now, OVER)]
     aliases = Routes.from_config(config.destinations).aliases
-    distinct = [each for each in destinations if each.name == aliases[each.name] != LOG_NAME]
+    # ``aliases`` maps each name to the first name of the same address.
+    distinct = [each for each in destinations if each.name == aliases[each.name] and each.name != LOG_NAME]
     try:
         sent = await asyncio.gather(*(_send_to(destination, config, events) for destination in distinct))
     finally:

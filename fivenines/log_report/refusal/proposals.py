@@ -51,7 +51,8 @@ def _guesses(lines: Sequence[Unwrapped], heading: str) -> Iterator[str]:
     bare = [line.text for line in lines]
     yield from guess_keys(whole, heading)
     for texts in [bare] if bare == whole else [bare, whole]:  # a prefix may hold the only time
-        for example in texts[:: len(texts) // EXAMPLES + 1]:
+        step = len(texts) // EXAMPLES + 1
+        for example in texts[::step]:
             yield from guess_templates(example, texts)
 
 

@@ -1,8 +1,4 @@
-"""Configure and start one simulated stack per region, connected by a simulated network (shell).
-
-A stack is the store together with its canaries, collector and alarm engine. A witness region, which only votes on the
-writes of other regions, runs the store alone.
-"""
+"""Configure and start one simulated stack per region, connected by a simulated network (shell)."""
 
 import random
 from collections.abc import AsyncIterator

@@ -53,7 +53,8 @@ def _seal_intervals(ledger: Ledger, counts: SampleCounts) -> None:
 
     with ledger.transaction() as database:
         for start, failed in zip(counts.starts, counts.failed.tolist(), strict=True):
-            row = (start, start + INTERVAL_SECONDS, *summary_and_body(tuple(failed)), FIRST)
+            sealed_at = start + INTERVAL_SECONDS
+            row = (start, sealed_at, *summary_and_body(tuple(failed)), FIRST)
             database.execute("INSERT INTO sealed VALUES (?, 1, ?, ?, ?, ?)", row)
 
 
