@@ -3,14 +3,14 @@
 An acknowledgement is read up to half a minute after it was given, and PagerDuty goes on showing it whatever happens
 next. So it covers only what the page's last message had said by then, as that message's acknowledgement link would.
 
-An *alert* is one service's problem within an incident. An incident can page several times, and several alerts can share
-a page. PagerDuty knows each page by a key, whose *suffix* gives the page's number. ``tracked`` has the incident's alerts
-as they are now, and a ``record`` for each destination: ``held`` lists the suffixes that are open there, and ``told`` is
-an alert as it was last reported, with an *entry* for each key that it is under. ``alert.pages`` and ``alert.changes``
-are counters, so a higher number than was reported means news.
+An incident can page several times, and several alerts can share a page. PagerDuty knows each page by a key, whose
+*suffix* gives the page's number. ``tracked`` has the incident's alerts as they are now, and a ``record`` for each
+destination: ``held`` lists the suffixes that are open there, and ``told`` is an alert as it was last reported, with an
+*entry* for each key that it is under. ``alert.pages`` and ``alert.changes`` are counters, so a higher number than was
+reported means news.
 
-A *return* is a failure soon after a recovery. An alert is *released* when its mute ends. ``renames`` gives the current
-name of a service that has been renamed since a message.
+An alert is *released* when its mute ends. ``renames`` gives the current name of a service that has been renamed since a
+message.
 """
 
 from collections.abc import Sequence
@@ -95,7 +95,7 @@ def covered_services(page: Page, seen: Notification, tracked: TrackedIncident, r
             # wait for their first probe after a mute.
             is_covered = service in listed
         else:
-            is_covered = not _has_news(alert, known[service], tracked.failing_at(service))
+            is_covered = not _has_news(alert, known[service], tracked.where_it_fails(service))
         if is_covered:
             covered.append(service)
     return covered
@@ -111,10 +111,10 @@ def worse_since(seen: Notification, tracked: TrackedIncident, renames: Renames) 
     return {alert.service for alert in worse if alert.changes > changes_seen.get(alert.service, 0)}
 
 
-def _has_news(alert: AlertStatus, known: Reported, failing_at: str) -> bool:
+def _has_news(alert: AlertStatus, known: Reported, where_it_fails: str) -> bool:
     """Return whether something has happened since ``known`` that would have ended an acknowledgement given then."""
     # Until a return pages, nothing records whether it has got worse. So any change in where it fails counts as news.
-    has_return_changed = known.stage == "returned" and failing_at != known.failing_at
+    has_return_changed = known.stage == "returned" and where_it_fails != known.failing_at
     if has_return_changed:
         return True
     # Whoever acknowledges a return knows that it may last, so the one page which says that it has lasted is no news.

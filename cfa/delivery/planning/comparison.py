@@ -1,17 +1,11 @@
 """Compare one alert with what one destination was told about it, and say which message is due (pure).
 
-An *alert* is one service's problem within an incident. The rules compare states rather than react to changes, so a
-message that is owed stays owed until it has been planned. ``docs/reference/incidents.md`` has the rules as a table, and
-:mod:`cfa.delivery.planning.facts` gathers the facts that they need.
+The rules compare states rather than react to changes, so a message that is owed stays owed until it has been planned.
+``docs/reference/incidents.md`` has the rules as a table, and :mod:`cfa.delivery.planning.facts` gathers the facts that
+they need. The kind of message "trigger" is a page.
 
-The rules use these terms:
-
-* A *page* wakes somebody, and its kind of message is "trigger". A *ticket* or an *update* wakes nobody.
-* An alert is *pending* while its service has not been down for long enough to page.
-* A *return* is a failure soon after a recovery (flapping). It gets an update, and a page only if it lasts.
-* A *cause* is a failing service that the alert's service needs, such as the database behind a shop.
-* ``told`` is the record of what the destination knows of the alert. Its ``stage`` says how the alert was reported.
-  Its counts of ``pages`` and ``changes`` are copied from the alert, so a higher count in the alert means news.
+``told`` is the record of what the destination knows of the alert. Its ``stage`` says how the alert was reported. Its
+counts of ``pages`` and ``changes`` are copied from the alert, so a higher count in the alert means news.
 """
 
 from dataclasses import dataclass
@@ -75,8 +69,8 @@ class AlertFacts:
     """None if the alert is not routed to this destination now. If it was earlier, its end is still reported there."""
     told: Reported | None
     """What the destination knows of the alert, or None if it has never heard of the alert."""
-    failing_at: str
-    """The checks, zone and address to report as failing."""
+    where_it_fails: str
+    """A text that lists the failing checks, zone and address. If it changes, an update is due."""
     shared_page: Reported | None
     """A page that the destination got for another alert of the incident, if that page covers this alert too."""
     was_just_named: bool
@@ -108,7 +102,7 @@ class AlertFacts:
             at=now,
             pages=self.alert.pages,
             changes=self.alert.changes,
-            failing_at=self.failing_at,
+            failing_at=self.where_it_fails,
             page_sent_at=self.alert.changed_at,  # when the alert called for the page; read only if it has one
             cause_acknowledged_by=self.cause_acknowledged_by,
             entries=self.told.entries if self.told and self.told.is_open else (),
@@ -181,6 +175,7 @@ def _announce(facts: AlertFacts, announced: Reported | None, now: float) -> Step
         PageStage.PAGE_FOR_CAUSE: _under_page_for_cause,
         PageStage.SHORT_RETURN: _as_short_return,
     }
+    # The first rule that applies decides. If none does, the alert gets a page of its own.
     for _, rule in in_order(rules):
         if step := rule(facts, announced, now):
             return step
@@ -261,14 +256,14 @@ def _follow_up(facts: AlertFacts, told: Reported, now: float) -> Step:
         # The acknowledgement was for an earlier return, so this one waits for its own.
         if alert.reason == RETURNED and told.stage == "acknowledged" and not alert.is_acknowledged:
             told = replace(told, stage="returned", at=now)
-        return Step(replace(told, changes=alert.changes, failing_at=facts.failing_at), "update", alert.reason)
+        return Step(replace(told, changes=alert.changes, failing_at=facts.where_it_fails), "update", alert.reason)
     # Whoever was told to start with the database should know that somebody else is at it.
-    if facts.cause_acknowledged_by not in ("", told.cause_acknowledged_by):
+    if facts.cause_acknowledged_by and facts.cause_acknowledged_by != told.cause_acknowledged_by:
         return Step(replace(told, cause_acknowledged_by=facts.cause_acknowledged_by), "update", CAUSE_ACKNOWLEDGED)
     if facts.has_lost_cause:
         return Step(told, "update", CAUSE_RECOVERED)
-    if facts.failing_at != told.failing_at:
-        return Step(replace(told, failing_at=facts.failing_at), "update", CHANGED)
+    if facts.where_it_fails != told.failing_at:
+        return Step(replace(told, failing_at=facts.where_it_fails), "update", CHANGED)
     if facts.is_reminder_due:
         return Step(told, "update", REMINDER)
     return Step(told)

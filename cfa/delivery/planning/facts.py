@@ -1,14 +1,14 @@
 """Gather the facts that decide which message one destination gets about each alert of an incident (pure).
 
-An *alert* is one service's problem within an incident, and :mod:`cfa.delivery.planning.comparison` makes the decision.
-The main question here is whether an alert needs a page of its own. It does not in two cases:
+:mod:`cfa.delivery.planning.comparison` makes the decision. The main question here is whether an alert needs a page of
+its own. It does not in two cases:
 
 * It can *share* a page. If shop and blog fail together and shop has paged, blog is added to that page by an update.
-* The destination was paged for a *cause*, a failing service that the alert's service needs, such as its database.
+* The destination was paged for one of the alert's causes, such as the database behind a shop.
 
 ``context.record`` holds what the destination was told about the incident, and ``told`` is its entry for one alert. An
 alert counts how often it has called for a page, so ``told.pages == alert.pages`` means that the destination knows of
-the latest time. An alert is *pending* until its service has been down for long enough to page, and then it *fires*.
+the latest time. An alert *fires* once it is no longer pending.
 
 There are two clocks, and a time is compared only with others of the same clock:
 
@@ -63,7 +63,7 @@ def _facts_of(context: PlanningContext, service: str, latest_page: _Page | None)
     told = context.record.told.get(service)
     routing = context.routings.get(service)
 
-    failing_at = tracked.failing_at(service)
+    where_it_fails = tracked.where_it_fails(service)
     was_just_named = False
     shared_page = None
     has_page_for_cause = False
@@ -73,9 +73,9 @@ def _facts_of(context: PlanningContext, service: str, latest_page: _Page | None)
         has_other_news = alert.changes > told.changes
         is_too_soon = context.now - context.record.sent_at < UPDATE_SECONDS
         # Once the service works again, such an update would be out of date.
-        is_outdated = failing_at != told.failing_at and not context.is_failing(tracked.incident, service)
+        is_outdated = where_it_fails != told.failing_at and not context.is_failing(tracked.incident, service)
         if (is_too_soon or is_outdated) and not has_other_news:
-            failing_at = told.failing_at
+            where_it_fails = told.failing_at
     else:
         # The alert may need a page. Look for an earlier message or page that makes one unnecessary.
         was_just_named = _was_just_named(context, alert)
@@ -88,7 +88,7 @@ def _facts_of(context: PlanningContext, service: str, latest_page: _Page | None)
         owed=what_is_owed(tracked.incident, alert, routing),
         routing=routing,
         told=told,
-        failing_at=failing_at,
+        where_it_fails=where_it_fails,
         shared_page=shared_page,
         was_just_named=was_just_named,
         needs_own_entry=context.is_for_alertmanager,
@@ -217,6 +217,7 @@ def _was_just_named(context: PlanningContext, alert: AlertStatus) -> bool:
     fired_at = alert.changed_at
     if last is None or not alert.is_firing_unmuted or fired_at - last.at > MERGE_SECONDS:
         return False
+    # ``state_then`` is the state in which that message must have shown the service.
     was_being_released = alert.released_at is not None and alert.released_at <= last.at
     state_then = "failing" if was_being_released else "pending"
     named = (each.service for each in last.incident.affected if each.state == state_then)

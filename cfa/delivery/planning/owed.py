@@ -1,8 +1,7 @@
 """Say which alerts of an incident each destination should know of now: by route, fallback or escalation (pure).
 
-An *alert* is one service's problem within an incident. It reaches a destination in one of three ways, which a
-``Routing`` records: a configured *route* names the destination; the destination is the *fallback* of another that has
-not accepted the page; or an *escalation* names it, because nobody has acknowledged the page in time.
+An alert reaches a destination in one of three ways, which a ``Routing`` records: a configured *route* names the
+destination; the destination is the *fallback* of another that has not accepted the page; or an escalation names it.
 """
 
 from collections.abc import Callable, Collection, Iterable, Sequence
@@ -168,10 +167,12 @@ def _unacknowledged_pages(tracked: TrackedIncident, paged_by: float) -> list[Rep
     for record in records:
         for told in record.open:
             alert = tracked.alerts.get(told.service)
+            if alert is None:
+                continue
             # ``told`` is the alert as last reported to this destination. Both count the alert's pages, so equal counts
             # mean that it has not paged again since.
-            is_latest_page = alert is not None and told.stage == "page" and told.pages == alert.pages
-            if alert and is_latest_page and told.at <= paged_by and not alert.is_acknowledged:
+            is_latest_page = told.stage == "page" and told.pages == alert.pages
+            if is_latest_page and told.at <= paged_by and not alert.is_acknowledged:
                 pages.append(told)
     return pages
 

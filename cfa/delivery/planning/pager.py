@@ -4,8 +4,7 @@ A chat shows every message. A pager, such as PagerDuty, instead keeps alerts of 
 one opens. It identifies each by a *key*. An incident has one key there for its ticket, and one for each of its pages.
 :mod:`cfa.delivery.planning.pager_keys` carries out what is decided here.
 
-A *return* is a failure of a service soon after its recovery. A return is announced by an update, and gets a page only
-if it lasts.
+The return of a flapping service is announced by an update, and gets a page only if it lasts.
 """
 
 from collections.abc import Mapping

@@ -8,10 +8,9 @@ For example, shop and blog share the first page. The shop then gets worse, which
 the shop. When the shop recovers, the second key is resolved. The first stays open for the blog.
 
 ``steps`` says what the message does for each service, and a step's ``told`` is what the pager knows afterwards. Its
-stage is "named" for a *follower*: a service that has no page of its own, because a service that it needs has paged.
+stage is "named" for a follower, which has no page of its own and *borrows* the key of its cause's page.
 """
 
-from functools import partial
 from typing import NamedTuple
 
 from cfa.delivery.planning.comparison import Steps, services_still_open
@@ -36,13 +35,17 @@ Keys = dict[str, list[str]]
 
 
 class PagerChange(NamedTuple):
-    """The events to send to a pager, and its state afterwards. ``Notification`` and ``Reported`` explain the fields."""
+    """The events to send to a pager, and its state afterwards."""
 
     events: tuple[PagerEvent, ...]
     held: tuple[str, ...]
+    """The suffixes of the keys that stay open, the oldest first."""
     latest_page: int
+    """The number in the key of the incident's latest page."""
     entries: dict[str, tuple[PagerEntry, ...]]
+    """The entries of each service that stays open."""
     ended: tuple[PagerEntry, ...]
+    """The entries that Alertmanager must be told to end."""
 
 
 def change_in_pager(
@@ -72,17 +75,16 @@ def change_in_pager(
 
     # The resolves come last, so that the pager is never without an open alert while a service fails.
     events = _events(action, held, keys, steps, shown) + [PagerEvent("resolve", suffix) for suffix in closed]
-    entry = partial(_entry, context, keys=keys, shown=shown, ticket_labels=labels)
     entries = {}
     for service, suffixes in keys.items():
         if told := steps[service].told:
-            entries[service] = tuple(entry(told, suffix) for suffix in suffixes)
+            entries[service] = tuple(
+                _entry(context, told, suffix, keys=keys, shown=shown, ticket_labels=labels) for suffix in suffixes
+            )
     if action is PagerAction.LEAVE_TRACE:
         ended = [PagerEntry(WHOLE_INCIDENT, TICKET_SUFFIX, labels)]
     else:
-        remaining = {frozenset(each.labels.items()) for own in entries.values() for each in own}
-        labelled = [each for each in record.open_entries if each.labels]
-        ended = [each for each in labelled if frozenset(each.labels.items()) not in remaining]
+        ended = _ended_entries(record.open_entries, entries)
     return PagerChange(tuple(events), tuple(held), latest_page, entries, tuple(ended))
 
 
@@ -92,7 +94,7 @@ def change_in_pager(
 def _keys_before(context: PlanningContext, steps: Steps) -> Keys:
     """Return the keys of the services that stay open, without the page that this message may add them to."""
     record = context.record
-    latest_key = of_pages(record.held)[-1:]
+    open_pages = of_pages(record.held)
     keys = {}
     for service in services_still_open(steps):
         before = record.open_alert(service)
@@ -103,14 +105,14 @@ def _keys_before(context: PlanningContext, steps: Steps) -> Keys:
         # If a page listed a service just before that service was due to page, no further message is sent for it. Only
         # messages create entries, so that service has none yet. It belongs under the key of the latest page.
         has_joined_silently = before is not None and before.stage not in ("ticket", "named") and not of_pages(suffixes)
-        if has_joined_silently:
-            suffixes += latest_key
+        if has_joined_silently and open_pages:
+            suffixes.append(open_pages[-1])
         keys[service] = suffixes
     return keys
 
 
 def _shows_services(context: PlanningContext, action: PagerAction, shown: Incident) -> bool:
-    """Return whether the message tells the pager which services fail. No key waits for one that it never heard of."""
+    """Return whether the message tells the pager which services fail. Only then may a service be added to a key."""
     if action is PagerAction.UPDATE_PAGE:
         # Other pagers get the update of an acknowledged page as a bare acknowledgement.
         return context.is_for_alertmanager or shown.acknowledged_at is None
@@ -128,7 +130,7 @@ def _add_to_page(context: PlanningContext, keys: Keys, steps: Steps, suffix: str
         if before is None or not of_pages(suffixes):
             suffixes.append(suffix)
         elif _is_no_longer_follower(before, told):
-            # The shop has outlasted the database. The database's key need no longer wait for it.
+            # The shop now has a page of its own, so it gives up the key that it had borrowed from the database.
             borrowed = {entry.suffix for entry in before.entries if entry.is_borrowed}
             keys[service] = [each for each in suffixes if each not in borrowed] + [suffix]
         elif told.pages > before.pages and action is not PagerAction.REPEAT_PAGE:
@@ -175,6 +177,12 @@ def _page_with_news(open_pages: list[str], keys: Keys, steps: Steps) -> str:
     """Return the latest key that holds a service with news, or else the latest of all."""
     with_news = {suffix for service, suffixes in keys.items() if steps[service].kind for suffix in suffixes}
     return next((suffix for suffix in reversed(open_pages) if suffix in with_news), open_pages[-1])
+
+
+def _ended_entries(before: list[PagerEntry], after: dict[str, tuple[PagerEntry, ...]]) -> list[PagerEntry]:
+    """Return the entries whose labels no service has any more. Alertmanager knows an alert only by its labels."""
+    open_labels = {frozenset(entry.labels.items()) for of_service in after.values() for entry in of_service}
+    return [entry for entry in before if entry.labels and frozenset(entry.labels.items()) not in open_labels]
 
 
 def _entry(

@@ -1,11 +1,10 @@
 """Plan the notifications that are owed, by comparing each incident with what each destination was told (pure).
 
-An *alert* is one service's problem within an incident. For each destination of an incident, the planner
+For each destination of an incident, the planner
 
 1. finds the alerts that the destination should know of (:mod:`~cfa.delivery.planning.owed`),
-2. compares each alert with the *record* of what the destination was told (:mod:`~cfa.delivery.planning.facts`,
-   :mod:`~cfa.delivery.planning.comparison`), which gives a *step*: the kind of message that is due for the alert, if any, and
-   what the destination knows afterwards, and
+2. compares each alert with the record of what the destination was told (:mod:`~cfa.delivery.planning.facts`,
+   :mod:`~cfa.delivery.planning.comparison`), which gives a step that says which message the alert is due, if any, and
 3. packs the steps into at most one message (:mod:`~cfa.delivery.planning.packing`).
 
 A notification is identified by its incident, its kind (``notify``), its number within that kind and its destination.
@@ -20,8 +19,9 @@ import msgspec
 from cfa.delivery.planning import older_releases
 from cfa.delivery.planning.comparison import Routing, Steps, compare, services_still_open
 from cfa.delivery.planning.facts import MERGE_SECONDS, gather_facts
+from cfa.delivery.planning.heading import choose_heading
 from cfa.delivery.planning.owed import current_routings, routed_alerts
-from cfa.delivery.planning.packing import choose_heading, pack
+from cfa.delivery.planning.packing import pack
 from cfa.delivery.planning.plain_message import plain_message
 from cfa.delivery.planning.record import Record
 from cfa.delivery.planning.routes import Routes

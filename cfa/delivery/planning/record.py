@@ -15,7 +15,7 @@ class Record:
     """One destination's knowledge of one incident. After a restart, it is rebuilt from the latest notification."""
 
     told: dict[str, Reported] = field(default_factory=dict)
-    """What the destination knows of each alert (one service's problem within the incident), by service."""
+    """What the destination knows of each alert, by service."""
     counts: Counter[str] = field(default_factory=Counter)
     """The sequence number of the destination's latest notification of each kind, such as ``update``."""
     held: tuple[str, ...] = ()

@@ -39,7 +39,7 @@ class Routes:
       that only escalations name is left out, and gets the page when its escalation is due.
     * If the news that a destination is broken would page only broken ones, the others get it like a page without a route.
     * If no canary reports (``monitoring_blind``), all destinations are notified, because outages would go unnoticed.
-      If unreadable counters leave one service unwatched, those of its tickets and of its pages are.
+      If only one service is unwatched, the destinations of that service's tickets and pages are notified.
     * A destination that belongs to a team, and that no route names, is left out of all the rules above. It gets only a
       page that would otherwise reach nothing but the log.
     """
@@ -128,10 +128,11 @@ class Routes:
         ``broken`` names the destinations that are known to accept no pages. It matters only for an incident about
         a broken destination.
         """
-        if incident.finding == "monitoring_blind" and incident.trouble and "service" in incident.scope:
+        if incident.finding == "monitoring_blind" and _is_trouble_of_one_service(incident):
             # Whoever would be paged for this service must know that no page can come.
-            told = {*self._routed(incident, "ticket", affected), *self._routed(_as_outage(incident), "page", affected)}
-            names = [name for name in self._configured if name in told]
+            for_ticket = self._routed(incident, "ticket", affected)
+            for_outage = self._routed(_as_outage(incident), "page", affected)
+            names = [name for name in self._configured if name in for_ticket or name in for_outage]
         elif incident.finding == "monitoring_blind":
             names = self._without_idle_teams(list(self._configured), severity)
         else:
@@ -144,11 +145,12 @@ class Routes:
     def _routed(self, incident: Incident, severity: NotifiedSeverity, affected: AffectedService | None) -> list[str]:
         names = self._without_idle_teams(self.accepting(severity), severity)
         routed = self._chosen_by_routes(names, incident, severity, affected)
-        if incident.trouble and "service" in incident.scope:
-            # Every team has a route for the monitoring, but this trouble concerns only the service's own, if it has one.
-            own = self._chosen_by_routes(names, _as_outage(incident), severity, affected)
-            if set(own) - {LOG_NAME}:
-                return [name for name in routed if name in own or name not in self._of_teams]
+        if _is_trouble_of_one_service(incident):
+            # Every team has a route for troubles of the monitoring. This one concerns only the team that would get the
+            # service's outages, so the other teams are left out, unless those outages reach nothing but the log.
+            for_outage = self._chosen_by_routes(names, _as_outage(incident), severity, affected)
+            if any(name != LOG_NAME for name in for_outage):
+                return [name for name in routed if name in for_outage or name not in self._of_teams]
         return routed
 
     def _without_aliases(self, names: list[str]) -> tuple[str, ...]:
@@ -183,11 +185,10 @@ class Routes:
             return names
         routes = [route for route in self._routes if _takes(route, incident, severity)]
         tables = _further_tables(incident, affected)
-        # ``for_all`` has the routes that match the scope around all failures. ``for_each`` has one list of matching
-        # routes for each single failure, such as one tenant's.
-        for_all, *for_each = (
-            [each for each in routes if _matches(each, scope, tables)] for scope in _scopes(incident, affected)
-        )
+        # If two tenants fail, the enclosing scope is their service, and each tenant has a single scope.
+        enclosing_scope, *single_scopes = _scopes(incident, affected)
+        for_all = [route for route in routes if _matches(route, enclosing_scope, tables)]
+        for_each = [[route for route in routes if _matches(route, scope, tables)] for scope in single_scopes]
         routed = {name for matching in (for_all, *for_each) for route in matching for name in route.to}
         # If one failing tenant has a route and another has none, the page also goes where a page without a route goes.
         # A ticket without a route goes only to the log.
@@ -216,9 +217,8 @@ class Routes:
         for route in self._routes:
             if own_names.isdisjoint(route.to) or not _takes(route, incident, "ticket"):
                 continue
-            if not any(
-                _matches(route, scope, _further_tables(incident, affected)) for scope in _scopes(incident, affected)
-            ):
+            tables = _further_tables(incident, affected)
+            if not any(_matches(route, scope, tables) for scope in _scopes(incident, affected)):
                 continue
             if not route.ticket_hours:
                 return []  # this route delivers it at any time
@@ -228,6 +228,11 @@ class Routes:
     def accepting(self, severity: NotifiedSeverity) -> list[str]:
         """Return all names of the destinations that accept a severity."""
         return [name for name, settings in self._configured.items() if severity in settings.accepted_severities]
+
+
+def _is_trouble_of_one_service(incident: Incident) -> bool:
+    """Return whether fivenines has a problem with watching one service, such as counters that it cannot read."""
+    return incident.trouble is not None and "service" in incident.scope
 
 
 def _as_outage(trouble: Incident) -> Incident:
@@ -257,6 +262,7 @@ def _takes(route: Route, incident: Incident, severity: NotifiedSeverity) -> bool
 
 
 def _matches(route: Route, scope: Mapping[str, str], further_tables: Collection[str]) -> bool:
+    """Return whether a failure's scope, such as ``{"service": "shop", "zone": "az1"}``, meets a route's conditions."""
     for key, values in route.scope.items():
         if key not in scope:
             return False

@@ -1,8 +1,8 @@
 """Choose the services that a message shows: the destination's own, and the cause that they share (pure).
 
-An incident has one *alert* for each affected service. ``steps`` says, by service, what this message does for the
-destination: ``step.kind`` is set if there is news of the service, and ``step.told`` is what the destination knows of
-its alert afterwards (None if it has never heard of it). A message of the kind ``trigger`` is a page.
+``steps`` says, by service, what this message does for the destination: ``step.kind`` is set if there is news of the
+service, and ``step.told`` is what the destination knows of its alert afterwards (None if it has never heard of it). A
+message of the kind ``trigger`` is a page.
 
 ``context.tracked`` holds the incident that the message is about, with its alerts and its ``affected_services``,
 which describe how each service fails.

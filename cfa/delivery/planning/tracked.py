@@ -42,14 +42,14 @@ class TrackedIncident:
         self.affected_services = {each.service: each for each in incident.affected}
         self.incident = incident
 
-    def failing_at(self, service: str) -> str:
+    def where_it_fails(self, service: str) -> str:
         """Return where a service fails and who sees that, as a text to compare with an earlier one."""
         affected = self.affected_services.get(service)
         if affected is None:
             return ""
         # A scope holds the failing address under the key "router".
         places = [*affected.checks, affected.scope.get("zone", ""), affected.scope.get("router", "")]
-        # Traffic that only confirms an outage of the checks is no news.
+        # Traffic that only confirms an outage of the checks is no news. It is news if it began to fail much later.
         late_from = (affected.since or NEVER) + CATCHING_UP_SECONDS
         if affected.traffic and (not affected.checks or affected.traffic.since > late_from):
             places += [*affected.traffic_sources, affected.scope.get("table", "")]
