@@ -1,7 +1,6 @@
 """Work out from an Apprise plugin's log why a delivery failed, because the plugin returns only true or false (pure).
 
-Apprise is a library with one plugin for each messaging service. One destination can have several *receivers*, such as
-two Telegram chats, and each of them can fail separately.
+Each receiver of a destination, such as one of two Telegram chats, can fail separately.
 """
 
 import ast

@@ -4,12 +4,12 @@ Apprise has one plugin for each messaging service, and a secret URL selects and 
 ways to send:
 
 * Opsgenie and Jira get requests to their Alert API.
-* Other *pagers*, which are services that keep an alert open until it is closed, get one event for each change.
+* Other pagers get one event for each change.
 * Chats and all other services get text posts.
 
 A pager knows an alert by a key, which consists of the configured ``dedup_prefix``, the incident's id, and a suffix that
 tells the incident's page from its ticket. A notification's ``events`` say which of those alerts to open ("trigger"),
-update or resolve. An ``WordedNotification`` is a notification with its text, and a *tone* is Apprise's message type.
+update or resolve. A *tone* is Apprise's message type.
 """
 
 import logging

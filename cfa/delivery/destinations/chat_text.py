@@ -3,8 +3,8 @@
 The Apprise library sends the result. By itself, it would send a text of any length, and let a service read markup and
 mentions in that text.
 
-An ``WordedNotification`` is a notification with its message. A message has a first line, a *lead* that says since when and how badly
-something fails, and then details and links. A *digest* combines several messages in short form.
+A message has a first line, a first paragraph (``lead``), and then details and links. A digest shows several messages in
+short form.
 """
 
 import json

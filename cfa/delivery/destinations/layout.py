@@ -1,7 +1,7 @@
 """Layout shared by the destinations: the colour of a message, its links, and the order of a digest (pure).
 
-A *digest* is one message that combines several notifications. A notification's kind (``notify``) is "trigger" for a
-page, "update", "resolve" for the end of an incident, or "ticket" for a problem that can wait.
+A notification's kind (``notify``) is "trigger" for a page, "update", "resolve" for the end of an incident, or "ticket"
+for a problem that can wait.
 """
 
 from collections.abc import Sequence

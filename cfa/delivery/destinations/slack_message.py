@@ -1,7 +1,7 @@
 """Lay out messages as Slack blocks (pure).
 
-A message has a first line, a *lead* that says since when and how badly something fails, a row for each service, *facts*
-(labelled lines, some of which quote what a service sent) and links. An ``WordedNotification`` is a notification with its message.
+A message has a first line, a first paragraph (``lead``), a row for each service, *facts* (labelled lines, some of which
+quote what a service sent) and links.
 
 Slack's ``mrkdwn`` has no way to escape ``*``, ``_`` or a backtick, so text from users and services goes only into
 ``plain_text`` and ``rich_text`` elements, which Slack does not parse. Slack rejects a message in which any text is

@@ -25,8 +25,14 @@ from cfa.incidents.notification import DrillDelivery
 MAX_START_DELAY_SECONDS = 3600.0
 """A drill delayed longer than this, by a real page or by engine downtime, waits for its next scheduled day."""
 
-TEST, OVER, ACKNOWLEDGED, REAL_PAGE = "fire_drill", "fire_drill_over", "acknowledged", "a_real_page_goes_first"
-LATE, IN_TIME = "fire_drill_late", "fire_drill_in_time"
+# The reasons for which a drill opens and ends.
+TEST = "fire_drill"
+OVER = "fire_drill_over"
+ACKNOWLEDGED = "acknowledged"
+REAL_PAGE = "a_real_page_goes_first"
+# The reasons for which the ticket about a late destination opens and closes.
+LATE = "fire_drill_late"
+IN_TIME = "fire_drill_in_time"
 
 
 def scheduled_times(config: FireDrill, now: float) -> tuple[float, float]:
@@ -48,8 +54,9 @@ def is_due(config: FireDrill, last_at: float | None, now: float) -> bool:
 def next_scope(config: FireDrill, region: str, last: Incident | None) -> dict[str, str]:
     """Return the next configured scope (such as a zone) for a test page. Drills rotate, to test every route."""
     scopes = config.scopes or ({"region": region},)
-    before = scopes.index(last.scope) if last is not None and last.scope in scopes else -1
-    return dict(scopes[(before + 1) % len(scopes)])
+    if last is None or last.scope not in scopes:
+        return dict(scopes[0])
+    return dict(scopes[(scopes.index(last.scope) + 1) % len(scopes)])
 
 
 def start_drill(scope: dict[str, str], by: str, now: float) -> list[IncidentEvent]:
@@ -94,7 +101,7 @@ def update_late_tickets(
     """
     # In the scope of such a ticket, the key ``fire_drill`` holds the name of the destination.
     drill_tickets = [incident for incident in known if "fire_drill" in incident.scope]
-    late = {incident.scope["fire_drill"]: incident for incident in drill_tickets if incident.state == "open"}
+    open_tickets = {incident.scope["fire_drill"]: incident for incident in drill_tickets if incident.state == "open"}
     late_at = drill.opened_at + config.objective_seconds
     resolved = {
         incident.scope["fire_drill"]
@@ -103,7 +110,8 @@ def update_late_tickets(
     }
     events = []
     for delivery in deliveries:
-        verdict, ticket = in_time(config, drill, delivery, now), late.get(delivery.destination)
+        verdict = in_time(config, drill, delivery, now)
+        ticket = open_tickets.get(delivery.destination)
         if verdict is False and ticket is None and delivery.destination not in resolved:
             events += _open_late_ticket(config, drill, delivery, now)
         elif verdict is True and ticket is not None and ticket.opened_at < drill.opened_at:
@@ -131,7 +139,6 @@ def view(config: FireDrill, drill: Incident, deliveries: Sequence[DrillDelivery]
         }
         for delivery in deliveries
     ]
-    verdicts = [destination["in_time"] for destination in destinations]
     return {
         "id": drill.id,
         "scope": drill.scope,
@@ -140,7 +147,13 @@ def view(config: FireDrill, drill: Incident, deliveries: Sequence[DrillDelivery]
         "ended_because": drill.closed_reason,
         "acknowledged_at": drill.acknowledged_at,
         "acknowledged_by": drill.acknowledged_by,
-        # One late destination fails the drill. Otherwise it is undecided (None) while any destination is.
-        "passed": False if False in verdicts else None if None in verdicts else True,
+        "passed": _has_passed([in_time(config, drill, delivery, now) for delivery in deliveries]),
         "destinations": destinations,
     }
+
+
+def _has_passed(verdicts: Collection[bool | None]) -> bool | None:
+    """Return False if any destination was late, and otherwise None while any is undecided."""
+    if False in verdicts:
+        return False
+    return None if None in verdicts else True

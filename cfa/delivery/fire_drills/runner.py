@@ -55,8 +55,12 @@ class FireDrillRunner(Collector):
         *,
         clock: Callable[[], float] = time.time,
     ) -> None:
-        self._scheduled, self._config = config is not None, config or FireDrill()
-        self._region, self._database, self._committer, self._clock = region, database, committer, clock
+        self._is_scheduled = config is not None
+        self._config = config or FireDrill()
+        self._region = region
+        self._database = database
+        self._committer = committer
+        self._clock = clock
         self._latest_drill: dict[str, Any] | None = None
 
     async def run(self) -> None:
@@ -67,23 +71,24 @@ class FireDrillRunner(Collector):
 
     async def poll(self) -> None:
         """Start a drill that is due, end one that is over, and open tickets for late destinations."""
-        now, real_pages = self._clock(), await self._real_pages()
+        now = self._clock()
+        real_pages = await self._real_pages()
         latest = await self._database.poll(self._database.fire_drills)
         drill, deliveries = latest[0] if latest else (None, [])
+        last_started_at = None if drill is None else drill.opened_at
         if drill is not None and drill.state == "open":
             end = end_drill_if_due(self._config, drill, real_pages, now)
             if end is not None:
                 await self._committer.commit([end])
-        elif (
-            self._scheduled and not real_pages and is_due(self._config, None if drill is None else drill.opened_at, now)
-        ):
+        elif self._is_scheduled and not real_pages and is_due(self._config, last_started_at, now):
             await self._committer.commit(start_drill(next_scope(self._config, self._region, drill), SCHEDULED_BY, now))
         if drill is not None:
             # Drop the undelivered pages of finished drills, so that they wake nobody later. ``drill`` was read before
             # the commit above, so one that is "open" here may have just ended.
             if any(delivery.delivered_at is None for delivery in deliveries) or drill.state == "open":
                 await self._database.run(self._database.abandon_test_pages, now)
-            if now - (drill.closed_at or now) < SETTLED_SECONDS:
+            seconds_since_end = now - (drill.closed_at or now)  # 0 while it is open
+            if seconds_since_end < SETTLED_SECONDS:
                 await self._committer.decide(
                     lambda incidents: update_late_tickets(self._config, drill, deliveries, incidents, now),
                     since=drill.opened_at,
@@ -107,13 +112,14 @@ class FireDrillRunner(Collector):
         by = (await json_body(request, StartDrillBody)).by.strip()
         if not by or len(by) > 100 or not by.isprintable():
             raise RequestRejected(422, "bad_value", "give your name as by, in at most 100 characters")
-        now, real_pages = self._clock(), await self._real_pages()
+        now = self._clock()
+        real_pages = await self._real_pages()
         if real_pages:
             raise RequestRejected(
                 409, "real_page", f"{real_pages[0].id} is open; a drill cannot start during a real page"
             )
         latest = await self._database.run(self._database.fire_drills)
-        last = latest[0][0] if latest else None
+        last, _ = latest[0] if latest else (None, [])
         if last is not None and last.state == "open":
             raise RequestRejected(409, "exists", f"{last.id} is running; acknowledge it, or wait until it ends")
         events = start_drill(next_scope(self._config, self._region, last), by, now)
@@ -122,7 +128,9 @@ class FireDrillRunner(Collector):
 
     def view(self) -> dict[str, Any]:
         """Return the ``fire_drill`` field of the status's ``delivery`` section."""
-        upcoming = scheduled_times(self._config, self._clock())[1] if self._scheduled else None
+        upcoming = None
+        if self._is_scheduled:
+            _, upcoming = scheduled_times(self._config, self._clock())
         return {"next_at": upcoming, "objective_seconds": self._config.objective_seconds, "last": self._latest_drill}
 
     # --- metrics --------------------------------------------------------------------------------------------------------
@@ -134,10 +142,9 @@ class FireDrillRunner(Collector):
         yield gauge(
             "cfa_fire_drill_began_at_seconds", "Unix time of the latest drill's start", self._latest_drill["began_at"]
         )
-        seconds, in_time = (
-            {destination["name"]: destination[key] for destination in self._latest_drill["destinations"]}
-            for key in ("seconds", "in_time")
-        )
+        destinations = self._latest_drill["destinations"]
+        seconds = {destination["name"]: destination["seconds"] for destination in destinations}
+        in_time = {destination["name"]: destination["in_time"] for destination in destinations}
         yield gauge(
             "cfa_fire_drill_seconds",
             "Delivery time of the latest test page; absent until delivered",

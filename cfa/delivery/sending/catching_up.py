@@ -75,9 +75,8 @@ def _with_announced_recoveries(backlog: Sequence[Notification]) -> Incident:
 def _most_important(backlog: Sequence[Notification]) -> Notification:
     """Return the notification whose kind and number the condensed one takes, so that a page stays a page."""
     last = backlog[-1]
-    # The stage "named" marks a service that gets no page of its own, because a service that it needs has paged. If only
-    # such services are left, the service that paged has recovered, and its old page should wake nobody. The remaining
-    # services will page by themselves if they keep failing.
+    # The stage "named" marks a follower. If only followers are left, their cause has recovered, and its old page should
+    # wake nobody. They will page by themselves if they keep failing.
     open_stages = {told.stage for told in last.told if told.is_open}
     if open_stages == {"named"}:
         return last

@@ -2,7 +2,7 @@
 
 Each notification is a numbered *row* of the outbox table. The notifications of one incident are sent in order. Waits
 are measured on the monotonic clock (``now``), while the database stores times of day (``at``). In an active/standby
-pair, deliveries stop when this engine's *lease*, its time-limited right to send, ends. So only one engine sends.
+pair, deliveries stop when this engine's lease ends. So only one engine sends.
 """
 
 import asyncio
@@ -295,12 +295,12 @@ class DestinationWorker:
         delivered = await self._database.run(self._database.last_delivered, self._destination.name, since)
         current = [as_sent_at(notification, at) for at, notification in delivered]
         current_ids = {notification.incident.id for notification in current}
-        self._last_sent_at = {name: at for name, at in self._last_sent_at.items() if name in current_ids}
+        self._last_sent_at = {each: at for each, at in self._last_sent_at.items() if each in current_ids}
         for notification in current:
-            name = notification.incident.id
-            is_due = now - self._last_sent_at.get(name, -math.inf) >= period_seconds
-            if is_due and name not in waiting and name not in self._busy and self._free_slots():
-                self._busy.add(name)
+            incident_id = notification.incident.id
+            is_due = now - self._last_sent_at.get(incident_id, -math.inf) >= period_seconds
+            if is_due and incident_id not in waiting and incident_id not in self._busy and self._free_slots():
+                self._busy.add(incident_id)
                 deliveries.create_task(self._resend(notification, now))
 
     async def _resend(self, notification: Notification, now: float) -> None:
