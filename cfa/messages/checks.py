@@ -1,7 +1,7 @@
 """Describe an incident that a service's own checks or its real traffic showed (pure).
 
-The *lead* is a message's first paragraph. A service has ``only_traffic`` if its real requests fail but no check does.
-An incident's ``cause`` is a failing service that the others need, and it is listed first.
+A service has ``only_traffic`` if its real requests fail but no check does. It is a *mere stop* if those requests have
+gone missing and nothing is known to have failed. If an incident has a cause, that service is listed first.
 """
 
 from collections.abc import Iterator, Sequence
@@ -44,18 +44,22 @@ def describe_checks(situation: Situation) -> Description:
     incident = situation.incident
     affected_services = incident.affected or _affected_of_older(incident)
     failing = [each for each in affected_services if each.state != "recovered"] or affected_services
-    first, names = failing[0], [each.service for each in failing]
-    responses = response_facts(example_of(first.reason, [e for e in incident.examples if e.endpoint in first.checks]))
+    first = failing[0]
+    examples = [example for example in incident.examples if example.endpoint in first.checks]
+    responses = response_facts(example_of(first.reason, examples))
     if location := incident.scope.get("observer_zone"):
         return _describe_location(situation, location, failing, tuple(responses))
     rows = _rows(situation, affected_services, with_origin=not _share_locations(situation.inventory, failing))
+    sentences = [
+        _since_when(situation, failing),
+        *_remarks_on_traffic(affected_services),
+        *_blip_remark(situation, failing),
+    ]
     description = Description(
         subject=situation.names([each.service for each in affected_services]),
         title=_title(situation, failing),
-        lead=" ".join(
-            (_lead(situation, failing), *_remarks_on_traffic(affected_services), *_blip_remark(situation, failing))
-        ),
-        services=tuple(names),
+        lead=" ".join(sentences),
+        services=tuple(each.service for each in failing),
         rows=tuple(rows) if len(affected_services) > 1 else (),
         where=tuple(lead_facts(situation, failing)),
         facts=(
@@ -67,13 +71,16 @@ def describe_checks(situation: Situation) -> Description:
     )
     if not is_mere_stop(*affected_services):
         return description
+    # Each kind of stop has its own words for its end. If the services differ in that, general words are used.
     recovery, *others = {stop_recovery(each.traffic) for each in affected_services if each.traffic}
     return replace(description, recovery="good requests are back" if others else recovery)
 
 
 def _affected_of_older(incident: Incident) -> tuple[AffectedService, ...]:
     """Return the affected services of an incident from an older release, which kept only their totals."""
-    reason, example = incident.main_reason, example_of(incident.main_reason, incident.examples)
+    reason = incident.main_reason
+    example = example_of(reason, incident.examples)
+    names = incident.services or incident.blast_radius.tables or (incident.scope.get("service", "a service"),)
     return tuple(
         AffectedService(
             service=name,
@@ -84,13 +91,15 @@ def _affected_of_older(incident: Incident) -> tuple[AffectedService, ...]:
             reason=reason,
             status=example.status if example else None,
         )
-        for name in incident.services or incident.blast_radius.tables or (incident.scope.get("service", "a service"),)
+        for name in names
     )
 
 
 def _title(situation: Situation, failing: Sequence[AffectedService]) -> str:
-    incident, first = situation.incident, failing[0]
-    names, phrase = situation.names([each.service for each in failing]), phrase_of(first.reason, first.status)
+    incident = situation.incident
+    first = failing[0]
+    names = situation.names([each.service for each in failing])
+    phrase = phrase_of(first.reason, first.status)
     place = f" in {incident.scope['zone']}" if "zone" in incident.scope else ""
     place += f" at {incident.scope['router']}" if "router" in incident.scope else ""
     if len(failing) == 1:
@@ -100,9 +109,8 @@ def _title(situation: Situation, failing: Sequence[AffectedService]) -> str:
         return f"{names}: {first.summary if are_alike else 'good requests are missing'}"
     if incident.cause:
         others = situation.names([each.service for each in failing[1:]])
-        return (
-            f"{situation.names([first.service])}: {phrase}; {others} {'fails' if len(failing) == 2 else 'fail'} with it"
-        )
+        verb = "fails" if len(failing[1:]) == 1 else "fail"
+        return f"{situation.names([first.service])}: {phrase}; {others} {verb} with it"
     if address := _shared_address(failing):
         place = f" at {address}"
     # An alert keeps the reason for which it paged, although its stop may have turned into errors.
@@ -115,19 +123,21 @@ def _is_partial(incident: Incident, affected: AffectedService) -> bool:
     """Return whether only some of a service's probes fail. Older releases recorded only why the incident opened."""
     if affected.only_traffic:
         return False
-    # ``down_since`` is None in those older records, and zero if the service is not down.
-    return incident.reason in PARTIAL_REASONS if affected.down_since is None else not affected.down_since
+    if affected.down_since is None:  # an older record
+        return incident.reason in PARTIAL_REASONS
+    return not affected.down_since  # it is zero if the service is not down
 
 
 def _shared_address(affected_services: Sequence[AffectedService]) -> str | None:
-    """Return the address at which all of them fail, if there is one. A ping's port is 0."""
+    """Return the address at which all of them fail, if there is one."""
     address = affected_services[0].address
-    return (
-        address.removesuffix(":0") if address and all(each.address == address for each in affected_services) else None
-    )
+    if not address or any(each.address != address for each in affected_services):
+        return None
+    return address.removesuffix(":0")  # a ping has no port, which is recorded as 0
 
 
-def _lead(situation: Situation, failing: Sequence[AffectedService]) -> str:
+def _since_when(situation: Situation, failing: Sequence[AffectedService]) -> str:
+    """Say since when and how badly the services fail, as in "Down since 01:52:14 UTC (31 s), from both locations"."""
     incident = situation.incident
     origin = _origin(situation.inventory, failing[0]) if _share_locations(situation.inventory, failing) else ""
     if all(each.recovered_at for each in failing):
@@ -160,7 +170,7 @@ def _lead(situation: Situation, failing: Sequence[AffectedService]) -> str:
     if all(_has_failed_before(incident, each) for each in failing):
         state += " again"
     down_at = went_down_at(failing)
-    if down_at and down_at >= began:
+    if down_at and down_at >= began:  # some probes failed at first, and all of them later
         first = situation.time(incident.first_failure_at)
         return f"{state} {situation.since_time(down_at)}{origin}. The first failure was at {first}."
     if worsening := _worsening(situation, failing):
@@ -218,7 +228,9 @@ def _origin(inventory: Inventory, affected: AffectedService) -> str:
     locations = sorted(affected.locations)
     if len(locations) > 1 and set(locations) == _assigned_locations(inventory, affected):
         return ", from both locations" if len(locations) == 2 else f", from all {len(locations)} locations"
-    return f", from {some_of(locations)}" if locations and len(inventory.locations) != 1 else ""
+    if not locations or len(inventory.locations) == 1:
+        return ""
+    return f", from {some_of(locations)}"
 
 
 def _assigned_locations(inventory: Inventory, affected: AffectedService) -> set[str]:
@@ -237,44 +249,44 @@ def _rows(
     for affected, began in zip(affected_services[:MAX_ROWS], starts, strict=False):
         text = _outcome(affected)
         if text == "failing":
-            text = affected.summary
-            if affected.only_traffic:
-                is_crash = affected.only_traffic.stop_kind == "crash"
-                text += "" if is_crash else f" at the {join_names(affected.traffic_sources)}"
-            elif with_origin:
-                text += _origin(situation.inventory, affected)
-            if affected.traffic and (worst := outstanding_parts(affected.traffic)):
-                text += f" ({worst})"
-            if began_apart:
-                text += f", since {situation.time(began)}"
-            if affected.traffic and (remarks := " ".join(traffic_remarks(affected.traffic))):
-                text += f". {remarks}"
+            text = _how_it_fails(situation, affected, began if began_apart else None, with_origin=with_origin)
         elif affected.has_recovered and affected.until:
             text += f" at {situation.time(affected.until)}"
         yield ServiceRow(situation.names([affected.service]), text)
 
-    for outcome in sorted(
-        {_outcome(affected) for affected in affected_services[MAX_ROWS:]},
-        key=lambda outcome: (outcome != "failing", outcome),
-    ):
-        more = [
-            situation.inventory.title_of(affected.service)
-            for affected in affected_services[MAX_ROWS:]
-            if _outcome(affected) == outcome
-        ]
-        yield ServiceRow(f"Also {outcome}", some_of(more, limit=100))
+    titles_by_outcome: dict[str, list[str]] = {}
+    for affected in affected_services[MAX_ROWS:]:
+        titles_by_outcome.setdefault(_outcome(affected), []).append(situation.inventory.title_of(affected.service))
+    failing_first = sorted(titles_by_outcome, key=lambda outcome: (outcome != "failing", outcome))
+    for outcome in failing_first:
+        yield ServiceRow(f"Also {outcome}", some_of(titles_by_outcome[outcome], limit=100))
+
+
+def _how_it_fails(situation: Situation, affected: AffectedService, began: float | None, *, with_origin: bool) -> str:
+    """Return the text of a failing service's row. ``began`` is None if the row needs no time of its own."""
+    text = affected.summary
+    if affected.only_traffic:
+        if affected.only_traffic.stop_kind != "crash":  # the summary of a crash speaks of the servers already
+            text += f" at the {join_names(affected.traffic_sources)}"
+    elif with_origin:
+        text += _origin(situation.inventory, affected)
+    if affected.traffic and (worst := outstanding_parts(affected.traffic)):
+        text += f" ({worst})"
+    if began is not None:
+        text += f", since {situation.time(began)}"
+    if affected.traffic and (remarks := " ".join(traffic_remarks(affected.traffic))):
+        text += f". {remarks}"
+    return text
 
 
 def _outcome(affected: AffectedService) -> str:
+    # The state "recovered" stands for any end of the alert, and ``has_recovered`` only for a confirmed recovery.
+    # ``recovered_at`` is set while a service works again, but its alert stays open to see whether that lasts.
     if affected.state != "recovered":
         return "recovered; watching" if affected.recovered_at else "failing"
-    return (
-        "recovered"
-        if affected.has_recovered
-        else "no longer monitored"
-        if affected.end_reason == NO_LONGER_WATCHED
-        else "closed"
-    )
+    if affected.has_recovered:
+        return "recovered"
+    return "no longer monitored" if affected.end_reason == NO_LONGER_WATCHED else "closed"
 
 
 def _request_of(inventory: Inventory, affected: AffectedService, check: str) -> str:
@@ -286,7 +298,7 @@ def _request_of(inventory: Inventory, affected: AffectedService, check: str) -> 
 
 
 def _traffic_facts(inventory: Inventory, failing: Sequence[AffectedService]) -> Iterator[Fact]:
-    """Yield what the real requests of a single service show. Without a failing check, the lead says who sees it."""
+    """Yield what a single service's real requests show. If no check fails, the first paragraph says who sees it."""
     affected = failing[0]
     if len(failing) > 1:
         return
@@ -359,7 +371,8 @@ def _is_ipv6(address: str) -> bool:
 def _describe_location(
     situation: Situation, location: str, failing: Sequence[AffectedService], facts: tuple[Fact, ...]
 ) -> Description:
-    names, first = situation.names([each.service for each in failing]), failing[0]
+    names = situation.names([each.service for each in failing])
+    first = failing[0]
     others = sorted(set.intersection(*(set(each.healthy_locations) for each in failing)))
     return Description(
         subject=f"{names} from {location}",

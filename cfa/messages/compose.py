@@ -22,7 +22,7 @@ from fivenines_core.wire.incident import LEARNED_LATE
 MAX_WORDS = 70
 """A message without a table of services leaves out its least important facts to stay within this length.
 
-Its leads come on top of that.
+The facts that say where the failed requests are (``Description.where``) come on top of that.
 """
 
 _HEADINGS = {"trigger": "PAGE", "update": "UPDATE", "resolve": "RESOLVED", "ticket": "TICKET"}
@@ -37,9 +37,14 @@ _CLOSING_LABELS: dict[str | None, str] = {
 def heading(notification: Notification) -> str:
     """Return the word that starts a notification in ``pages.log``. Scripts read it, so it never changes."""
     incident = notification.incident
-    label = "FOLDED" if incident.folded_into and notification.notify == "resolve" else _HEADINGS[notification.notify]
-    label = "REMINDER" if notification.reason == REMINDER else label
-    label = f"{label} OVER" if notification.notify == "ticket" and notification.is_end else label
+    if notification.reason == REMINDER:
+        label = "REMINDER"
+    elif incident.folded_into and notification.notify == "resolve":
+        label = "FOLDED"
+    else:
+        label = _HEADINGS[notification.notify]
+    if notification.notify == "ticket" and notification.is_end:
+        label += " OVER"
     return f"TEST {label}" if incident.is_test else label
 
 
@@ -74,7 +79,8 @@ def describe_incident(
     incident: Incident, context: MessageContext, at: float, reason: str = "", changes: Sequence[Change] = ()
 ) -> Message:
     """Return the message about an incident as it is at ``at``. ``reason`` and ``changes`` say what is new in it."""
-    situation, is_closed = Situation(incident, context.inventory, at), incident.state == "closed"
+    situation = Situation(incident, context.inventory, at)
+    is_closed = incident.state == "closed"
     try:
         description = describe(situation)
         if is_closed:
@@ -82,7 +88,8 @@ def describe_incident(
         return _printable(_open_message(situation, description, context, what_changed(situation, reason, changes)))
     except Exception as error:  # noqa: BLE001 -- a plain message is better than none
         lead = f"fivenines cannot describe this incident in full: {error!r}"
-        label, link = "RESOLVED" if is_closed else incident.severity.upper(), context.link("Details", incident.id)
+        label = "RESOLVED" if is_closed else incident.severity.upper()
+        link = context.link("Details", incident.id)
         return _printable(Message(heading=label, title=incident.summary, lead=lead, link=link))
 
 
@@ -91,6 +98,7 @@ def _open_message(
 ) -> Message:
     incident = situation.incident
     services = [service for name in description.services if (service := context.inventory.services.get(name))]
+    main_service = services[0] if services else None
     wants_acknowledgement = incident.severity == "page" and incident.acknowledged_at is None
     message = Message(
         heading=incident.severity.upper(),
@@ -99,11 +107,11 @@ def _open_message(
         lead=" ".join(filter(None, (changed.text, _acknowledgements(situation), description.lead))),
         services=description.rows,
         link=context.link("Acknowledge" if wants_acknowledgement else "Details", incident.id),
-        runbook=next((Link("Runbook", service.runbook) for service in services[:1] if service.runbook), None),
+        runbook=Link("Runbook", main_service.runbook) if main_service and main_service.runbook else None,
     )
     if link := description.console_link:
         message = replace(message, link=Link(link.label, context.console_url.rstrip("/") + link.url))
-    owners = [Fact("Owner", service.owner) for service in services[:1] if service.owner]
+    owners = [Fact("Owner", main_service.owner)] if main_service and main_service.owner else []
     related = [Fact("Already failing", situation.names(incident.related))] if incident.related else []
     cost = list(cost_facts(situation, description))
     if _is_first_about_parts(incident):
@@ -115,7 +123,8 @@ def _open_message(
     # Only a test page that bypasses the alarm engine is not stored.
     step = description.steps[0] if context.is_stored else "nothing to do; it ends by itself"
     message = _with_facts(message, facts, Fact("Next", step))
-    # They are added last, so that a stranger's long path cannot push another fact out.
+    # The facts in ``where`` may quote a long path that a stranger has requested. They are added after the others have
+    # been fitted, so that they push none out.
     return replace(message, facts=(*description.where, *message.facts))
 
 
@@ -143,7 +152,8 @@ def _acknowledgements(situation: Situation) -> str:
 
 def _closing_message(situation: Situation, description: Description, context: MessageContext) -> Message:
     """Return the message about a closed incident. It is an all-clear only if its ending leaves no steps to take."""
-    incident, ending = situation.incident, describe_ending(situation, description)
+    incident = situation.incident
+    ending = describe_ending(situation, description)
     label = "MERGED" if incident.folded_into else _CLOSING_LABELS.get(incident.closed_reason, "RESOLVED")
     message = Message(
         heading=f"TEST {label}" if incident.is_test else label,
@@ -176,12 +186,13 @@ def _remark_facts(situation: Situation) -> Iterator[Fact]:
 def _duration_rows(situation: Situation) -> Iterator[ServiceRow]:
     """Yield how long each of a few services was down in its latest outage."""
     incident = situation.incident
-    for affected in incident.affected if 1 < len(incident.affected) <= 10 else ():
+    if not 1 < len(incident.affected) <= MAX_ROWS:
+        return
+    for affected in incident.affected:
         began, ended = incident.outages(affected.service)[-1]
         began = max(began, latest_start(affected, incident))
-        yield ServiceRow(
-            situation.names([affected.service]), f"{duration((ended or began) - began)}, {affected.summary}"
-        )
+        lasted = duration((ended or began) - began)
+        yield ServiceRow(situation.names([affected.service]), f"{lasted}, {affected.summary}")
 
 
 def _note_facts(incident: Incident, at: float) -> Iterator[Fact]:

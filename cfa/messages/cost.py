@@ -13,7 +13,8 @@ from fivenines_core.wire.incident import AffectedService
 
 def cost_facts(situation: Situation, description: Description) -> Iterator[Fact]:
     """Yield the cost, if the incident has one and it is known."""
-    incident, services = situation.incident, situation.inventory.services
+    incident = situation.incident
+    services = situation.inventory.services
     label = "Cost so far" if incident.state == "open" else "Cost"
     has_checks = any(services[name].checks for name in description.services if name in services)
     still_failing = [each for each in incident.affected if each.state != "recovered"]
@@ -32,10 +33,11 @@ def _downtime(situation: Situation, affected_services: Sequence[AffectedService]
         service = situation.inventory.services.get(affected.service)
         return (1.0 - service.objective) * BUDGET_SECONDS if service else 0.0
 
-    worst = max(
-        affected_services,
-        key=lambda affected: (affected.downtime_seconds or 0.0) / (allowed(affected) or BUDGET_SECONDS),
-    )
+    def used_share(affected: AffectedService) -> float:
+        # A service that is allowed no downtime, or is not configured, is measured against the whole 30 days.
+        return (affected.downtime_seconds or 0.0) / (allowed(affected) or BUDGET_SECONDS)
+
+    worst = max(affected_services, key=used_share)
     seconds = worst.downtime_seconds or 0.0
     # Downtime is recorded in whole seconds. That alone must not make it longer than the outage in the same message.
     lasted = situation.at - (worst.since or 0.0)

@@ -1,6 +1,6 @@
 """Describe an incident found in request counts: failing tables, or slow responses (pure).
 
-A *part* is a tenant or route of a service. Incidents list it among their tables, under a name such as ``api/acme``.
+Incidents list a service's parts among their tables, under a name such as ``api/acme``.
 ``STORE`` is the service name for the database tables that belong to no configured service.
 """
 
@@ -29,9 +29,12 @@ SOURCES = {
 
 def describe_counters(situation: Situation) -> Description:
     """Describe failing requests, and say who counted them."""
-    incident, services = situation.incident, services_in(situation.incident)
-    name, where = situation.names(services), _where(situation)
-    is_store, is_masked = services == (STORE,), incident.finding == "masked_by_retries"
+    incident = situation.incident
+    services = services_in(incident)
+    name = situation.names(services)
+    where = _where(situation)
+    is_store = services == (STORE,)
+    is_masked = incident.finding == "masked_by_retries"
     known = situation.inventory.services
     step = "check the tables' capacity and recent changes" if is_store else "check its log and its last deployment"
     return Description(
@@ -51,8 +54,10 @@ def describe_counters(situation: Situation) -> Description:
 
 def describe_slowness(situation: Situation) -> Description:
     """Describe responses that take longer than their latency objective allows."""
-    incident, services = situation.incident, services_in(situation.incident)
-    name, where = situation.names(services), _where(situation)
+    incident = situation.incident
+    services = services_in(incident)
+    name = situation.names(services)
+    where = _where(situation)
     too_long = "too long" if incident.slow_ms is None else f"over {incident.slow_ms:,g} ms"
     lead = f"{_counts(situation)} have taken {too_long} {situation.since}."
     began = min((example.at for example in incident.examples), default=0.0)
@@ -61,9 +66,13 @@ def describe_slowness(situation: Situation) -> Description:
         lead = (
             f"Slow since {situation.time(began)}, and earlier at {first}. {_counts(situation)} have taken {too_long}."
         )
+    # Each example is about one slow check or part, and its detail has the latency.
     slow = [(_slow_part(situation, example.endpoint), example.detail) for example in incident.examples]
-    on_check = f" on {slow[0][0]}" if len(slow) == 1 and slow[0][0] and "service" in incident.scope else ""
     latencies = "; ".join(f"{part} {detail}".lstrip() for part, detail in slow[:MAX_NAMES])
+    only_slow_part = ""
+    if len(slow) == 1 and "service" in incident.scope:
+        only_slow_part, _ = slow[0]
+    on_check = f" on {only_slow_part}" if only_slow_part else ""
     zone = f" in {incident.scope['zone']}" if "zone" in incident.scope else ""
     version = f" with version {incident.scope['version']}" if "version" in incident.scope else ""
     return Description(
@@ -122,6 +131,7 @@ def _where(situation: Situation) -> str:
 def _worst_facts(situation: Situation) -> tuple[Fact, ...]:
     """Name the worst routes or tables. The incident lists only the first few dozen, so no total is given."""
     tables = situation.incident.blast_radius.tables
-    is_one_service = len(services_in(situation.incident)) == 1
-    names = [(is_one_service and without_owner(table)) or table for table in tables[:3]]
+    names = list(tables[:MAX_NAMES])
+    if len(services_in(situation.incident)) == 1:  # the title names the service already
+        names = [without_owner(table) or table for table in names]
     return (Fact("Worst", some_of(names)),) if len(tables) > 1 else ()

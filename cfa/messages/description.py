@@ -34,7 +34,7 @@ class Description:
     services: tuple[str, ...] = ()
     rows: tuple[ServiceRow, ...] = ()
     where: tuple[Fact, ...] = ()
-    """The facts from the leads, which every message about the open incident has."""
+    """The facts that say where the failed requests are. Every message about the open incident has them."""
     facts: tuple[Fact, ...] = ()
     steps: tuple[str, ...]
     recovery: str = "back"
@@ -93,9 +93,9 @@ def response_facts(example: FailureExample | None) -> Iterator[Fact]:
     if example.redirected_to:
         yield Fact("Redirected to", example.redirected_to, is_quote=True)
     is_in_title = example.detail == failure_phrase(example.reason, [example])
-    # The detail is shown if the reason is unknown or needs it, or if the status (below 400) does not look like an
-    # error.
-    if example.detail and not is_in_title and (reason is None or reason.has_detail or (example.status or 400) < 400):
+    needs_detail = reason is None or reason.has_detail
+    has_harmless_status = example.status and example.status < 400  # such a status does not explain the failure
+    if example.detail and not is_in_title and (needs_detail or has_harmless_status):
         yield Fact("Detail", _ERRNO.sub("", example.detail), is_quote=True)
     if example.body and example.reason == "command_failed":
         yield Fact("Output", last_words(example.body), is_quote=True)
@@ -105,5 +105,7 @@ def response_facts(example: FailureExample | None) -> Iterator[Fact]:
 
 def last_words(output: str) -> str:
     """Shorten a program's output to the length of a quote, keeping its end."""
-    end = " ".join(output.split()[-MAX_QUOTE_WORDS:])[1 - MAX_QUOTE_CHARS :].lstrip()
+    words = " ".join(output.split()[-MAX_QUOTE_WORDS:])
+    room = MAX_QUOTE_CHARS - len("…")
+    end = words[-room:].lstrip()
     return end if end == output else f"…{end}"

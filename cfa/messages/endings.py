@@ -45,8 +45,10 @@ class Ending(NamedTuple):
 
 def describe_ending(situation: Situation, description: Description) -> Ending:
     """Describe the end of a closed incident."""
-    incident, subject = situation.incident, description.subject
-    began, ended = situation.time(incident.first_failure_at), situation.time(incident.ended_at or situation.at)
+    incident = situation.incident
+    subject = description.subject
+    began = situation.time(incident.first_failure_at)
+    ended = situation.time(incident.ended_at or situation.at)
     lasted = duration(incident.duration_seconds or 0.0)
     if incident.folded_into:
         lead = f"This is not over. It began at {began} and goes on as part of a wider incident."
@@ -77,6 +79,7 @@ def describe_ending(situation: Situation, description: Description) -> Ending:
         return _describe_recovery(situation, description)
     if incident.closed_reason == NO_RECENT_RESULTS and is_mere_stop(*incident.affected):
         lead = f"They stopped at {began}, and are no longer expected."
+        # If the services miss different things, general words are used.
         missing, *others = {what_is_missing(each.traffic) for each in incident.affected if each.traffic}
         title = f"{subject}: {'good requests' if others else missing} have not come back"
         return Ending(title, lead, ("check that this is intended",))

@@ -2,8 +2,8 @@
 
 from collections.abc import Iterator
 
-from cfa.messages.description import Description, Situation
-from cfa.messages.message import MAX_QUOTE_CHARS, MAX_QUOTE_WORDS, Fact
+from cfa.messages.description import Description, Situation, last_words
+from cfa.messages.message import Fact
 from fivenines_core.model.formatting import duration
 from fivenines_core.wire.incident import JobRuns
 
@@ -12,7 +12,8 @@ RECENT_SECONDS = 10.0
 
 def describe_job(situation: Situation) -> Description:
     """Describe a job's latest failure."""
-    incident, job = situation.incident, situation.incident.job
+    incident = situation.incident
+    job = incident.job
     assert job is not None
     name = situation.names(incident.services)
     problem, lead, step = _wording(situation, job)
@@ -29,7 +30,8 @@ def describe_job(situation: Situation) -> Description:
 
 def _wording(situation: Situation, job: JobRuns) -> tuple[str, str, str]:
     """Return the problem, the first paragraph and the first step."""
-    failure, since = situation.incident.examples[0], situation.time(job.since)
+    failure = situation.incident.examples[0]
+    since = situation.time(job.since)
     ago = f"{duration(situation.at - job.since)} ago"
     if failure.reason == "job_failed":
         problem = f"job failed with exit status {job.exit_status}" if job.exit_status else "job reported a failure"
@@ -51,7 +53,7 @@ def _wording(situation: Situation, job: JobRuns) -> tuple[str, str, str]:
 def _facts(situation: Situation, job: JobRuns) -> Iterator[Fact]:
     incident = situation.incident
     if output := incident.examples[0].body:
-        yield Fact("Output", _last_words(output), is_quote=True)
+        yield Fact("Output", last_words(output), is_quote=True)
     if job.note:
         yield Fact("Note", job.note)
     if incident.cause:
@@ -59,9 +61,3 @@ def _facts(situation: Situation, job: JobRuns) -> Iterator[Fact]:
     if job.last_success_at is not None and job.last_success_at != job.last_ping_at:
         yield Fact("Last success", situation.time(job.last_success_at))
     yield Fact("Schedule", job.schedule)
-
-
-def _last_words(output: str) -> str:
-    """Shorten output to the length of a quote, keeping its end."""
-    end = " ".join(output.split()[-MAX_QUOTE_WORDS:])[1 - MAX_QUOTE_CHARS :].lstrip()
-    return end if end == output else f"…{end}"

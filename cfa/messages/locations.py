@@ -13,15 +13,16 @@ MAX_LISTED = 5
 
 def describe_locations(situation: Situation) -> Description:
     """Describe a ticket of the fleet detector. Each example's ``host`` is a location."""
-    incident, reason = situation.incident, FleetReason(situation.incident.reason)
-    wording, unwatched = LOCATION_WORDING[reason], incident.blast_radius.tables
+    incident = situation.incident
+    reason = FleetReason(incident.reason)
+    wording = LOCATION_WORDING[reason]
+    unwatched = incident.blast_radius.tables
     locations = sorted({example.host for example in incident.examples} - {""})
     title = headline(reason, locations, incident.checks)
     if unwatched and not incident.checks:
         title += f"; nothing watches {situation.names(unwatched)}"
-    subject = " at ".join(
-        filter(None, (noun_with_names("check", incident.checks), noun_with_names("location", locations)))
-    )
+    named = (noun_with_names("check", incident.checks), noun_with_names("location", locations))
+    subject = " at ".join(filter(None, named))  # such as "check shop at location az1"
     # If all the locations that have joined the centre are silent together, the fault is probably at the centre.
     is_centre = reason is FleetReason.SILENT and len(locations) > 1 and {*locations} == {*situation.inventory.joined}
     step = next_step(reason, locations, situation.inventory)

@@ -59,7 +59,8 @@ def describe_rejection(situation: Situation) -> Description:
     examples = [example for example in incident.examples if example.reason in OWN_FAULTS]
     names = some_of([example.endpoint for example in examples] or [incident.scope.get("endpoint", "some endpoints")])
     causes = list(dict.fromkeys(OWN_FAULTS[example.reason] for example in examples))
-    if len(places := {example.detail for example in examples}) == 1 and (place := places.pop()):
+    places = {example.detail for example in examples}
+    if len(places) == 1 and (place := places.pop()):
         names += f" from {shorten(place, 40)}"
     return Description(
         subject=f"monitoring of {names}",

@@ -19,7 +19,8 @@ def narrowed(incident: Incident, services: Collection[str], at: float) -> Incide
         return incident
     current = [each for each in affected_services if each.state != "recovered"]
     # The scope and the summary describe the services that still fail, or all of them once none does.
-    subjects, names = current or affected_services, tuple(each.service for each in affected_services)
+    subjects = current or affected_services
+    names = tuple(each.service for each in affected_services)
     checks = tuple(sorted({check for each in affected_services for check in each.checks}))
     summary = "; ".join(f"{each.service}: {each.summary}" for each in subjects[:20])
     began_at = min(each.since or incident.first_failure_at for each in affected_services)
@@ -46,12 +47,11 @@ def narrowed(incident: Incident, services: Collection[str], at: float) -> Incide
 
 
 def _evidence(whole: IncidentEvidence, affected_services: Sequence[AffectedService]) -> IncidentEvidence:
-    failures, attempts = (
-        sum(each.failures for each in affected_services),
-        sum(each.attempts for each in affected_services),
-    )
+    failures = sum(each.failures for each in affected_services)
+    attempts = sum(each.attempts for each in affected_services)
     low, high = jeffreys_interval(failures, attempts) if attempts else (0.0, 0.0)
-    share, burned = failures / max(1, attempts), max(each.budget_burned or 0.0 for each in affected_services)
+    share = failures / max(1, attempts)
+    burned = max(each.budget_burned or 0.0 for each in affected_services)
     return replace(
         whole, failures=failures, attempts=attempts, share=share, share_low=low, share_high=high, budget_burned=burned
     )

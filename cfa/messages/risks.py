@@ -36,7 +36,8 @@ def _expiry(situation: Situation) -> str:
     if not ends:
         return ""
     first = datetime.fromisoformat(f"{min(ends)}Z").astimezone(ZoneInfo(situation.inventory.time_zone))
-    return f"{'first ' * (len(ends) > 1)}certificate expires on {first.day} {first:%b %Y}"
+    which = "first certificate" if len(ends) > 1 else "certificate"
+    return f"{which} expires on {first.day} {first:%b %Y}"
 
 
 def describe_replicas(situation: Situation) -> Description:

@@ -1,7 +1,7 @@
 """Say which good requests have gone missing, what arrives instead, and where to look first (pure).
 
-A *stop* is any of the ways in which they go missing; its ``stop_kind`` says which. One that release 0.5.0 stored has
-neither a kind nor a ``missing_share``. A *writer* is a server, a log's file, a shipper or a replica that pushes counts.
+A stop's ``stop_kind`` says in which way they went missing. One that release 0.5.0 stored has neither a kind nor a
+``missing_share``. Here, a server counts as a writer too.
 """
 
 from cfa.phrases.names import MAX_NAME_CHARS, some_of

@@ -70,6 +70,7 @@ PLACES = (
 )
 """Most specific first."""
 
+_CONNECTIONS = {"fresh": " on new connections", "pooled": " on reused connections"}
 _SERVERS = {"silent": "unreachable too", "bad": "they show errors too", "ok": "they show no errors"}
 
 
@@ -96,9 +97,13 @@ def operations_text(incident: Incident) -> str:
 
 def describe_store(situation: Situation) -> Description:
     """Describe where which operations fail, and what the servers' own metrics show."""
-    incident, place = situation.incident, place_of(situation.incident.scope)
-    services, reason = services_in(incident), incident.main_reason
-    name, where, operations = situation.names(services), f" {place.where}".rstrip(), operations_text(incident)
+    incident = situation.incident
+    place = place_of(incident.scope)
+    services = services_in(incident)
+    reason = incident.main_reason
+    name = situation.names(services)
+    where = f" {place.where}".rstrip()
+    operations = operations_text(incident)
     phrase = failure_phrase(reason, incident.examples)
     if place.keys == "zone" and incident.servers.verdict == "silent" and services == (STORE,):
         problem = f"down in zone {incident.scope['zone']}; {operations} fail there"
@@ -135,16 +140,16 @@ def describe_store(situation: Situation) -> Description:
 
 def _how_many_fail(incident: Incident, place: ScopeWording) -> str:
     """Return a text such as ``: 100 % of probes in zone az1``, which is empty if no probes are counted."""
-    # ``failed`` is the failing fraction of the probes in the scope, and ``extent`` the scope's fraction of all probes.
-    failed, extent = incident.evidence.share, incident.blast_radius.share_of_region
     if not incident.evidence.attempts:
         return ""
-    connections = {"fresh": " on new connections", "pooled": " on reused connections"}.get(
-        incident.connection or "", ""
-    )
-    is_partial = place.where and 0 < extent < 1 and place.keys not in _OBSERVERS and services_in(incident) == (STORE,)
-    overall = f" ({failed_percent(failed * extent)} of the store's total)" if is_partial else ""
-    return f": {failed_percent(failed)} of probes{connections}{f' {place.where}' if is_partial else ''}{overall}"
+    share_in_scope = incident.evidence.share
+    text = f": {failed_percent(share_in_scope)} of probes{_CONNECTIONS.get(incident.connection or '', '')}"
+    # If the scope has only some of the store's probes, the text also says what that means for the whole store.
+    scope_size = incident.blast_radius.share_of_region
+    is_in_store = place.keys not in _OBSERVERS and services_in(incident) == (STORE,)
+    if place.where and is_in_store and 0 < scope_size < 1:
+        text += f" {place.where} ({failed_percent(share_in_scope * scope_size)} of the store's total)"
+    return text
 
 
 def dependent_facts(situation: Situation) -> Iterator[Fact]:

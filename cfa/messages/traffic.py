@@ -1,8 +1,7 @@
 """Say whose real requests fail, who sees that, and where to look first (pure).
 
-A *part* is a tenant or a route, and ``OTHER`` collects the requests that have no part of their own. A *share* is the
-fraction of requests that fail. ``traffic.sources`` and ``traffic.worst_parts`` are sorted with the worst first.
-*Standing errors* go on outside outages and page nobody. A *lone client* is a small one that fails while others work.
+``OTHER`` collects the requests that have no part of their own. ``traffic.sources`` and ``traffic.worst_parts`` are
+sorted with the worst first. A *lone client* is a small one that fails while others work.
 """
 
 from collections.abc import Iterator, Sequence
@@ -87,12 +86,17 @@ def who_sees_it(traffic: FailingTraffic) -> str:
     """Return a text such as ``clients; servers and checks see nothing``. If sources differ, add their shares."""
     sources = sorted(traffic.sources, key=lambda source: ALL_SOURCES.index(source.name))
     names = [source.name for source in sources]
-    if traffic.share > STANDS_OUT_FACTOR * traffic.sources[-1].share:
+    if traffic.share > STANDS_OUT_FACTOR * _lowest_share(traffic):
         names = [f"{source.name} ({failed_percent(source.share)})" for source in sources]
     text = join_names(names)
     if traffic.healthy_sources:
         text += f"; {join_names(traffic.healthy_sources)} see nothing"
     return text
+
+
+def _lowest_share(traffic: FailingTraffic) -> float:
+    """Return the failing share at the source that sees the fewest failures."""
+    return traffic.sources[-1].share
 
 
 def traffic_remarks(traffic: FailingTraffic) -> Iterator[str]:
@@ -119,7 +123,7 @@ def outstanding_parts(traffic: FailingTraffic) -> str:
     if _only_parts(traffic):
         is_news = traffic.part_count > MAX_NAMES or traffic.lowest_part_share < DOWN_SHARE
     else:
-        is_news = traffic.worst_parts[0].share >= STANDS_OUT_FACTOR * traffic.sources[-1].share
+        is_news = traffic.worst_parts[0].share >= STANDS_OUT_FACTOR * _lowest_share(traffic)
     return ", ".join(map(_with_share, traffic.worst_parts)) if is_news else ""
 
 
