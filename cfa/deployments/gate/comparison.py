@@ -3,9 +3,8 @@
 A version is "worse", and is rolled back, only if it clearly misses the objective and also does clearly worse than the
 baseline. The baseline is the other versions running at the same time, or the service before the deployment.
 
-Each source of counts (canaries, servers, storage nodes) is compared separately. Counts come in slots of five seconds
-from :mod:`cfa.statistics.versions`. A request is *named* if its response said which version served it. ``Events`` has
-a row for each slot, with the number of bad requests and of all requests.
+Each source of counts (canaries, servers, storage nodes) is compared separately. ``Counts`` and ``Events`` have a row
+for each five-second slot. A request is *named* if its response said which version served it.
 """
 
 from collections.abc import Mapping
@@ -16,7 +15,7 @@ from typing import Literal
 import numpy as np
 
 from cfa.config.slow import SlowObjective
-from cfa.deployments.gate.evidence import Events, evidence_above, evidence_worse
+from cfa.deployments.gate.evidence import BAD, TOTAL, Events, evidence_above, evidence_worse
 from cfa.deployments.gate.rollout import Rollout, other_version_counts
 from cfa.statistics.versions import FAILED, UNNAMED, UNTIMED, Counts, no_counts
 from fivenines_core.wire.latency_limit import buckets_within
@@ -35,8 +34,10 @@ Significance alone is not enough, because under heavy traffic even a tiny differ
 JUST_BEFORE_SLOTS = 3
 """The last slots with requests before the deployment, which show whether the service was failing already."""
 BASELINE_QUANTILE, MIN_SLOW_LIMIT_MS = 0.95, 100
-_BAD, _TOTAL = 0, 1
-"""The columns of ``Events``."""
+_AFTER_RESTART = slice(1, None)
+"""The slots of a rollout without the first, which holds the restart itself."""
+_FINISHED = slice(None, -1)
+"""All slots but the present one. Failures are reported sooner than successes, so that one looks worse than it is."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -66,10 +67,10 @@ class VersionComparison:
         self._named = versions.get(rollout.version, no_counts())[rollout.start :]
         self._unnamed = np.zeros_like(self._named)
         if rollout.version != UNNAMED and UNNAMED in versions:
-            self._unnamed[1:] = versions[UNNAMED][rollout.start + 1 :]  # the first slot holds the restart itself
+            self._unnamed[_AFTER_RESTART] = versions[UNNAMED][rollout.start :][_AFTER_RESTART]
         self._others = other_version_counts(versions, rollout.version)[rollout.start :]
         earlier = (counts for name, counts in versions.items() if name in rollout.predecessors)
-        self._before = sum(earlier, no_counts())[: rollout.before]
+        self._before = sum(earlier, no_counts())[: rollout.baseline_end]
         self.saw_version = bool(self._named.any())
 
     def default_latency_objective(self) -> SlowObjective | None:
@@ -98,11 +99,11 @@ class VersionComparison:
         if not self.saw_version:
             charged = unnamed  # this source has nothing else to measure the version by
         elif limit_ms is None:
-            charged = unnamed[:, [_BAD, _BAD]]  # only the failures, so they are also the total
+            charged = unnamed[:, [BAD, BAD]]  # only the failures, so they are also the total
         else:
             charged = np.zeros_like(unnamed)  # slow responses are successes, which count only if they are named
         bad, total = _sums(named + charged)
-        others_still_run = others[1:].any()  # the first slot holds the restart itself
+        others_still_run = others[_AFTER_RESTART].any()
         baseline_bad, baseline_total = _sums(others if others_still_run else before)
         finding = GateFinding(
             source=self._source,
@@ -110,22 +111,22 @@ class VersionComparison:
             allowed=round(allowed, 12),
             bad=bad,
             total=total,
-            unnamed=_sums(charged)[_BAD],
+            unnamed=_sums(charged)[BAD],
             baseline="other versions" if others_still_run else "before",
             baseline_bad=baseline_bad,
             baseline_total=baseline_total,
             result="over objective" if evidence_above(bad, total, allowed) >= SUSPECT else "ok",
         )
 
-        # First compare with the other versions. Failures are reported sooner than successes, so the present slot looks
-        # worse than it is, and ``[:-1]`` leaves it out.
-        if _breaches(named[:-1], allowed, others) and evidence_worse(named[:-1], others[:-1]) >= WORSE:
+        # First compare with the other versions.
+        finished = named[_FINISHED]
+        if _breaches(finished, allowed, others) and evidence_worse(finished, others[_FINISHED]) >= WORSE:
             return replace(finding, result="worse")
 
         # Then compare with the time before. In the slots in which the version ran alone, all requests were its own.
-        ran_alone = self._rollout.alone[self._rollout.start : -1]
-        alone = (named + unnamed)[:-1][ran_alone]
-        had_requests = before[:, _TOTAL] > 0
+        ran_alone = self._rollout.alone[self._rollout.start :][_FINISHED]
+        alone = (named + unnamed)[_FINISHED][ran_alone]
+        had_requests = before[:, TOTAL] > 0
         just_before = before[had_requests][-JUST_BEFORE_SLOTS:]
         if _breaches(alone, allowed, before, just_before, others):
             bad_before, total_before = _sums(before)
@@ -154,7 +155,7 @@ def _breaches(candidate: Events, allowed: float, *baselines: Events) -> bool:
     """Return whether the version clearly misses the objective, beyond one burst, and far more than each baseline."""
     bad, total = _sums(candidate)
     return (
-        int(np.count_nonzero(candidate[:, _BAD])) >= BAD_SLOTS
+        int(np.count_nonzero(candidate[:, BAD])) >= BAD_SLOTS
         and evidence_above(bad, total, allowed) >= BREACH
         and all(
             # This compares the two ratios without dividing, because a baseline may have no requests.

@@ -18,11 +18,14 @@ from numpy.typing import NDArray
 from cfa.statistics.evidence import alternatives
 
 CONFIDENCE = 0.99
+# The assumed values: how many times the baseline's ratio a bad version has, and what fraction of a limit a good one.
 _TIMES_WORSE = np.array([[3.0], [10.0], [1000.0]])
 _TIMES_BETTER = (1e-6, 0.1, 0.5)
 
 Events = NDArray[np.int64]
 """One row per time slot, with the number of bad requests and of all requests."""
+BAD, TOTAL = 0, 1
+"""The columns of ``Events``."""
 
 
 def evidence_above(bad: int, total: int, allowed: float) -> float:
@@ -34,11 +37,10 @@ def evidence_above(bad: int, total: int, allowed: float) -> float:
 def failure_ratio_bound(bad: int, total: int) -> float:
     """Return the smallest bad ratio that the counts rule out with :data:`CONFIDENCE`, or 1 if they rule out none."""
     low, high = 0.0, 1.0
-    for _ in range(30):
+    needed_evidence = -log(1 - CONFIDENCE)
+    for _ in range(30):  # a binary search, to within a billionth
         middle = (low + high) / 2
-        if _log_likelihood_ratio(bad, total, middle, [middle * times for times in _TIMES_BETTER]) >= -log(
-            1 - CONFIDENCE
-        ):
+        if _log_likelihood_ratio(bad, total, middle, [middle * times for times in _TIMES_BETTER]) >= needed_evidence:
             high = middle
         else:
             low = middle
@@ -52,10 +54,10 @@ def evidence_worse(candidate: Events, baseline: Events) -> float:
     if traffic is shifting from one to the other.
     """
     both = candidate + baseline
-    traffic_fraction = candidate[:, 1] / np.maximum(both[:, 1], 1)
+    traffic_fraction = candidate[:, TOTAL] / np.maximum(both[:, TOTAL], 1)
     # If the candidate gets the fraction t of the traffic and is k times worse, a bad request is the candidate's with
     # probability kt / (1 + t(k - 1)), instead of t. The result has a row for each k and a column for each slot.
-    by_slot = candidate[:, 0] * np.log(_TIMES_WORSE) - both[:, 0] * np.log1p(traffic_fraction * (_TIMES_WORSE - 1))
+    by_slot = candidate[:, BAD] * np.log(_TIMES_WORSE) - both[:, BAD] * np.log1p(traffic_fraction * (_TIMES_WORSE - 1))
     return _log_mean_exp(by_slot.sum(axis=1).tolist())
 
 

@@ -28,14 +28,14 @@ Sources = Mapping[str, Mapping[str, Counts]]
 class Rollout:
     """The timeline of one version's deployment. All times are slot indexes.
 
-    Requests from slot ``start`` on are attributed to the version. The slots before ``before`` are the baseline, when
-    the versions in ``predecessors`` were running. ``alone`` is a mask of the slots in which only this version ran, and
-    ``answered`` lists the slots in which it responded.
+    Requests from slot ``start`` on are attributed to the version. The slots before ``baseline_end`` are the baseline,
+    when the versions in ``predecessors`` were running. ``alone`` is a mask of the slots in which only this version ran,
+    and ``answered`` lists the slots in which it responded.
     """
 
     version: str
     start: int
-    before: int
+    baseline_end: int
     predecessors: frozenset[str]
     alone: NDArray[np.bool_]
     answered: NDArray[np.intp]
@@ -51,23 +51,30 @@ def infer_rollout(sources: Sources, version: str, since: int | None, start_up_sl
 
     A version that never responds counts as running alone once no other has responded for ``start_up_slots``.
     """
-    # ``totals`` has this version's requests in each slot. ``others`` lists the slots in which another one responded.
-    totals = sum((versions[version] for versions in sources.values() if version in versions), no_counts()).sum(axis=1)
-    others = np.flatnonzero(
-        sum((other_version_counts(versions, version) for versions in sources.values()), no_counts()).any(axis=1)
-    )
+    own_counts = sum((versions[version] for versions in sources.values() if version in versions), no_counts())
+    own_requests = own_counts.sum(axis=1)
+    other_counts = sum((other_version_counts(versions, version) for versions in sources.values()), no_counts())
+    others_answered = np.flatnonzero(other_counts.any(axis=1))
     earliest = 0 if since is None else since + 1
-    answered = np.flatnonzero(totals[earliest:]) + earliest
-    start = int(answered[0]) if len(answered) else SLOTS if since is None else earliest
-    before = int(max(others[others <= start], default=start)) if since is None else max(since, 0)
+    answered = np.flatnonzero(own_requests[earliest:]) + earliest
+    if since is None:
+        start = int(answered[0]) if len(answered) else SLOTS  # without a response, no slot is the version's
+        baseline_end = int(max(others_answered[others_answered <= start], default=start))
+    else:
+        start = int(answered[0]) if len(answered) else earliest
+        baseline_end = max(since, 0)
+
+    # Go through the runs of slots, from ``start`` on, in which no other version responded. If the others responded
+    # only in slots 12 and 20, and ``start`` is 10, these are 10 to 11, 13 to 19, and 21 to the end.
     alone = np.zeros(SLOTS, np.bool_)
-    later = others[others >= start]
-    # Go through the runs of slots, from ``start`` on, in which no other version responded.
-    for first, end in zip((start, *(later + 1)), (*later, SLOTS), strict=True):
+    interruptions = others_answered[others_answered >= start]
+    for first, end in zip((start, *(interruptions + 1)), (*interruptions, SLOTS), strict=True):
         if len(answered):
-            alone[first:end] = first <= start + SWITCH_SLOTS or totals[first:end].sum() >= MIN_RESPONSES_ALONE
+            alone[first:end] = first <= start + SWITCH_SLOTS or own_requests[first:end].sum() >= MIN_RESPONSES_ALONE
         else:
             alone[first:end] = end - first >= start_up_slots
-    last = others[others < before][-1:]
-    names = {name for versions in sources.values() for name, counts in versions.items() if counts[last].any()}
-    return Rollout(version, start, before, frozenset(names - {version} | {UNNAMED}), alone, answered)
+
+    # The predecessors are the versions in the baseline's last slot with a response. There may be no such slot.
+    last_slot = others_answered[others_answered < baseline_end][-1:]
+    names = {name for versions in sources.values() for name, counts in versions.items() if counts[last_slot].any()}
+    return Rollout(version, start, baseline_end, frozenset(names - {version} | {UNNAMED}), alone, answered)

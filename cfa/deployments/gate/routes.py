@@ -46,10 +46,8 @@ class GateApi:
         )
         config, evaluator = self._engine.config, self._engine.evaluator
         # The evaluator keeps the counts of the catch-all service under None.
-        service, at = (
-            None if gate_query.service == self._store_name else gate_query.service,
-            max(self._engine.now(), evaluator.at),
-        )
+        service = None if gate_query.service == self._store_name else gate_query.service
+        at = max(self._engine.now(), evaluator.at)
         inputs = GateInputs(
             at=at,
             sources=evaluator.versions.counts(service, at),

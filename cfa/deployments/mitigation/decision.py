@@ -129,21 +129,27 @@ def idempotency_key(incident: Incident, hook: Hook) -> str:
 def decide(config: MitigationConfig, incident: Incident, inputs: MitigationInputs) -> MitigationDecision:
     """Decide what to do about ``incident`` now. The first objection that applies is the reason."""
     hook = next((candidate for candidate in config.hooks if candidate.on == scope_kind(incident.scope)), None)
+    return MitigationDecision(hook, _reason(config, hook, incident, inputs))
+
+
+def _reason(
+    config: MitigationConfig, hook: Hook | None, incident: Incident, inputs: MitigationInputs
+) -> MitigationReason:
     if config.mode == "off":
-        return MitigationDecision(hook, MitigationReason.OFF)
-    objection = _check_incident(incident) or (MitigationReason.NO_HOOK if hook is None else None)
-    if objection is not None or hook is None:
-        return MitigationDecision(hook, objection or MitigationReason.NO_HOOK)
+        return MitigationReason.OFF
+    if objection := _check_incident(incident):
+        return objection
+    if hook is None:
+        return MitigationReason.NO_HOOK
     if any(taken.key == idempotency_key(incident, hook) for taken in inputs.taken):
-        return MitigationDecision(hook, MitigationReason.TAKEN)
-    objection = _check_observers(incident, inputs) or _check_zones(config, hook, incident, inputs)
-    if objection is None and _actions_in_last_hour(inputs) >= config.most_per_hour:
-        objection = MitigationReason.VELOCITY
-    if objection is None and inputs.at - incident.opened_at < config.after_seconds:
-        objection = MitigationReason.YOUNG
-    return MitigationDecision(
-        hook, objection or (MitigationReason.DRY_RUN if config.mode == "dry_run" else MitigationReason.ACT)
-    )
+        return MitigationReason.TAKEN
+    if objection := _check_observers(incident, inputs) or _check_zones(config, hook, incident, inputs):
+        return objection
+    if _actions_in_last_hour(inputs) >= config.most_per_hour:
+        return MitigationReason.VELOCITY
+    if inputs.at - incident.opened_at < config.after_seconds:
+        return MitigationReason.YOUNG
+    return MitigationReason.DRY_RUN if config.mode == "dry_run" else MitigationReason.ACT
 
 
 def _check_incident(incident: Incident) -> MitigationReason | None:

@@ -71,10 +71,6 @@ class Journal:
             file.write(json.dumps([asdict(t) for t in self.taken], indent=1).encode())
 
 
-def _is_open(incident: Incident) -> bool:
-    return incident.state == "open"
-
-
 class Mitigator:
     """The background task that applies and undoes mitigations for one alarm engine.
 
@@ -124,9 +120,10 @@ class Mitigator:
 
     async def poll(self) -> None:
         """Decide on each open incident, track the effect of past actions, and undo those no longer needed."""
-        if not self._is_active_engine() or not (
-            self._reasons or self._active_actions() or any(map(_is_open, self._incidents()))
-        ):
+        if not self._is_active_engine():
+            return
+        has_work = self._reasons or self._active_actions() or any(each.state == "open" for each in self._incidents())
+        if not has_work:
             return
         inputs = self._build_inputs()
         for incident in [i for i in inputs.incidents if i.state == "open"]:
