@@ -2,7 +2,7 @@
 
 The ledgers can be slow, so they are read in the background and never delay the current state for long.
 
-A collector's *ledger* is its database of counts. It returns *points*, each with one service's counts in one time step.
+A ledger returns *points*, each with one service's counts in one time step.
 """
 
 import asyncio

@@ -1,8 +1,7 @@
 """Serve ``GET /v1/history``: uptime, request and latency graphs of services, summed over all collectors (shell).
 
-The data comes from each collector's ledger (its stored counts). The ledger counts in five-minute intervals, so
-shorter steps come from the alarm engine's own counts of the last hour. Graphs are cached briefly so that many viewers
-do not overload the collectors.
+The data comes from each collector's ledger. Steps that are shorter than its intervals come from the alarm engine's own
+counts of the last hour. Graphs are cached briefly so that many viewers do not overload the collectors.
 """
 
 import asyncio
@@ -61,7 +60,7 @@ class _CachedGraphs:
 
 
 def _is_shaded(incident: Incident) -> bool:
-    # The evidence of requests that have stopped counts no failures.
+    """Return whether a graph marks an incident's time: requests have failed in it, or have stopped without failing."""
     return incident.evidence.failures > 0 or any(each.traffic for each in incident.affected)
 
 
@@ -82,7 +81,8 @@ class HistoryApi:
 
     async def get(self, request: web.Request) -> web.Response:
         """Serve ``GET /v1/history?service=NAME&service=…`` with ``range=1d``, or with ``start`` and ``end``."""
-        names, by_location = request.query.getall("service", ()), parse_choice(request, "by", ("location",))
+        names = request.query.getall("service", ())
+        by_location = parse_choice(request, "by", ("location",))
         if not 1 <= len(names) <= MAX_SERVICES:
             raise web.HTTPBadRequest(text=f"name 1 to {MAX_SERVICES} services: ?service=shop&service=search")
         source = parse_choice(request, "source", ("servers", "clients"))
@@ -95,20 +95,22 @@ class HistoryApi:
             in_detail = range_name != "90d"  # its daily bars need neither latencies nor sources
             self._cache = {key: cached for key, cached in self._cache.items() if cached.is_fresh}
             last_action = self._engine.evaluator.triage.applied
-            cached = self._cache.get((starts, source, in_detail, last_action)) or _CachedGraphs(starts)
+            key = (starts, source, in_detail, last_action)
+            cached = self._cache.get(key) or _CachedGraphs(starts)
             new = set(names) - cached.graphs.keys()
             unread: dict[str, Graph] = {}
             if new and source:
                 await self._load_request_graphs(cached, new, source)
             elif new:
-                parts = list(filter(None, map(self._parts.part_named, new)))
+                parts = [part for name in new if (part := self._parts.part_named(name))]
                 unread = await self._load_part_graphs(cached, parts)
                 if others := new.difference(map(str, parts)):
                     await self._load_graphs(cached, others, in_detail=in_detail)
-            for name in set(names if by_location else ()) - cached.locations.keys():
-                cached.locations[name] = await self._read_locations(cached, name)
+            if by_location:
+                for name in set(names) - cached.locations.keys():
+                    cached.locations[name] = await self._read_locations(cached, name)
             cached.at = cached.at or time.monotonic()
-            self._cache[starts, source, in_detail, last_action] = cached
+            self._cache[key] = cached
         if len(cached.missing) == len(self._engine.config.ledger_urls):
             raise web.HTTPBadGateway(text=f"the collector's ledger: {'; '.join(cached.missing.values())}")
         graphs = {name: unread[name] if name in unread else cached.graphs[name] for name in names}
@@ -232,14 +234,18 @@ class HistoryApi:
         catalogue, service = self._services.catalogue, self._engine.config.inventory.services.get(name)
         if name == catalogue.store or (service and not service.is_measured):
             return False
-        return catalogue.numbers.get(name) in catalogue.checked or not catalogue.scopes_of(name)
+        has_checks = catalogue.numbers.get(name) in catalogue.checked
+        is_probed = bool(catalogue.scopes_of(name))
+        return has_checks or not is_probed
 
     async def _read_locations(self, cached: _CachedGraphs, name: str) -> list[LocationCounts] | None:
         """Return a service's probes by location, or None if they would lack a collector that its graph includes.
 
         That happens with an older collector, which does not know this query.
         """
-        checks, missing, cells = self._services.catalogue.endpoints_of(name), dict(cached.missing), []
+        checks = self._services.catalogue.endpoints_of(name)
+        missing = dict(cached.missing)  # the reads add the collectors that fail
+        cells = []
         for first in range(0, len(checks), MAX_SERVICES):
             cells += await self._read_ledgers("cells", checks[first : first + MAX_SERVICES], cached.starts, missing)
         return history.sum_by_location(cells) if missing == cached.missing else None

@@ -95,7 +95,9 @@ def _window_metrics(rows: list[Availability]) -> Iterator[Metric]:
     }  # fmt: skip
     seen: dict[str, set[str]] = {}
     for row in rows:
-        kind, scope = "_".join(row.scope), "/".join(row.scope.values())
+        # The scope {"zone": "az1", "service": "shop"} is exported as "az1/shop", of the kind "zone_service".
+        kind = "_".join(row.scope)
+        scope = "/".join(row.scope.values())
         scopes = seen.setdefault(kind, set())
         if kind not in SCOPE_KINDS or (scope not in scopes and len(scopes) >= MAX_SCOPES_PER_KIND):
             continue
@@ -145,6 +147,9 @@ def _matrix_families(rows: list[Cell]) -> Iterator[Metric]:
     yield gauge("cfa_matrix_attempts", "Attempts of the last 60 seconds by result", attempts, *_CELL_LABELS, "result")
     ratios = {cell: row.availability for cell, row in cells.items()}
     yield gauge("cfa_matrix_availability_ratio", "good / (good + bad) in the last 60 seconds", ratios, *_CELL_LABELS)
-    ms = {(*cell, q / 100): getattr(row, f"latency_ms_p{q}") for cell, row in cells.items() for q in (50, 99)}
-    seconds = {key: value and value / 1000 for key, value in ms.items()}
+    ms = {}
+    for cell, row in cells.items():
+        ms[*cell, 0.5] = row.latency_ms_p50
+        ms[*cell, 0.99] = row.latency_ms_p99
+    seconds = {key: value and value / 1000 for key, value in ms.items()}  # None, for no response, stays None
     yield quantiles("cfa_matrix_latency_seconds", "Latency of the last 60 seconds", seconds, *_CELL_LABELS, "quantile")

@@ -1,7 +1,7 @@
 """HTTP endpoints for operators: acknowledge, annotate or resolve incidents, and manage mutes (shell).
 
-A mute is a silence or a maintenance window. Each request becomes an action that the engine's loop applies and stores
-before the response is sent. See ``docs/reference/api.md``.
+Each request becomes an action that the engine's loop applies and stores before the response is sent. See
+``docs/reference/api.md``.
 """
 
 import secrets

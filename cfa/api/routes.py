@@ -86,7 +86,8 @@ class Api:
         self._delivery = delivery
         self._failed_tasks = failed_tasks
         self._overload = OverloadWatch()
-        self._status: tuple[float, Status] | None = None
+        self._status: Status | None = None
+        self._status_built_at = 0.0
         self._in_flight: Counter[str] = Counter()
         self.refused: Counter[str] = Counter()
         self.operators = OperatorApi(engine, database)
@@ -180,9 +181,10 @@ class Api:
     def current_status(self) -> Status:
         """Return the evaluator's status plus the engine's own health, cached for a short time."""
         now = time.monotonic()
-        if self._status is None or now - self._status[0] > STATUS_CACHE_SECONDS:
-            self._status = (now, self.compute_status())
-        return self._status[1]
+        if self._status is None or now - self._status_built_at > STATUS_CACHE_SECONDS:
+            self._status = self.compute_status()
+            self._status_built_at = now
+        return self._status
 
     def compute_status(self, limit: int | None = None) -> Status:
         """Compute :meth:`current_status` without the cache, with up to ``limit`` scopes of each kind."""

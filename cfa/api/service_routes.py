@@ -89,14 +89,17 @@ class ServicesApi:
         known = (stored | self._live_incidents()).values()
         # The ticket that says that customers' reports are ready is no fault.
         incidents = worst_first(each for each in known if each.state == "open" and not each.is_about_drafts)
-        board, names = await self.board(), set(request.query.getall("service", ())) - {""}
+        board = await self.board()
+        names = set(request.query.getall("service", ())) - {""}
         matches = board.find(request.query.get("q", ""), parse_choice(request, "state", STATES), names)
         # ``counted`` and ``matches`` hold services by their numbers. The totals by state follow the team, not the
         # search.
-        inventory, counted = self._engine.config.inventory, board.order
+        inventory = self._engine.config.inventory
+        counted = board.order
         if team := request.query.get("team"):
             own = set(team_services(inventory, team, 400))
-            counted, matches = ([n for n in numbers if board.names[n] in own] for numbers in (counted, matches))
+            counted = [number for number in counted if board.names[number] in own]
+            matches = [number for number in matches if board.names[number] in own]
             incidents = [each for each in incidents if self._concerns(each, own)]
         return json_response(
             {
@@ -118,10 +121,10 @@ class ServicesApi:
 
     def _concerns(self, incident: Incident, services: set[str]) -> bool:
         """Return whether one of these services is still in an incident. Broken monitoring concerns them all."""
-        left = {each.service for each in incident.affected if each.state == "recovered"}
-        return incident.category == "monitoring" or not (services - left).isdisjoint(
-            self.catalogue.services_of(incident)
-        )
+        recovered = {each.service for each in incident.affected if each.state == "recovered"}
+        if incident.category == "monitoring":
+            return True
+        return not (services - recovered).isdisjoint(self.catalogue.services_of(incident))
 
     def _monitoring_status(self, at: float) -> Monitoring:
         evaluator = self._engine.evaluator
@@ -165,7 +168,8 @@ class ServicesApi:
         if self._stored_blips is None or time.monotonic() - self._stored_blips[0] > BLIPS_CACHE_SECONDS:
             stored = await self.incidents(self._engine.now() - BLIP_HISTORY_SECONDS, lambda each: each.is_blip)
             self._stored_blips = (time.monotonic(), {blip.id: blip for blip in stored})
-        return _newest_first(each for each in (self._stored_blips[1] | self._live_incidents()).values() if each.is_blip)
+        _, stored_by_id = self._stored_blips
+        return _newest_first(each for each in (stored_by_id | self._live_incidents()).values() if each.is_blip)
 
     async def search(self, request: web.Request, state: str, since: float) -> web.Response:
         """Serve ``GET /v1/incidents`` when it has one of the :data:`SEARCH_PARAMETERS` parameters."""
@@ -174,18 +178,15 @@ class ServicesApi:
         blips, until = parse_choice(request, "blips", ("only", "exclude")), parse_time(request, "until")
 
         def matches(incident: Incident) -> bool:
-            is_kind = state in ("all", incident.state) and severity in (None, incident.severity)
-            return (
-                is_kind
-                and (until is None or incident.episodes[0].first_failure_at <= until)
-                and (blips is None or incident.is_blip == (blips == "only"))
-                and (
-                    not service
-                    or service in self.catalogue.services_of(incident)
-                    or names_part(incident, typed_name(service))
-                )
-                and matches_search(incident, text)
-            )
+            if state not in ("all", incident.state) or severity not in (None, incident.severity):
+                return False
+            if until is not None and incident.episodes[0].first_failure_at > until:
+                return False
+            if blips is not None and incident.is_blip != (blips == "only"):
+                return False
+            if service and service not in self.catalogue.services_of(incident):
+                return names_part(incident, typed_name(service)) and matches_search(incident, text)
+            return matches_search(incident, text)
 
         results = await self.incidents(since, matches)
         return json_response({"incidents": await self._incidents_json(results[page_slice]), "total": len(results)})
@@ -195,16 +196,18 @@ class ServicesApi:
 
         The database is read in batches, so that a page that must be stored does not wait for the whole search.
         """
-        evaluator, live, after = self._engine.evaluator, self._live_incidents(), ""
+        evaluator = self._engine.evaluator
+        live = self._live_incidents()
         self.catalogue.update(evaluator.statistics, evaluator.counted_tables)
         results = [
             incident
             for incident in live.values()
             if (incident.closed_at is None or incident.closed_at >= since) and matches(incident)
         ]
-        while batch := await self._database.run(self._database.incidents_after, after, since):
+        last_id = ""
+        while batch := await self._database.run(self._database.incidents_after, last_id, since):
             results += [incident for incident in batch if incident.id not in live and matches(incident)]
-            after = batch[-1].id
+            last_id = batch[-1].id
         return _newest_first(results)
 
     async def _incidents_json(self, incidents: Sequence[Incident]) -> list[dict[str, Any]]:

@@ -135,11 +135,9 @@ class PeopleApi:
 
     async def _acknowledge(self, request: web.Request) -> web.Response:
         """Show a link's message, or acknowledge its alerts as the signed-in user or else as the destination."""
-        body, config, user = (
-            await json_body(request, LinkRequest),
-            self._engine.config,
-            await self._session_user(request),
-        )
+        body = await json_body(request, LinkRequest)
+        config = self._engine.config
+        user = await self._session_user(request)
         sent, alerts = await self._open_link(body.link)
         message = self._current_message(sent, alerts)
         waiting = [alert.service for alert in alerts if alert.acknowledged_at is None]
@@ -150,7 +148,8 @@ class PeopleApi:
             # An alert that stands for the whole incident has "" as its service.
             services = tuple(filter(None, waiting))
             await self._submit(OperatorAction(kind="acknowledge", by=by, subject=sent.incident.id, services=services))
-        facts = [row[:2] for row in message.services] + [fact[:2] for fact in message.facts]
+        facts = [(row.service, row.text) for row in message.services]
+        facts += [(fact.label, fact.text) for fact in message.facts]
         return json_response(
             LinkedPage(sent.incident.id, message.title, message.lead, facts, body.confirm or not waiting)
         )
@@ -169,18 +168,18 @@ class PeopleApi:
         """Return the message that carried an acknowledgement link, and the alerts that the link still covers."""
         database, engine = self._database, self._engine
         link = LinkSigner(await database.run(database.signing_key), ()).verify(text)
-        # A link's first four fields identify its message: the incident, the kind, the number and the destination.
-        if link is None or (sent := await database.run(database.notification, *link[:4])) is None:
+        sent = None
+        if link is not None:
+            sent = await database.run(database.notification, link.incident, link.notify, link.n, link.destination)
+        if link is None or sent is None:
             raise RequestRejected(404, "link_unknown", "This link is not valid: it was cut off, altered or withdrawn.")
         # The message was dated by the collector's clock, which may be ahead of this machine's.
         if max(engine.real_time(), engine.now()) >= link.expires_at:
             raise RequestRejected(410, "link_expired", "This link has expired. Use the link in the latest reminder.")
         await engine.committer.commit_due(())  # just after a start, this loads the open incidents
         planner = engine.committer.planner
-        tracked, destination = (
-            planner.tracked.get(link.incident),
-            planner.routes.name_for(sent.destination, sent.address),
-        )
+        tracked = planner.tracked.get(link.incident)
+        destination = planner.routes.name_for(sent.destination, sent.address)
         if destination is None:
             raise RequestRejected(410, "link_withdrawn", "This link's destination no longer gets pages.")
         if tracked and (alerts := covered_alerts(sent, tracked, destination, engine.config.inventory.renames)):

@@ -1,6 +1,6 @@
 """List the services, parts and pages to which an operator can address an incident's update (pure).
 
-A *part* is a tenant or a route of a service, such as ``api/acme``. A *page* is a status page.
+Here, a page is a status page.
 """
 
 from collections import defaultdict

@@ -38,7 +38,8 @@ class Calendar:
         ranges = []
         for seconds, run in groupby(pairwise(self.midnights), key=lambda day: day[1] - day[0]):
             days = list(run)
-            ranges.append(range(days[0][0], days[-1][1], seconds if seconds <= 86_400 else seconds // 2))
+            (start, _), (_, end) = days[0], days[-1]
+            ranges.append(range(start, end, seconds if seconds <= 86_400 else seconds // 2))
         return ranges
 
     def midnight_before(self, at: float) -> int:
@@ -47,14 +48,12 @@ class Calendar:
 
     def touched_by(self, spans: Iterable[Span]) -> set[int]:
         """Return the indexes of the days that overlap one of the spans."""
-        last = len(self.dates)
-        return {
-            index
-            for start, end in spans
-            for index in range(
-                max(0, bisect_right(self.midnights, start) - 1), min(last, bisect_left(self.midnights, end))
-            )
-        }
+        indexes: set[int] = set()
+        for start, end in spans:
+            first_day = max(0, bisect_right(self.midnights, start) - 1)
+            day_after_last = min(len(self.dates), bisect_left(self.midnights, end))
+            indexes.update(range(first_day, day_after_last))
+        return indexes
 
 
 def calendar_until(at: float, time_zone: str) -> Calendar:
@@ -84,8 +83,8 @@ def service_days(
     ``healthy`` holds the times in which a service without probes, a job, is known to have worked.
     """
     general = [impact for impact in impacts if impact.is_outage and not impact.is_limited_to_parts]
-    disrupted = calendar.touched_by(span[:2] for impact in general for span in impact.unplanned)
-    degraded = calendar.touched_by(span[:2] for impact in impacts for span in impact.unplanned)
+    disrupted = calendar.touched_by((failure.start, failure.end) for impact in general for failure in impact.unplanned)
+    degraded = calendar.touched_by((failure.start, failure.end) for impact in impacts for failure in impact.unplanned)
     if timeline:
         # An outage in a log's past had no incident, but was no less of a disruption.
         rows = timeline.outage_rows(calendar.midnights[0], calendar.midnights[-1])

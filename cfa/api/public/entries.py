@@ -51,8 +51,7 @@ def incident_entry(incident: Incident, impacts: Sequence[Impact], page: str, reg
         return None
     shown = [impact for impact in impacts if impact.is_outage and impact.unplanned] or impacts
     changes = update_times(incident, page)
-    # ``failure[:2]`` is its start and its end, which is infinite while it lasts.
-    changes += [at for failure, _ in failures for at in failure[:2] if at < inf]
+    changes += [at for failure, _ in failures for at in (failure.start, failure.end) if at < inf]
     # A page that shows only parts avoids the incident's own times, which may be those of another tenant's outage.
     shows_whole_service = any(isinstance(impact.about, WholeService) for impact in shown)
     if shows_whole_service:
@@ -61,7 +60,7 @@ def incident_entry(incident: Incident, impacts: Sequence[Impact], page: str, reg
         changes.append(incident.closed_at)  # nothing else tells a reader of the feed that it is over
 
     if failures:
-        started_at = failures[-1][0].start
+        started_at = min(failure.start for failure, _ in failures)
     elif shows_whole_service:
         started_at = incident.episodes[0].first_failure_at
     else:

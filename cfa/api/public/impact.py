@@ -1,7 +1,7 @@
 """Split a service's entry in an incident into planned work and unplanned failure (pure).
 
-A *window* is a time of planned maintenance, and a *timeline* is a service's downtime. A time that has not
-ended has the end ``inf``. Planned times are rounded outwards to whole seconds, as the record rounds its times too.
+A service's ``timeline`` is the record of its downtime. A ``Span`` is a start and an end, which is ``inf`` while it
+lasts. Planned times are rounded outwards to whole seconds (``// 1`` and ``ceil``), as the record rounds its times too.
 """
 
 from collections.abc import Iterable, Sequence
@@ -117,17 +117,19 @@ def impact_of(
     ``known_failures`` is given if requests had stopped during the incident. Only these times of it are then an outage.
     """
     service = timeline.service
-    affected = next((affected for affected in incident.affected if affected.service == service), None)
+    affected = incident.affected_service(service)
     recovered_at = (affected.recovered_at if affected else recovered_at) or inf
     outages = [(start, recovered_at if end is None else end) for start, end in incident.outages(service)]
     is_open = bool(outages) and outages[-1][1] == inf
-    has_only_stop_left = False
+    has_only_stop_left = False  # true if nothing fails any more, and the alert is open only for missing requests
     if known_failures is not None:
         outages = intersect(outages, known_failures)
         has_only_stop_left = is_open and all(end < inf for _, end in outages)
     if not (outages and affects_customers(incident)) or incident.folded_into:
         return impact_without_outage(incident, WholeService(service), is_open=is_open)
-    during = [window for window in windows if window.start < outages[-1][1] and outages[0][0] < window.end]
+    first_start, _ = outages[0]
+    last_start, last_end = outages[-1]
+    during = [window for window in windows if window.start < last_end and first_start < window.end]
     covered = union([*planned_spans(incident, service, during, expand_scope, at), *followed])
     is_of_traffic = bool(affected and affected.traffic)
     margin_seconds = TRAFFIC_MARGIN_SECONDS if is_of_traffic else ROUNDING_SECONDS
@@ -141,7 +143,7 @@ def impact_of(
     is_outage = incident.severity == "page" and (affected is None or affected.was_due)
     is_open = is_open and not has_only_stop_left
     is_planned = is_open and all(failure.end < inf for failure in unplanned)
-    if unplanned and unplanned[-1].end < outages[-1][0]:  # planned work does not reopen a disruption that was over
+    if unplanned and unplanned[-1].end < last_start:  # planned work does not reopen a disruption that was over
         is_open = False
     return Impact(
         about=WholeService(service),
@@ -169,7 +171,10 @@ def planned_spans(
             planned.append((window, window.end))
         elif window.mute.applies_to(incident.severity, incident.operations, failing) or _has_muted(window, incident):
             planned.append((window, _contained_until(window, incident)))
-    widened = (_widened(window, end, incident, service, is_latest=window is planned[-1][0]) for window, end in planned)
+    if not planned:
+        return []
+    latest, _ = planned[-1]
+    widened = (_widened(window, end, incident, service, is_latest=window is latest) for window, end in planned)
     return union((start // 1, inf if until > at else ceil(until)) for start, until in widened)
 
 
@@ -184,11 +189,13 @@ def followed_spans(incident: Incident, service: str, window: MaintenanceWindow, 
     # While the window still holds the service's page back, the failure is planned and has no end yet. If it has never
     # paged, it may have begun just before the window. Otherwise only its latest outage within the window is planned.
     if alert and own and window.mute.id in alert.muted_by:
-        is_untold = not alert.pages and window.start - MAX_LAG_SECONDS <= own[0][0]
-        return [(own[0][0] // 1 if is_untold else max(window.start, own[-1][0]) // 1, inf)]
+        (first_start, _), (last_start, _) = own[0], own[-1]
+        is_planned_throughout = not alert.pages and window.start - MAX_LAG_SECONDS <= first_start
+        planned_from = first_start if is_planned_throughout else max(window.start, last_start)
+        return [(planned_from // 1, inf)]
     # Whatever has paged while the needed service was still down is not explained by it.
-    pages = [entry.at for entry in incident.timeline if entry.event == "paged"]
-    return [span for span in down if clip(own, *span) and span[1] <= min(pages, default=inf)]
+    paged_at = min((entry.at for entry in incident.timeline if entry.event == "paged"), default=inf)
+    return [(start, end) for start, end in down if clip(own, start, end) and end <= paged_at]
 
 
 def _with_margins(outages: Sequence[Span], margin_seconds: float) -> list[Span]:
@@ -215,12 +222,14 @@ def _failures(
     if not rows:
         # The ledger's counts may be late or out of reach, and the incident must show all the same.
         # The pauses between the times in which the service was watched are not known to be downtime.
-        pauses = [(before[1], after[0]) for before, after in pairwise(timeline.watched)] if incident.affected else []
+        pauses = [(end, start) for (_, end), (start, _) in pairwise(timeline.watched)] if incident.affected else []
         return [ImpactTime(*span) for span in subtract(unplanned, pauses)]
     spans = subtract(failed_times(rows, timeline), planned)
     # The record reaches only to the latest result. If the outage goes on, leave its last failure open.
     if unplanned and unplanned[-1][1] == inf:
-        insert(spans, (clip(spans, *unplanned[-1]) or unplanned)[-1][0], inf)
+        recorded_in_last = clip(spans, *unplanned[-1])
+        ongoing_since, _ = recorded_in_last[-1] if recorded_in_last else unplanned[-1]
+        insert(spans, ongoing_since, inf)
     return [ImpactTime(since, until, outage_seconds(timeline, since, min(until, at + 1))) for since, until in spans]
 
 

@@ -1,7 +1,6 @@
 """Work out what a status page says about a whole service (pure).
 
-The *board* holds the state and the figures that the team sees, in one *row* for each service. A *part* is a tenant or a
-route of a service.
+The *board* holds the state and the figures that the team sees, in one *row* for each service.
 """
 
 from collections.abc import Collection, Mapping, Sequence

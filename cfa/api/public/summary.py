@@ -1,7 +1,7 @@
 """Assemble the content of one status page at one moment (pure).
 
-The ``situation`` holds what all pages have in common. A page has a *line* for each service or *part*, such as the
-tenant ``api/acme``. An *impact* is the effect of one incident on one line.
+The ``situation`` holds what all pages have in common. A page has a *line* for each service or part. An *impact* is
+the effect of one incident on one line.
 """
 
 from collections import Counter
