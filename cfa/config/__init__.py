@@ -1,8 +1,4 @@
-"""Settings of the alarm engine: pydantic models for the ``cfa`` section of ``fivenines.yaml``.
-
-The engine reads results from one or more collectors. A collector's feed is its live stream of results, which the engine
-evaluates. Its ledger is its database of counts, from which reports are computed.
-"""
+"""Settings of the alarm engine: pydantic models for the ``cfa`` section of ``fivenines.yaml``."""
 
 from functools import cached_property
 from pathlib import Path
@@ -399,10 +395,11 @@ class CfaConfig(Frozen):
     @property
     def default_report(self) -> ReportConfig:
         """The report on demand if none is chosen. It is never limited, and has no title and no receivers."""
-        unlimited = sorted((each for each in self.all_reports if not each.content), key=lambda each: each.id != "week")
+        unlimited = [report for report in self.all_reports if not report.content]
         if not unlimited:
             return ReportConfig(time_zone=self.time_zone)
-        return unlimited[0].model_copy(update={"every": "monday", "title": "", "to": ()})
+        plain_weekly_or_first = next((report for report in unlimited if report.id == "week"), unlimited[0])
+        return plain_weekly_or_first.model_copy(update={"every": "monday", "title": "", "to": ()})
 
     @property
     def report_zone(self) -> str:

@@ -457,9 +457,9 @@ def destinations_by_name(destinations: Iterable[Destination]) -> dict[str, Desti
             by_name[LOG_NAME] = destination
             continue
         numbers[destination.kind] = numbers.get(destination.kind, 0) + 1
-        name = destination.name or (
-            destination.kind if numbers[destination.kind] == 1 else f"{destination.kind}-{numbers[destination.kind]}"
-        )
+        number = numbers[destination.kind]
+        default_name = destination.kind if number == 1 else f"{destination.kind}-{number}"
+        name = destination.name or default_name
         if name in by_name:
             raise ValueError(f"two destinations are called {name}")
         by_name[name] = destination

@@ -60,6 +60,7 @@ def parse_objectives(files: Iterable[tuple[str, str]], services: Collection[str]
     objects = [
         (_document_kind(document), document) for name, text in files for document in _parse_documents(text, name)
     ]
+    # An SLI may stand in a document of its own, to which an SLO refers by name.
     indicators = {name.text(): sli for kind, sli in objects if kind == "SLI" and (name := sli.get("metadata", "name"))}
     slos = [document for kind, document in objects if kind == "SLO"]
     warnings: list[str] = []
@@ -91,7 +92,8 @@ def parse_objectives(files: Iterable[tuple[str, str]], services: Collection[str]
         else:
             slow[table] = SlowObjective(limit_ms=limit, objective=ratio)
     if objects and not ratios and not slow:
-        raise objects[0][1].error("no kind: SLO in these files", "name the file that has the objectives as well")
+        _, first_document = objects[0]
+        raise first_document.error("no kind: SLO in these files", "name the file that has the objectives as well")
     tables = {table: ratio for table, ratio in ratios.items() if table is not None}
     return OpenSloObjectives(default=ratios.get(None), tables=tables, slow=slow, service_warnings=tuple(warnings))
 
@@ -169,8 +171,11 @@ def _parse_objective(slo: Node, indicators: Mapping[str, Node]) -> tuple[float, 
     _check_budget(spec)
     indicator = _resolve_indicator(objective, indicators) or _resolve_indicator(spec, indicators)
     ratio = objective.get("ratioMetrics") or (indicator and indicator.get("ratioMetric"))
-    target, limit = _target_ratio(objective), _latency_limit(objective, indicator, ratio)
-    name, measures = slo.get("metadata", "name"), _annotation(slo, MEASURES_KEY)
+    target = _target_ratio(objective)
+    limit = _latency_limit(objective, indicator, ratio)
+    # Without a limit, an SLO about speed would silently be read as one about availability.
+    name = slo.get("metadata", "name")
+    measures = _annotation(slo, MEASURES_KEY)
     speed = _SPEED.search(_leaf_text(name, spec.get("indicatorRef"), ratio))
     if limit is None and speed and "availability" not in _leaf_text(name, measures):
         raise slo.error(

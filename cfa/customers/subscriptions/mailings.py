@@ -1,9 +1,6 @@
 """Compare a page's topics with what has been mailed, and queue the difference (pure).
 
-A *mailing* is one piece of news for a page's subscribers. It is queued once, however many they are.
-
-A *topic* is an incident, a notice or a maintenance. Its *posts* are what a person has published about it, and its
-*ending* is the news that it is over.
+A mailing is queued once, however many subscribers the page has.
 """
 
 from collections.abc import Mapping

@@ -1,7 +1,4 @@
-"""Reduce what a status page shows to the news that its subscribers may be mailed (pure).
-
-A *topic* is an incident, a notice or a maintenance. Its *posts* are what a person has published about it.
-"""
+"""Reduce what a status page shows to the news that its subscribers may be mailed (pure)."""
 
 import hashlib
 from collections.abc import Mapping, Sequence
