@@ -22,7 +22,6 @@ from fivenines.commands.shared.output import JsonOption, fail
 from fivenines_core.model.outage_id import parse_outage_id
 from fivenines_core.wire.api_exclusions import ExcludeBody
 from fivenines_core.wire.incident import Severity
-from fivenines_core.wire.part import parse_part
 
 API_ACTIONS = {"ack": "acknowledge", "retract": "retract", "resolve": "resolve"}
 USAGE_FORMS = (
@@ -182,8 +181,8 @@ def _refuse_misplaced_options(words: list[str], services: list[str], options: di
         fail("fivenines incidents exclude: say whose downtime with --for, and why with --reason.")
     if given & {"--for", "--reason", "--public-reason", "--undo"} and not (verb == "exclude" and has_only_id):
         fail("fivenines incidents: --for, --reason, --public-reason and --undo are only for exclude ID.")
-    if verb == "publish" and any(map(parse_part, services)):
-        # Ignoring the option would show everybody what is meant for one customer.
+    if verb == "publish" and services:
+        # Ignoring the option would show everybody what is meant for the customers of one service or part.
         fail("fivenines incidents: say whom the update is for with --to, not with --service.")
     if "--to" in given and not (verb == "publish" and has_id_and_text and "--team" not in given):
         fail("fivenines incidents: --to is only for publish ID TEXT.")

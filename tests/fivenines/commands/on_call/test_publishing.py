@@ -36,6 +36,7 @@ async def test_an_update_goes_to_each_addressee_or_if_one_is_wrong_to_nobody(out
         (*publish, "--to", "api/birch", "--to", "api/brich"),
         (*publish, "--to", ""),
         (*publish, "--to", "api", "--service", "api/birch"),
+        (*publish, "--to", "/status", "--service", "api"),
         ("incidents", "retract", outage.incident, "--to", "api/birch"),
     ):
         refused = await outage.command(*words)
