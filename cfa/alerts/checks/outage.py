@@ -1,11 +1,9 @@
 """Decide when a service's outage pages, and when it resolves (pure).
 
-A *target* is one address of one check. Each location that probes it has a *vote* on whether it is down.
-
 **An outage pages** once enough living locations have failed twice in a row
 (:class:`~cfa.detectors.checks.target.Target`), the downtime of the last ten minutes has reached ``page_after``, and the
 failures are recent. Downtime lies between the starts of failed probes; the passing of time adds none. An outage that
-ends sooner is a *blip*.
+ends sooner is a blip.
 
 **A partial failure pages** too. That is when some probes fail and others succeed, in each of several periods in a row.
 Each period, called a *span* in :mod:`cfa.detectors.checks.rates`, is as long as ``page_after``. The downtime of a
@@ -237,11 +235,6 @@ class OutageRule(msgspec.Struct, array_like=True):
             alert.end(Signal.RECOVERED, up_since, RECOVERED)
         else:
             _end_without_page(votes, alert, up_since, now)
-        # Timeouts still arrive after their outage has ended, and may start an alert of their own. A blip would get a
-        # new incident, so such an alert ends as merely recovered, which gets none.
-        previous_outage_ended_at = votes.history.recorded_until
-        if alert.started_at < previous_outage_ended_at:
-            alert.end_reason = RECOVERED
         self.alert = None
         _put_on_record(votes, alert, now)
         return [alert]
@@ -255,11 +248,20 @@ def _sample_unless_down(votes: ServiceVotes, alert: Alert, failure: FailedProbe,
 
 
 def _end_without_page(votes: ServiceVotes, alert: Alert, up_since: float, now: float) -> None:
-    """End an alert that has not fired. It was a blip, or else its failures arrived too late to page for them."""
-    was_long = votes.history.latest_downtime >= votes.page_after(now)
+    """End an alert that has not fired."""
     # If the results stopped before the first good one came, the time between is unknown, and is not downtime.
     seen_until = alert.counts.last_failure_at + votes.results.timing(alert.targets[0].check).unknown_seconds
-    alert.end(Signal.UP, min(up_since, seen_until), LEARNED_LATE if was_long else BLIP)
+    alert.end(Signal.UP, min(up_since, seen_until), _reason_without_page(votes, alert, now))
+
+
+def _reason_without_page(votes: ServiceVotes, alert: Alert, now: float) -> str:
+    """Return what an alert that has not fired was: the rest of an earlier outage, one learned too late, or a blip."""
+    # A probe that hangs is reported only at its timeout, when its outage may have ended and been put on record.
+    is_rest_of_recorded_outage = alert.started_at < votes.history.recorded_until
+    if is_rest_of_recorded_outage:
+        return RECOVERED
+    was_long_enough_to_page = votes.history.latest_downtime >= votes.page_after(now)
+    return LEARNED_LATE if was_long_enough_to_page else BLIP
 
 
 def _awaits_retry(votes: ServiceVotes, now: float) -> bool:

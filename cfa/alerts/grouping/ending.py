@@ -37,6 +37,7 @@ def record_end(book: GroupBook, triage: Triage, alert: Alert, at: float) -> list
     # over before anybody could be paged.
     if alert.end_reason == LEARNED_LATE or alert.has_fired:
         return [_record_past_outage(book, alert, AlarmSignal.TICKET, LEARNED_LATE, at)]
+    # What is left is no outage of its own, such as the last timeouts of one that is on record already.
     return []
 
 
