@@ -1,8 +1,8 @@
 """Work out what an alert's failed requests have cost so far, by the rules of :mod:`cfa.uptime.requests` (pure).
 
-The detector coarsens its counts, and forgets the failed requests of a failure that has ended. So a *meter* starts with
-the counts that the detector holds, and then keeps its own ten-second slots of those that arrive. It needs them for only
-a few five-minute *intervals*. Of the earlier ones it keeps just the downtime.
+The detector joins its older counts, which blurs the times of their failed requests. So a *meter* starts with the counts
+that the detector holds, and then keeps its own ten-second slots of those that arrive. It needs the slots of only a few
+five-minute intervals. Of the earlier ones it keeps just the downtime.
 """
 
 from collections.abc import Mapping, Sequence
@@ -23,9 +23,12 @@ from fivenines_core.wire.marks import Timestamp
 from fivenines_core.wire.traffic import TrafficSource
 
 OPEN_INTERVALS = 2
-"""Counts may still arrive for so many of the latest intervals. The downtime of earlier ones can only grow, by a run."""
+"""Counts may still arrive for this many of the latest intervals, so their downtime may rise or fall.
+
+That of an earlier interval can only rise, if its failures prove to be the start of a longer run of failures.
+"""
 KEPT_INTERVALS = OPEN_INTERVALS + LASTING_UNITS
-"""So many intervals with requests show whether a run of failures is a lasting one."""
+"""The number of intervals with requests that it takes to tell whether a run of failures is a lasting one."""
 REACH_SECONDS = SURROUNDING_SECONDS
 """A new failure changes no downtime that is older than this."""
 
@@ -36,19 +39,22 @@ class _SourceSlots(msgspec.Struct):
     start: float
     end: float = 0.0
     intervals: dict[int, list[list[float]]] = {}
+    """Each value has two rows, the good requests and the failed ones, with a column for each slot."""
 
     def add(self, samples: Samples) -> None:
         self.end = max(self.end, float(samples.until.max()))
         slots = Requests.of_samples(*samples).slots
         for start, good, failed in zip(map(int, slots.starts), slots.good, slots.failed, strict=True):
             if good.any() or failed.any():
-                self.intervals[start] = np.add([good, failed], self.intervals.get(start, 0.0)).tolist()
+                so_far = self.intervals.get(start, 0.0)
+                self.intervals[start] = np.add([good, failed], so_far).tolist()
 
     def downtime(self, readable: Sequence[Span]) -> Downtime:
         readable = clip(readable, self.start, self.end)
         if not self.intervals or not readable:
             return NO_DOWNTIME
         starts = sorted(self.intervals)
+        # This gives two arrays, each with a row for each interval and a column for each slot.
         good, failed = np.stack([self.intervals[start] for start in starts], axis=1)
         if not failed.any():
             return NO_DOWNTIME
@@ -70,20 +76,20 @@ class CostMeter(msgspec.Struct):
     seconds: dict[int, float] = {}
     """The downtime of each interval, by its worst source."""
     readable: list[tuple[float, float]] = []
-    """A copy of the record's times, which do not move when the clock is set back."""
+    """The times in which counts could be read. They are copied from the uptime record, to be relative to ``origin``."""
     settled_end: int = 0
     settled_seconds: float = 0.0
-    """The downtime of all intervals that are beyond ``REACH_SECONDS``."""
+    """The total downtime of the intervals before ``settled_end``, which are too old to change (``REACH_SECONDS``)."""
 
     def add(self, counts: Mapping[TrafficSource, Samples], readable: Sequence[Span]) -> None:
         """Take in further counts. Only ``readable`` time can be downtime."""
         if not counts:
             return
         for name, samples in counts.items():
-            own = samples._replace(since=samples.since - self.origin, until=samples.until - self.origin)
-            self.sources.setdefault(name, _SourceSlots(start=float(own.since.min()))).add(own)
-        own_times = [(start - self.origin, end - self.origin) for start, end in readable]
-        self.readable = clip(union([*self.readable, *own_times]), self.settled_end, inf)
+            relative = samples._replace(since=samples.since - self.origin, until=samples.until - self.origin)
+            self.sources.setdefault(name, _SourceSlots(start=float(relative.since.min()))).add(relative)
+        relative_readable = [(start - self.origin, end - self.origin) for start, end in readable]
+        self.readable = clip(union([*self.readable, *relative_readable]), self.settled_end, inf)
         downtime = worst_source([source.downtime(self.readable) for source in self.sources.values()])
 
         latest = interval_of(max(source.end for source in self.sources.values()))

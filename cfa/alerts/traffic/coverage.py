@@ -7,6 +7,10 @@ This is the rule of :mod:`cfa.incidents.worsening` for traffic. A page covers:
 * the same failed requests, counted again by the other source. Within a source, each belongs to one failure anyway.
 
 Each piece of news gets a number, under which triage treats it like a further check that is down.
+
+A failure's ``subject`` is a part, or the whole service, as one source counts it. A failure is *general* if it is not
+limited to certain parts. Throughout, ``told_at`` is when people last had a page or news, and ``known`` are the open
+failures that they know of.
 """
 
 from collections.abc import Sequence
@@ -52,6 +56,7 @@ class Coverage(msgspec.Struct):
     zone: str | None = None
     """The zone to which the covered failures were last seen to be limited."""
     news_at: list[Timestamp] = []
+    """The time of each piece of news after the first page. They are numbered from 1."""
     news_sources: set[str] = set()
     """The sources whose counts gave the latest news."""
     further_parts: list[str] = []
@@ -62,12 +67,18 @@ class Coverage(msgspec.Struct):
     def _covers_checks(self) -> bool:
         return self.news_of_checks is not None
 
+    @property
+    def _latest_news(self) -> int:
+        """The number of the latest news, or 0 if there has been only the first page."""
+        return len(self.news_at)
+
     def follow(self, report: TrafficReport, checks: TotalFailure | None, paged_at: float, now: float) -> None:
         """Take in a tick. ``checks`` is the alert of the service's checks, if that would page by itself."""
         told_at = now if self.told_at is None else max(self.told_at, paged_at)
         self._forget_ended(report, checks, now)
+        # If the page has yet to be sent, as at the end of a mute, it will report all that fails by then.
         is_page_to_come = told_at >= now
-        if is_page_to_come:  # as at the end of a mute, it will say all that fails then
+        if is_page_to_come:
             for covered in self.covered.values():
                 covered.told_at = now
         failures = [each for each in report.failures if not each.end_reason and not self._passes_over(each, now)]
@@ -75,37 +86,43 @@ class Coverage(msgspec.Struct):
         news = [failure for failure in known if self._has_grown(failure, report, told_at)]
         news += self._moved_to_another_zone(known, report)
 
+        # A part that the page covers without having named it is still worth an update, unless very many fail.
+        is_worth_update = bool(known) and len(failures) < MANY_PARTS
         for failure in failures:
             if failure.subject in self.covered or not failure.is_due:
                 continue
             if is_page_to_come or self._is_covered(failure, known, told_at, report.dark_at):
-                self._cover(failure, told_at, is_further=bool(known) and len(failures) < MANY_PARTS)
+                self._cover(failure, told_at, is_further=is_worth_update)
             elif self._has_lasted(failure):
                 news.append(failure)
 
         if news:
-            self.news_at.append(now)
-            self.news_sources = {failure.source for failure in news}
+            self._add_news(news, now)
             told_at = now
-        if any(failure.is_general for failure in news):
-            self.further_parts = []  # they would seem to be the reason for this page
-        for failure in news:
-            self._cover(failure, now, is_further=True)
         self.told_at = told_at
-        if told_at >= now:
+        if news or is_page_to_come:
             self.routes = NamedRoutes.of_page(report.description.leads)
         self.routes.follow(report.description.leads)
         if checks and not self._covers_checks:
             self._follow_checks(checks, known, told_at, now)
 
+    def _add_news(self, failures: Sequence[TrafficFailure], now: float) -> None:
+        """Record these failures as one piece of news, which covers them from now on."""
+        self.news_at.append(now)
+        self.news_sources = {failure.source for failure in failures}
+        if any(failure.is_general for failure in failures):
+            self.further_parts = []  # they would seem to be the reason for this page
+        for failure in failures:
+            self._cover(failure, now, is_further=True)
+
     def as_failures(self) -> list[TotalFailure]:
-        """Return the news that still holds, each under a name of its own."""
-        numbers = {self.news_of_checks, *(each.news for each in self.covered.values() if each.is_failing)}
-        failures = []
-        for number in sorted(filter(None, numbers)):
-            at = self.news_at[number - 1]
-            failures.append(TotalFailure(f"news {number}", since=at, worked_at=at, has_lasted=True))
-        return failures
+        """Return the news that still holds, each under a name of its own. The first page is no news."""
+        still_failing = {self.news_of_checks, *(each.news for each in self.covered.values() if each.is_failing)}
+        return [
+            TotalFailure(f"news {number}", since=at, worked_at=at, has_lasted=True)
+            for number, at in enumerate(self.news_at, start=1)
+            if number in still_failing
+        ]
 
     # --- Failures that end, or deserve no page ---
 
@@ -121,7 +138,10 @@ class Coverage(msgspec.Struct):
         self.covered = {subject: each for subject, each in self.covered.items() if subject in still_open}
 
     def _passes_over(self, failure: TrafficFailure, now: float) -> bool:
-        """Return whether a failure cannot be news, because it is muted, deserves only a ticket, or is an echo."""
+        """Return whether a failure cannot be news, and note the time if it is muted.
+
+        It cannot be if it is muted, deserves only a ticket, or is an *echo* of the other source's failing parts.
+        """
         if failure.is_muted:
             self.passed_over_at[failure.subject] = now
             if covered := self.covered.get(failure.subject):
@@ -143,6 +163,7 @@ class Coverage(msgspec.Struct):
         # A slow source's next count has only a part of a change that the checks or a quicker source have reported.
         is_behind_news = bool(self.news_at) and failure.source not in self.news_sources
         if has_just_begun or is_behind_news or self._covers_checks:
+            # The first whole count after the page is then the first to show the failure's full size.
             return told_at + TICK_SECONDS + failure.sample_seconds
         return told_at - TICK_SECONDS
 
@@ -174,9 +195,11 @@ class Coverage(msgspec.Struct):
         # While nothing works, the servers may get no requests that could fail.
         if is_late_to_show(failure.traced_to, worked_at, max(told_at, dark_at)) and self._began_with(failure, known):
             return True
+        # Whoever was paged for many parts expects one more small part to fail too.
         shares = [each.share_of_all for each in known if each.source == failure.source]
         if len(shares) >= MANY_PARTS and failure.share_of_all <= SMALL_FRACTION * sum(shares):
             return True
+        # The same part may be known already from the other source, which counts the same requests.
         at_other_source = (each for each in known if each.part == failure.part)
         return any(not is_clearly_worse(failure.share, each.share) for each in at_other_source)
 
@@ -197,15 +220,20 @@ class Coverage(msgspec.Struct):
         for paged in known:
             if failure.is_general and not paged.is_general:  # a page about some tenants says nothing of the rest
                 continue
-            is_older = (failure.down_by or failure.began_by) < paged.traced_to - SAME_START_SECONDS
-            is_newer = failure.traced_to > (self.covered[paged.subject].told_at or inf) + CATCHING_UP_SECONDS
+            # ``traced_to`` is the earliest start that a failure's counts suggest. ``down_by`` and ``began_by`` are
+            # times by which it had certainly begun. The former is earlier, and is set if a quiet part was found late.
+            certainly_began_by = failure.down_by or failure.began_by
+            its_page_at = self.covered[paged.subject].told_at or inf
+            is_older = certainly_began_by < paged.traced_to - SAME_START_SECONDS
+            is_newer = failure.traced_to > its_page_at + CATCHING_UP_SECONDS
             if not is_older and not is_newer:
                 return True
         return False
 
     def _has_lasted(self, failure: TrafficFailure) -> bool:
         """Return whether a failure that no page covers has gone on for long enough to be news."""
-        if not failure.has_failed_in_tick or failure.failed_after < self.passed_over_at.get(failure.subject, NEVER):
+        may_have_ended_while_muted = failure.failed_after < self.passed_over_at.get(failure.subject, NEVER)
+        if not failure.has_failed_in_tick or may_have_ended_while_muted:
             return False
         recovered_at = self.recovered_at.get(failure.subject, NEVER)
         return has_lasted_as_return(failure.since, failure.until - failure.since, recovered_at)
@@ -216,8 +244,8 @@ class Coverage(msgspec.Struct):
         if is_further and failure.part != WHOLE and not is_named:
             others = [part for part in self.further_parts if part != failure.part]
             self.further_parts = [*others, failure.part][-MAX_WORST_PARTS:]
-        known = KnownShare(failure.share, failure.level.requests, failure.shown_time)
-        self.covered[failure.subject] = _Covered(len(self.news_at), known, told_at=told_at)
+        share = KnownShare(failure.share, failure.level.requests, failure.shown_time)
+        self.covered[failure.subject] = _Covered(self._latest_news, share, told_at=told_at)
 
     def _follow_checks(self, checks: TotalFailure, known: Sequence[TrafficFailure], told_at: float, now: float) -> None:
         """Decide whether checks that have begun to fail are news, and record them as covered.
@@ -231,4 +259,4 @@ class Coverage(msgspec.Struct):
                 return
             self.news_at.append(now)
             self.told_at = now
-        self.news_of_checks = len(self.news_at)
+        self.news_of_checks = self._latest_news

@@ -45,7 +45,8 @@ def end_reason(ends: Sequence[End]) -> str:
     unconfirmed = [end for end in ends if end.reason != RECOVERED]
     silent_sources = {end.source for end in unconfirmed if end.part == WHOLE}
     for end in unconfirmed:
-        # If a failing tenant gives up, the whole looks healthy again. That says nothing about the tenant.
+        # A tenant's recovery must be seen for that tenant: if it merely stops sending, the whole looks healthy too.
+        # Another source's recovery of the whole counts only if the tenant's source has lost sight of the whole too.
         shown_by = {end.part, WHOLE} if end.source in silent_sources else {end.part}
         is_shown = any(other.source != end.source and other.part in shown_by for other in recovered)
         if end.lacks_successes or not is_shown:

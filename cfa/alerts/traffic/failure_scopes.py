@@ -1,8 +1,7 @@
 """Give each failure of a service's traffic its own scope, which mutes and routes look at (pure).
 
-A *part* is a tenant or a route of the service's requests. A *scope* says where a failure lies, and names a part as
-``SERVICE/PART`` under the key ``table``. The routes in ``config.routes`` are another thing: they decide where
-notifications go.
+A scope names a part as ``SERVICE/PART`` under the key ``table``. The routes in ``config.routes`` are not parts of a
+service: they decide where notifications go.
 """
 
 import fnmatch
@@ -11,7 +10,7 @@ from collections.abc import Collection, Sequence
 from collections.abc import Set as AbstractSet
 
 from cfa.config import CfaConfig
-from cfa.detectors.traffic.model.report import TrafficFailure
+from cfa.detectors.traffic.model.report import WHOLE, TrafficFailure
 from cfa.incidents.silence import Mute, matches, patterns_in
 from fivenines_core.wire.part import Part, parse_name, parts_among
 
@@ -43,9 +42,14 @@ def listed_parts(
     ``routed`` are the parts that a notification route or an escalation names. ``failing_alike`` are those that fail
     along with the whole service, which are listed only if they are routed.
     """
-    # ``echo_of`` names the parts behind a failure that only seems to be one of the whole service.
-    own = {part for failure in failures if not failure.is_general for part in failure.echo_of or [failure.part]}
-    return sorted({*sorted(own)[:MAX_LISTED_PARTS], *(routed & own), *(routed & failing_alike)})
+    failing: set[str] = set()
+    for failure in failures:
+        if failure.echo_of:  # it only seems to be a failure of the whole service, and names the parts behind it
+            failing.update(failure.echo_of)
+        elif failure.part != WHOLE:
+            failing.add(failure.part)
+    first_by_name = sorted(failing)[:MAX_LISTED_PARTS]
+    return sorted({*first_by_name, *(routed & failing), *(routed & failing_alike)})
 
 
 def muted_parts(service: str, parts: Collection[str], mutes: Sequence[Mute], region: str) -> set[str]:

@@ -27,7 +27,9 @@ class NamedRoutes(msgspec.Struct, omit_defaults=True):
             return
         routes = [route for field in leads.fields if field.field == ROUTE for route in field.values]
         for route in routes:
+            # It must have a fair number of failures, and at least half the share that the page gave.
             is_as_bad = route.failures >= max(STANDING_FAILURES, self.share / 2 * route.requests)
-            if is_as_bad and route.value not in (RARE, *self.known):
+            is_new = route.value != RARE and route.value not in self.known  # ``RARE`` stands for all unnamed routes
+            if is_as_bad and is_new:
                 self.known.add(route.value)
                 self.further = [*self.further, route.value][-MAX_WORST_PARTS:]

@@ -1,6 +1,9 @@
 """Give a service one alert when its traffic fails, whether or not its checks fail too (pure).
 
-:mod:`cfa.detectors.traffic` defines the terms, and reports the failures at each tick.
+At each tick, :mod:`cfa.detectors.traffic` reports the *failures*: one for each failing part, or the ``WHOLE`` service,
+at each source. A failure is *due* once it has lasted for long enough to deserve a page or a ticket. It is dated by its
+first and last *count*, each of which holds one writer's requests between two times. An *echo* is a failure of the whole
+that only counts the other source's failing parts again, as when a load balancer sees one tenant's errors.
 
 While traffic is involved, only the *joint* alert is grouped into an incident. The rules for checks go on opening and
 ending their own alerts, which are then its *members* and have no incident. If one of those has paged first, the joint
@@ -38,6 +41,7 @@ from fivenines_core.wire.traffic import TRAFFIC_STOPPED, FailingTraffic, Traffic
 SEVERE_SHARE = 0.5
 """From this share of failed requests on, a page gives a sustained failure as its reason, and not the error budget."""
 LONE_CLIENT = "one_customer_alone"
+"""The reason of the ticket for a small client that fails while the others work."""
 OUTLASTED_SECONDS = 30.0
 """So long after the checks have recovered, the latest counts no longer describe their outage."""
 
@@ -74,14 +78,14 @@ class JointRule(msgspec.Struct, omit_defaults=True):
 
     # --- Opening ---
 
-    def take_over(self, leader: Alert) -> None:
-        """Make a copy of ``leader``, an alert of the checks, the joint alert.
+    def take_over(self, of_checks: Alert) -> None:
+        """Make a copy of an alert of the checks the joint alert.
 
-        The copy gets the incident. ``leader`` becomes a member, and keeps the downtime that it has measured.
+        The copy gets the incident. The original becomes a member, and keeps the downtime that it has measured.
         """
-        self.alert = msgspec.structs.replace(leader, downtime=DowntimeMeter())
-        leader.incident_id = None
-        leader.fault_log = FaultLog()
+        self.alert = msgspec.structs.replace(of_checks, downtime=DowntimeMeter())
+        of_checks.incident_id = None
+        of_checks.fault_log = FaultLog()
 
     def open(self, service: str, due: Sequence[TrafficFailure]) -> Alert:
         """Open an alert for the traffic alone."""
@@ -97,7 +101,10 @@ class JointRule(msgspec.Struct, omit_defaults=True):
         return self.alert
 
     def end_as_learned_late(self, service: str, report: TrafficReport) -> Alert:
-        """Return the ended alert of an outage that was over before its counts arrived. Use a rule of its own for it."""
+        """Return the ended alert of an outage that was over before its counts arrived.
+
+        Call this on a new, empty rule, so that the service's open alert is left alone.
+        """
         alert = self.open(service, report.failures)
         alert.kind = "outage"
         alert.traffic = report.description
@@ -105,7 +112,7 @@ class JointRule(msgspec.Struct, omit_defaults=True):
         for failure in report.failures:
             self.retrospect.count_ended(failure)
         alert.note = self.retrospect.note(alert, report.description, still_muted=())
-        # All of it may lie within a single count, so nothing narrows its times.
+        # Nothing shows when within a count its requests failed, so the outage is given the full time of its counts.
         alert.started_at, _ = min(failure.first_count for failure in report.failures)
         _, until = max(failure.last_count for failure in report.failures)
         alert.close(LEARNED_LATE, until)
@@ -125,7 +132,7 @@ class JointRule(msgspec.Struct, omit_defaults=True):
         """
         if unmuted_since := first_unmuted_start(self.failures):
             self._leave_out_muted(unmuted_since)
-        reported = self.muted.remaining(report.failures)
+        reported = self.muted.remaining(report.failures)  # these include the failures that have just ended
         self.ends = ends_after_tick(self.ends, reported)
         for failure in reported:
             self.traffic_until = max(self.traffic_until, *failure.last_count)
@@ -135,20 +142,27 @@ class JointRule(msgspec.Struct, omit_defaults=True):
                 self.retrospect.count_ended(failure)
 
         failing = self._failing(alert)
-        current = [failure for failure in failing if failure.has_failed_in_tick]
-        # Keep the old description during a recovery, and while only a slower source's echo still fails.
-        is_current = any(not failure.echo_of for failure in current)
-        if alert.traffic is None or (is_current and not _is_overtaken(report.description, alert.traffic)):
-            alert.traffic = _keeping_leads(alert.traffic, report.description, current)
-            self.retrospect.add(alert.traffic)
-        # One delivery of a buffered log may bring a failure's last requests together with its recovery.
-        at_their_end = [each for each in reported if each.has_failed_in_tick and each.severity == alert.severity]
-        self._follow_last_count([*current, *at_their_end])
+        failed_in_tick = [failure for failure in failing if failure.has_failed_in_tick]
+        self._update_description(alert, report.description, failed_in_tick)
+        # One delivery of a buffered log may bring a failure's last requests together with its recovery. That failure is
+        # no longer among the failing ones, but it still dates the end of the outage.
+        of_same_severity = [each for each in reported if each.has_failed_in_tick and each.severity == alert.severity]
+        self._follow_last_count([*failed_in_tick, *of_same_severity])
         self.parts = listed_parts([each for each in failing if each.is_due], report.parts_failing_alike, routed_parts)
-        if current:
-            alert.traffic_failed_at = max(alert.traffic_failed_at, *(failure.failed_after for failure in current))
-            alert.traffic_late_seconds = min(failure.least_late_seconds for failure in current)
-            self._add_signs(alert, report, is_due=any(failure.is_due for failure in current))
+        if failed_in_tick:
+            alert.traffic_failed_at = max(alert.traffic_failed_at, *(each.failed_after for each in failed_in_tick))
+            alert.traffic_late_seconds = min(each.least_late_seconds for each in failed_in_tick)
+            self._add_signs(alert, report, is_due=any(each.is_due for each in failed_in_tick))
+
+    def _update_description(
+        self, alert: Alert, latest: FailingTraffic, failed_in_tick: Sequence[TrafficFailure]
+    ) -> None:
+        """Give the alert a tick's description of its traffic, unless the one that it has is better."""
+        # Keep the old description during a recovery, and while only a slower source's echo still fails.
+        has_own_failure = any(not failure.echo_of for failure in failed_in_tick)
+        if alert.traffic is None or (has_own_failure and not _is_outdated_stop(latest, alert.traffic)):
+            alert.traffic = _keeping_leads(alert.traffic, latest, failed_in_tick)
+            self.retrospect.add(alert.traffic)
 
     def _raise_severity(self, alert: Alert) -> None:
         due = [failure for failure in self.failures if failure.is_due and failure.is_failing]
@@ -160,7 +174,10 @@ class JointRule(msgspec.Struct, omit_defaults=True):
             alert.fire(LONE_CLIENT)
 
     def _leave_lone_client(self, alert: Alert, since: float) -> None:
-        """Make a lone client's ticket an alert about the failure that now pages. That client's was no outage."""
+        """If the alert is a lone client's ticket, start it anew at ``since``, with the failure that now pages.
+
+        One client's failure is no outage, so its time and its cost must not count towards this one.
+        """
         if alert.reason == LONE_CLIENT:
             alert.started_at = max(alert.started_at, since)
             alert.unbroken_since = None
@@ -169,15 +186,17 @@ class JointRule(msgspec.Struct, omit_defaults=True):
             self.meters = {}
             self.last_count = None
 
-    def _follow_last_count(self, current: Sequence[TrafficFailure]) -> None:
-        """Bring ``last_count`` up to date. The ``current`` failures have had failed requests in this tick."""
+    def _follow_last_count(self, failed_in_tick: Sequence[TrafficFailure]) -> None:
+        """Bring ``last_count`` up to date, from which the end of the outage is dated."""
         for failure in self.failures:
-            if failure.echo_of and failure.subject in self.coverage.covered:
-                # A balancer's own failure has become an echo. That shows only once the other source explains all of its
-                # latest requests (its ``level``), so its own failure is taken to have ended with the first of those.
+            # A load balancer may first fail by itself, and later only echo the servers' failing tenants. That is
+            # noticed once the servers explain all of its latest requests (its ``level``). So its own failure is taken
+            # to have ended in the first count of those requests.
+            has_become_echo = failure.echo_of and failure.subject in self.coverage.covered
+            if has_become_echo:
                 self.last_count = (failure.level.since, failure.level.since + failure.sample_seconds)
-        for failure in current:
-            # An echo goes on for as long as a muted part in it does.
+        for failure in failed_in_tick:
+            # An echo must not prolong the outage, because it goes on for as long as any muted tenant in it fails.
             if self.last_count is None or (failure.last_count >= self.last_count and not failure.echo_of):
                 self.last_count = failure.last_count
                 self.fraction_of_last = failure.fraction_of_last
@@ -212,6 +231,7 @@ class JointRule(msgspec.Struct, omit_defaults=True):
     def _add_signs(self, alert: Alert, report: TrafficReport, *, is_due: bool) -> None:
         """Record which sources and parts fail. By these *signs* the outage is recognised if it returns."""
         signs = signs_of(report, self.parts)
+        # The checks fail if they have failing targets, and have not recovered since the current stretch began.
         do_checks_fail = bool(alert.targets) and self.checks_up_since < (alert.unbroken_since or NEVER)
         if do_checks_fail:
             # Traffic that fails with the checks is part of their outage, even if it did not notice the last one.
@@ -236,7 +256,10 @@ class JointRule(msgspec.Struct, omit_defaults=True):
     # --- The cost ---
 
     def start_meters(self) -> dict[str, float]:
-        """Give a meter to each subject that a message may name. Return the new ones, each with the start of its cost."""
+        """Give a cost meter to each *subject* that a message may name: the whole service, and its worst parts.
+
+        Return the subjects that had no meter, each with the time from which its cost counts.
+        """
         alert = self.alert
         if alert is None or alert.traffic is None:
             return {}
@@ -250,14 +273,19 @@ class JointRule(msgspec.Struct, omit_defaults=True):
         return new
 
     def _cost_since(self, alert: Alert, subject: str) -> float:
+        """Return from when a subject's failed requests count towards the alert's cost.
+
+        That is from the alert's start, or from the earlier time to which the subject's failure was traced back. The
+        time of the previous outage is left out, unless the alert itself starts within it, as that of a silenced tenant
+        may.
+        """
         own = [failure for failure in self._failing(alert) if subject in (WHOLE, failure.part)]
         traced_to = min((failure.traced_to for failure in own), default=alert.started_at)
-        _, accounted_until = self.last_outage or (NEVER, NEVER)
-        # A tenant that was silenced during the last outage has an alert that starts before that ended.
-        return min(alert.started_at, max(traced_to, accounted_until))
+        _, last_outage_ended_at = self.last_outage or (NEVER, NEVER)
+        return min(alert.started_at, max(traced_to, last_outage_ended_at))
 
     def measure(self, subject: str, counts: Mapping[TrafficSource, Samples], readable: Sequence[Span]) -> None:
-        """Add some of a subject's counts to the alert's cost."""
+        """Add some of a subject's counts to the alert's cost. Only ``readable`` time can be downtime."""
         self.meters[subject].add(counts, readable)
         if self.alert:
             others = {name: cost for name, cost in self.alert.cost.items() if name in self.meters}
@@ -274,7 +302,10 @@ class JointRule(msgspec.Struct, omit_defaults=True):
             self.ends = list(dict.fromkeys([*self.ends, End("checks", WHOLE, RECOVERED)]))
 
     def follow_members(self, alert: Alert, members: Sequence[Alert], now: float) -> bool:
-        """Bring the alert up to date with its open members, outage first. Return whether it has ended."""
+        """Bring the alert up to date with its open members, and return whether it has ended.
+
+        If the checks have both an outage alert and a chronic one, the outage is the first of ``members``.
+        """
         fired = [member for member in members if member.has_fired]
         for member in fired:
             self.checks_up_since = max(self.checks_up_since, member.recovered_at or NEVER)
@@ -302,13 +333,17 @@ class JointRule(msgspec.Struct, omit_defaults=True):
         reason = end_reason(self.ends)
         if members or self._keeping_open(alert) or (is_watched_return and reason == RECOVERED):
             return False
+        self._end(alert, reason)
+        return True
+
+    def _end(self, alert: Alert, reason: str) -> None:
+        """End the alert, with a description of all that has failed during it."""
         if alert.traffic:
             still_muted = {failure.part for failure in self.failures if failure.is_muted and failure.is_failing}
             alert.traffic = self.retrospect.describe(alert.traffic)
             alert.note = self.retrospect.note(alert, alert.traffic, sorted(still_muted - {WHOLE})) or alert.note
         alert.end(Signal.RECOVERED, self._up_since(alert), reason)
         self.forget(alert)
-        return True
 
     def _record_failing(self, alert: Alert, members: Sequence[Alert]) -> None:
         """Set whether the alert is failing, and over which time, from its traffic and ``members``."""
@@ -324,7 +359,7 @@ class JointRule(msgspec.Struct, omit_defaults=True):
             alert.add_signs([CHECKS])
 
     def _show_checks(self, alert: Alert, fired: Sequence[Alert]) -> None:
-        """Describe the failing checks by the first member, until the traffic has outlasted them."""
+        """Copy the failing checks from the first member. Clear them if only requests have failed for a while."""
         do_checks_work = all(member.recovered_at for member in fired)
         if do_checks_work and alert.traffic_failed_at > self.checks_up_since + OUTLASTED_SECONDS:
             alert.targets = []
@@ -337,24 +372,24 @@ class JointRule(msgspec.Struct, omit_defaults=True):
             alert.down_span = fired[0].down_span
 
     def _update_scope(self, alert: Alert, failing_members: Sequence[Alert]) -> None:
-        """Set the scope of each failure, and the narrowest that holds them all. Traffic counts once it is due.
-
-        A *scope* is a set of labels that say what fails, such as the service and a zone.
-        """
+        """Set the scope of each failure, and the narrowest scope that holds them all. Traffic counts once it is due."""
         due = [failure for failure in self._failing(alert) if failure.is_due]
-        scopes = [member.scope for member in failing_members]
-        failing = [member.scope | {"endpoint": key.check} for member in failing_members for key in member.targets]
+        scopes = [member.scope for member in failing_members]  # one for each member, and one for all of the traffic
+        of_each_failure = [
+            member.scope | {"endpoint": key.check} for member in failing_members for key in member.targets
+        ]
         if alert.traffic and due:
-            scopes.append(_scope_of(alert, alert.traffic))
-            if any(failure.is_general for failure in due):
-                failing.append(scopes[-1])
-            failing += [scope_of_part(alert.service, part) for part in self.parts]
+            traffic_scope = _scope_of(alert, alert.traffic)
+            scopes.append(traffic_scope)
+            if any(failure.is_general for failure in due):  # it is not limited to certain parts
+                of_each_failure.append(traffic_scope)
+            of_each_failure += [scope_of_part(alert.service, part) for part in self.parts]
         # Counts lag behind probes. Traffic that still fails just after the checks have recovered keeps their scope.
         is_last_of_checks_outage = bool(alert.targets) and not failing_members
         if is_last_of_checks_outage or not scopes:
             return
-        # Remove duplicates: ``failing`` has a check once for each of its failing addresses.
-        alert.failing = list({tuple(scope.items()): scope for scope in failing}.values())
+        # Remove duplicates: a check is listed once for each of its failing addresses.
+        alert.failing = list({tuple(scope.items()): scope for scope in of_each_failure}.values())
         first = scopes[0]
         if all(scope == first for scope in scopes):
             alert.scope = first
@@ -415,15 +450,19 @@ def _scope_of(alert: Alert, traffic: FailingTraffic) -> dict[str, str]:
     return {"service": alert.service}
 
 
-def _is_overtaken(latest: FailingTraffic, earlier: FailingTraffic) -> bool:
-    """Return whether a stop has since turned into errors. Its end takes longer to confirm, but it is not back."""
-    return latest.has_stopped and not earlier.has_stopped and latest.since + STOP_SECONDS <= earlier.since
+def _is_outdated_stop(latest: FailingTraffic, shown: FailingTraffic) -> bool:
+    """Return whether ``latest`` describes a stop that came before the errors that the alert has ``shown``.
+
+    Suppose that requests stop at 12:00, and come back as errors at 12:05. The stop is still reported until its end is
+    confirmed, but the alert must not go back to saying that requests have stopped.
+    """
+    return latest.has_stopped and not shown.has_stopped and latest.since + STOP_SECONDS <= shown.since
 
 
 def _keeping_leads(
     earlier: FailingTraffic | None, latest: FailingTraffic, current: Sequence[TrafficFailure]
 ) -> FailingTraffic:
-    """Keep the leads of the same failure if there are no new ones, as after a restart, which loses the tallies."""
+    """Return ``latest``, with the ``earlier`` leads of the same failure if it has none, as after a restart."""
     if earlier is None or earlier.leads is None or earlier.since != latest.since or latest.leads:
         return latest
     if not all(earlier.leads.hold_at(failure.failed_after) for failure in current):

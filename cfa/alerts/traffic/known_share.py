@@ -1,4 +1,9 @@
-"""Remember how bad a page said that a failure was, and notice when it has become clearly worse (pure)."""
+"""Remember how bad a page said that a failure was, and notice when it has become clearly worse (pure).
+
+A failure's ``level`` has its latest requests, and the ``share`` of them that failed. That share is also measured at the
+start and the end of their time: ``at_least`` is the lowest of the three, and ``at_most`` the highest. A writer is
+*lost* if it has stopped delivering counts.
+"""
 
 from collections.abc import Collection
 
@@ -37,6 +42,7 @@ class KnownShare(msgspec.Struct):
         """Take in a tick, and return whether the failure is clearly worse. Counts up to ``known_until`` are no news."""
         level = failure.level
         _, shown_until = self.shown
+        # For a while after the page, slow writers may still deliver counts of the time that it described.
         if level.until - shown_until < thresholds.BETTER_SECONDS:
             self._add_late_counts(report.review_page_time(failure.subject, self.shown, self.delivered))
         if level.since <= known_until:  # this is still what the page was about
@@ -47,12 +53,15 @@ class KnownShare(msgspec.Struct):
         # The share may fall only because a failing writer is lost, which is no improvement.
         if level.requests and not lost:
             self._follow_improvement(level)
-        # If the others have recovered meanwhile, only the lost writer keeps the alert open, and their next fault is news.
-        if not any(self.by_writer.get(name, RequestSums()).share >= failure.limit for name in lost):
+        # A lost writer that was failing keeps the alert open. If the others recover, their next fault is news.
+        is_failing_writer_lost = any(self.by_writer.get(name, RequestSums()).share >= failure.limit for name in lost)
+        if not is_failing_writer_lost:
             self.lowest_of_rest = 1.0
         elif level.requests:
             self.lowest_of_rest = min(self.lowest_of_rest, level.at_most)
-        if level.share * level.requests < thresholds.RECENT_FAILURES or level.at_least < failure.limit:
+
+        has_too_few_failures = level.share * level.requests < thresholds.RECENT_FAILURES
+        if has_too_few_failures or level.at_least < failure.limit:  # ``limit`` is the lowest share that is a failure
             return False
         share = min(self._share_without(lost), self.lowest_of_rest)
         evidence = evidence_of_difference(level.share, level.requests, share, self.requests)
@@ -80,6 +89,7 @@ class KnownShare(msgspec.Struct):
         if level.at_most >= self.share:
             self.better = []
             return
+        # An earlier, milder period ends here. Its time counts as having had at most the present share.
         since = level.since
         while self.better and self.better[-1].share <= level.at_most:
             since = self.better.pop().since

@@ -19,7 +19,7 @@ LONG_COUNT_SECONDS = 90.0
 
 
 class Retrospect(msgspec.Struct, omit_defaults=True):
-    """The worst moment of an alert, and the parts (tenants or routes) that have failed during it.
+    """The worst moment of an alert, and the parts that have failed during it.
 
     The latest description would not do for the all-clear: it may show only the tail of the failure, or only the last
     of several tenants.

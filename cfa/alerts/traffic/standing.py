@@ -1,8 +1,7 @@
 """Keep a service's one ticket for standing errors (pure).
 
-*Standing errors* are failed requests that spend the error budget without paging, or that paged and were never fixed.
-Their ticket is an alert of its own, so it neither pages nor hides a page. A *part* is a tenant or a route, and it is
-*dead* if all of its requests fail.
+Standing errors spend the error budget without paging, or have paged and were never fixed. Their ticket is an alert of
+its own, so it neither pages nor hides a page. A part is *dead* if all of its requests fail.
 """
 
 from collections.abc import Set as AbstractSet
@@ -43,7 +42,8 @@ class StandingRule(msgspec.Struct, omit_defaults=True):
         # If a page has ended by moving here, its last message points to this ticket, so the ticket is updated at once.
         has_gained_page = self.moved_count is not None and report.moved_count > self.moved_count
         self.moved_count = report.moved_count
-        if not has_gained_page and now - self.told_at < (NEWLY_DEAD_SECONDS if newly_dead else UPDATE_SECONDS):
+        pause_seconds = NEWLY_DEAD_SECONDS if newly_dead else UPDATE_SECONDS
+        if not has_gained_page and now - self.told_at < pause_seconds:
             return []
 
         if self.alert is None:

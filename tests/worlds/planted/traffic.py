@@ -57,7 +57,7 @@ FAULTS = {
     "traffic_tenant_route_misses_general_outage": Fault(
         "cfa.alerts.traffic.failure_scopes:listed_parts",
         "*(routed & failing_alike)",
-        "*(own & failing_alike)",
+        "*(failing & failing_alike)",
     ),
     "traffic_balancer_surplus_not_rescaled": Fault(
         "cfa.uptime.requests.everybody:lost_downtime",
