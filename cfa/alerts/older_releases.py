@@ -1,7 +1,6 @@
 """Take over the alerts about traffic that older releases have left open, without waking anybody again (pure).
 
-*Traffic* is a service's real requests, and a *part* is a tenant or a route. A service's *joint* alert is about its
-failing traffic and checks together. *Standing errors* are failed requests that get a ticket instead of a page.
+The snapshot is changed here before it is loaded, while it still consists of plain dictionaries and lists.
 """
 
 from collections.abc import Callable
@@ -13,6 +12,7 @@ from cfa.detectors.traffic.model.report import WHOLE, TrafficFailure, TrafficRep
 from cfa.incidents.incident import Incident
 from cfa.statistics.shares import is_clearly_worse
 from fivenines_core.wire.marks import NEVER
+from fivenines_core.wire.part import Part
 from fivenines_core.wire.traffic import UNSPLIT
 
 Stored = dict[str, Any]
@@ -26,10 +26,17 @@ def name_subjects(monitor: list[Any]) -> None:
     """Give the failures of a stored monitor their subjects, in place."""
     joint = monitor[_JOINT]
     for failure in joint.get("failures", ()):
-        kind = "lone client" if failure["severity"] == "ticket" else "requests"
-        failure["subject"] = (failure["source"], failure["part"], "stop" if failure.get("is_stop") else kind)
+        if failure.get("is_stop"):
+            kind = "stop"
+        elif failure["severity"] == "ticket":
+            kind = "lone client"
+        else:
+            kind = "requests"
+        failure["subject"] = (failure["source"], failure["part"], kind)  # the fields of ``TrafficSubject``
         failure["is_due"] = failure["severity"] != "watch"
-    stop = next((each["subject"] for each in joint.get("failures", ()) if each.get("is_stop")), ("servers", "", "stop"))
+    # The old key "stop" names no source. It is that of the open stop, or else the servers are assumed.
+    stops = [each["subject"] for each in joint.get("failures", ()) if each.get("is_stop")]
+    stop = stops[0] if stops else ("servers", WHOLE, "stop")
 
     def subject_of(key: str) -> tuple[str, str, str]:
         counted_by, _, part = key.partition("/")
@@ -40,6 +47,7 @@ def name_subjects(monitor: list[Any]) -> None:
     if muted := joint.get("muted"):
         muted["left_out"] = [subject_of(key) for key in muted.get("left_out", ())]
     coverage = joint.get("coverage", {})
+    # The checks used to be stored among the subjects, under the key "checks". They now have fields of their own.
     coverage["news_of_checks"] = coverage.get("covered", {}).pop("checks", {}).get("news")
     coverage["checks_recovered_at"] = coverage.get("recovered_at", {}).pop("checks", NEVER)
     for covered in coverage.get("covered", {}).values():
@@ -109,10 +117,10 @@ def without_paged_failures(
 
     def is_known(failure: TrafficFailure) -> bool:
         if failure.part != WHOLE:
-            return _stands_for(incident_of(f"{service}/{failure.part}"), failure)
+            return _stands_for(incident_of(str(Part(service, failure.part))), failure)
         # Older releases had no incident for the whole, but one for its worst parts.
         parts = [UNSPLIT, *report.parts_failing_alike, *(each.part for each in report.failures)]
-        return any(_stands_for(incident_of(f"{service}/{part}"), failure) for part in parts)
+        return any(_stands_for(incident_of(str(Part(service, part))), failure) for part in parts)
 
     failures = [failure for failure in report.failures if failure.end_reason or not is_known(failure)]
     return msgspec.structs.replace(report, failures=tuple(failures))

@@ -192,11 +192,7 @@ class ServiceAlerts:
     # --- Corrections and operators ---
 
     def retract(self, cut_off: CutOff, at: float) -> list[IncidentEvent]:
-        """Undo the false alerts of a cut-off, and announce at once what the other locations saw instead.
-
-        A *cut-off* is a time in which the centre, the machine that runs the alarm engine, had lost its network. The
-        failures of its own probes in that time say nothing about the services.
-        """
+        """Undo the false alerts of a cut-off, and announce at once what the other locations saw instead."""
         self._recorder.retract(cut_off)
         events = retract_closed(self.groups.book, cut_off, at)
         false_alerts = []

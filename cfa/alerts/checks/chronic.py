@@ -1,11 +1,11 @@
 """Decide when a low rate of failures that lasts gets a ticket or a page, and when that ends (pure).
 
-Such a problem is called *chronic*. An example is a service that is never down, but fails one probe in 200 all day. Only
+An example of such a chronic failure is a service that is never down, but fails one probe in 200 all day. Only
 *isolated* failures count: failures of a *planned* probe (a scheduled one, not a retry) that no outage follows. The
 statistical test is in :mod:`cfa.detectors.checks.rates`.
 
-``votes`` holds the service's recent results. A *target* is one check at one address, and each location that probes a
-target has a *vote* on whether it is down. ``failure.example`` holds the details of a failed probe, such as its start.
+``votes`` holds the service's recent results. ``failure.example`` holds the details of a failed probe, such as its
+start.
 """
 
 import msgspec

@@ -1,7 +1,6 @@
 """Create the alerts of checks and fill them in, for the outage, chronic and location rules (pure).
 
-A *target* is one check at one address. Each location that probes it has a *vote* on whether it is down, and the
-*quorum* is the number of locations that must agree. ``failure.example`` holds a failed probe's details.
+``votes`` holds the service's recent results. ``failure.example`` holds a failed probe's details.
 """
 
 from collections.abc import Iterable

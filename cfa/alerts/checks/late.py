@@ -1,12 +1,10 @@
 """Find the outages in results that arrived late, for example after the alarm engine was unreachable (pure).
 
-A canary keeps the results that it cannot deliver in a queue, its *spool*. Spools arrive one location after another:
-Paris may deliver the whole of 12:00 to 12:30 before London delivers 12:00. Comparing the locations' latest results,
-their *votes*, would then miss an outage that both saw at 12:10.
+The canaries' spools arrive one location after another: Paris may deliver the whole of 12:00 to 12:30 before London
+delivers 12:00. Comparing the locations' votes would then miss an outage that both saw at 12:10.
 
-So each location's *runs* of consecutive failures are kept until the other locations have caught up. There was an outage
-wherever the runs of enough locations, a quorum, overlap. Runs are kept for each *target*, which is one check at one
-address.
+So each location's runs of failures are kept until the other locations have caught up. There was an outage wherever the
+runs of enough locations, a quorum, overlap. Runs are kept for each target.
 """
 
 from collections.abc import Container, Iterator, Sequence
@@ -85,7 +83,7 @@ class LateOutage(NamedTuple):
         return self.ended_at != NOT_YET
 
     def is_blip(self, votes: ServiceVotes, now: float) -> bool:
-        """Return whether the outage was a *blip*: too short for a page."""
+        """Return whether the outage was too short for a page."""
         return self.proven_until - self.started_at < votes.page_after(now)
 
     def is_known(self, votes: ServiceVotes, open_alert: Alert | None, now: float) -> bool:

@@ -1,7 +1,6 @@
 """Decide when a location that alone cannot reach a service gets a ticket, and when that ticket ends (pure).
 
-A *location* is a place from which one or more hosts probe. A *target* is one check at one address. A *vote* holds the
-latest results for a target, either of a whole location or of one of its hosts.
+A ``Vote`` holds the latest results for a target, either of a whole location or of one of its hosts.
 
 The ticket opens once one of the location's hosts has failed for the service's ``page_after``, but at least 30 s, while
 the service works elsewhere. It ends once the recovery is confirmed on all of the location's hosts.

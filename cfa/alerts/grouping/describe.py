@@ -1,8 +1,7 @@
 """Build the details of an incident from the alerts of its services (pure).
 
-An alert is one problem of one service, and an incident may hold the alerts of several services. Each service has its
-own entry in the incident, an ``AffectedService``. A *scope* says where a failure lies, such as ``{"service": "shop"}``
-or ``{"zone": "az1"}``.
+An incident may hold the alerts of several services. Each service has its own entry in the incident, an
+``AffectedService``.
 """
 
 from collections import Counter

@@ -1,8 +1,6 @@
 """Correct incidents after the centre turns out to have been cut off from the network (pure).
 
-The *centre* is the machine that runs the alarm engine, and it may probe services too. While it has no network, its own
-probes fail although the services work. Such a time is a *cut-off*, and an alert that began with those failures is a
-false alert.
+An alert that began with the failures of the centre's own probes during a cut-off is a *false alert*.
 """
 
 from dataclasses import replace

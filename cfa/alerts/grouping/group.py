@@ -1,7 +1,6 @@
 """Define the state of grouping: the incidents about checks, and the alerts that belong to each (pure).
 
-An alert is one problem of one service. :mod:`cfa.alerts.grouping.groups` puts alerts with a common cause into one
-incident, and keeps its state in these types.
+:mod:`cfa.alerts.grouping.groups` puts alerts with a common cause into one incident, and keeps its state in these types.
 """
 
 from collections.abc import Collection, Iterable

@@ -8,10 +8,8 @@ An alert joins an open incident only if that incident's page can stand for the a
 (:mod:`cfa.alerts.grouping.held_back`). Otherwise the alert gets a new incident, which a pager shows separately. If
 grouping or describing an alert raises an exception, the alert still gets an incident, with fewer details if need be.
 
-An alert is an *outage*, a *chronic* low rate of failed probes, *standing* errors, or a *location* that alone cannot
-reach the service. A *group* is an open incident with its ended alerts, and the incident's *members* are its open
-alerts. A *return* is an outage that begins soon after the service's previous page was resolved; it pages only if it
-lasts (:mod:`fivenines_core.wire.flapping`).
+A *group* is an open incident with its ended alerts, and the incident's *members* are its open alerts. A return pages
+only if it lasts (:mod:`fivenines_core.wire.flapping`).
 """
 
 from collections.abc import Callable, Iterable, Sequence

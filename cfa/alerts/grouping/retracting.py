@@ -18,9 +18,8 @@ def retract_open(
 ) -> list[IncidentEvent]:
     """Take the false alerts of a cut-off out of the open incidents.
 
-    A *cut-off* is a time in which the centre, the machine that runs the alarm engine, had lost its network, so that
-    its own probes failed. ``alerts`` are the open alerts that are real. An incident that is left without any real
-    alert, open or ended, closes as a false alarm.
+    ``alerts`` are the open alerts that are real. An incident that is left without any real alert, open or ended, closes
+    as a false alarm.
     """
     false_members = by_incident(false_alerts)
     real_members = by_incident(alerts)

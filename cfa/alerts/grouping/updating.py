@@ -1,7 +1,7 @@
 """Keep an open incident up to date with its alerts, and close it after the last (pure).
 
-The events go to *triage* (:mod:`cfa.incidents.triage`), which applies mutes and acknowledgements, and then to delivery.
-:mod:`cfa.alerts.grouping.groups` defines the other terms.
+The events go to :mod:`cfa.incidents.triage`, and then to delivery. A ``group`` is an open incident with its ended
+alerts.
 """
 
 from collections.abc import Iterable

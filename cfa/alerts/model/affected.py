@@ -23,8 +23,8 @@ def affected_service(alert: Alert) -> AffectedService:
     else:
         state = "failing"
     failing_checks = {key.check for key in alert.targets}
-    # A target is one check at one address. An alert whose checks were removed from the configuration has no targets
-    # left, so it names the checks whose failures it has counted.
+    # An alert whose checks were removed from the configuration has no targets left, so it names the checks whose
+    # failures it has counted.
     checks = tuple(sorted(failing_checks or alert.counts.checks))
     return AffectedService(
         service=alert.service,

@@ -7,8 +7,6 @@ one alert of each kind, but one location alert for each location.
 
 The rules in the modules of those names create the alerts and fill their fields.
 :mod:`cfa.alerts.grouping.groups` turns alerts into incidents.
-
-A *target* is one check at one address. *Traffic* is a service's real requests, and a *part* is a tenant or a route.
 """
 
 from collections.abc import Collection
@@ -202,8 +200,9 @@ class Alert(msgspec.Struct, kw_only=True):
     earlier: list[Span] = []
     """The start and end of each of the service's previous alerts in the same open incident."""
     fault_log: FaultLog = msgspec.field(default_factory=FaultLog)
+    """The separate faults of this alert (:mod:`cfa.alerts.model.faults`)."""
     earlier_faults: list[Fault] = []
-    """The separate faults of this alert, and of the ``earlier`` ones."""
+    """The faults of the ``earlier`` alerts."""
     blip_seconds: float = 0.0
     """The downtime of earlier outages that were too short to page, if it would not yet have fired without them."""
     traffic: FailingTraffic | None = None
@@ -213,12 +212,13 @@ class Alert(msgspec.Struct, kw_only=True):
     traffic_failed_at: Timestamp = NEVER
     """A time after which a real request has certainly failed."""
     traffic_late_seconds: float = 0.0
-    """By the clock of its log or replica, that request is so much older."""
+    """How late that request was delivered. By the clock of its own writer, it failed this many seconds earlier."""
     last_count: Span | None = None
     """Once it has ended, the time that its latest count with a failed request covers."""
     cost: dict[str, list[Stretch]] = {}
+    """The downtime by real requests (:mod:`cfa.alerts.traffic.cost`), by *subject*: a part, or the whole service."""
     earlier_cost: dict[str, list[Stretch]] = {}
-    """The downtime by real requests (:mod:`cfa.alerts.traffic.cost`) in this alert, and in the ``earlier`` ones, by subject."""
+    """The same for the ``earlier`` alerts."""
     failing: list[Scope] = []
     """With ``traffic``, the scope of each of its failures."""
     signs: list[str] = msgspec.field(default_factory=lambda: ["checks"])
@@ -271,8 +271,7 @@ class Alert(msgspec.Struct, kw_only=True):
     def began_in(self, cut_off: CutOff) -> bool:
         """Return whether the alert began with failures that mean nothing, because fivenines itself was offline.
 
-        ``cut_off`` is a period in which the central fivenines machine had lost its network. A chronic alert never
-        counts, because it rests on failures over a much longer time.
+        A chronic alert never counts, because it rests on failures over a much longer time.
         """
         if self.kind == "chronic":
             return False
@@ -323,9 +322,11 @@ class Alert(msgspec.Struct, kw_only=True):
         """Record how the service fails now. If that is a new way, a return need not last before it pages."""
         # A source that saw the earlier outage and is healthy now suggests another fault. That is ignored if checks have
         # failed, because the traffic's counts lag behind them and may still look healthy.
-        is_another_outage = are_new(failing_signs(signs) if self.targets else signs, self.signs)
+        signs_to_compare = failing_signs(signs) if self.targets else signs
+        is_another_outage = are_new(signs_to_compare, self.signs)
         self.signs = sorted({*failing_signs(self.signs), *signs})
         if self.returns and is_another_outage:
+            # ``lasting`` is the number of the latest return that deserves a page.
             self.returns = replace(self.returns, lasting=self.returns.count)
 
     def continue_from(self, previous: "Alert") -> None:

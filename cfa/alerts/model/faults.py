@@ -1,8 +1,8 @@
 """Tell the separate faults of one alert apart, so that each keeps its own times and title (pure).
 
 An alert stays open while a flapping service is watched, and takes in whatever else fails meanwhile. A *subject* is a
-part (a tenant or a route), or the service as a whole. Subjects that begin to fail together are one *fault*. This is
-only a record for people: no page depends on it.
+part, or the service as a whole (``WHOLE``). Subjects that begin to fail together are one *fault*. This is only a record
+for people: no page depends on it.
 """
 
 from collections.abc import Sequence
@@ -37,12 +37,12 @@ class _FaultSoFar(msgspec.Struct, omit_defaults=True):
         return self.do_checks_fail or self.does_traffic_fail
 
     def takes_in(self, subject: str, since: float, worked_at: float) -> bool:
-        """Return whether a failure from ``since`` on belongs to this fault."""
+        """Return whether a failure from ``since`` on belongs to this fault. Its subject worked at ``worked_at``."""
         if not self.is_failing and since > self.until:
             return False
         if subject in self.subjects or abs(since - self.since) <= TOGETHER_SECONDS:
             return True
-        # The quiet tenants of a dead shard show their failure one by one.
+        # A tenant with few requests shows its failure late. It belongs here unless it worked after this was found.
         return subject != WHOLE and since > self.since and worked_at <= self.found_at
 
 
@@ -54,10 +54,12 @@ class FaultLog(msgspec.Struct, omit_defaults=True):
     def follow_checks(self, since: float, summary: str, now: float, *, pause_seconds: float) -> None:
         """Record that checks fail. A pause of up to ``pause_seconds`` since their last failure was no recovery."""
         entry = next((each for each in reversed(self.entries) if each.have_checks_failed), None)
-        if entry is None or not (entry.do_checks_fail or since - entry.until <= pause_seconds):
-            entry = self._entry_for(WHOLE, since, since, now)
+        has_recovered = entry is not None and not entry.do_checks_fail and since - entry.until > pause_seconds
+        if entry is None or has_recovered:
+            entry = self._entry_for(WHOLE, since, worked_at=since, now=now)
         entry.summary = summary
-        entry.have_checks_failed = entry.do_checks_fail = True
+        entry.have_checks_failed = True
+        entry.do_checks_fail = True
 
     def end_checks(self, up_since: float) -> None:
         """Record that the checks work again."""
@@ -68,35 +70,45 @@ class FaultLog(msgspec.Struct, omit_defaults=True):
 
     def follow_traffic(self, failures: Sequence[TrafficFailure], description: FailingTraffic, now: float) -> None:
         """Take in those of a tick's failures that deserve a page."""
-        own: dict[int, list[TrafficFailure]] = {}
+        assigned: list[tuple[_FaultSoFar, TrafficFailure]] = []
         for failure in failures:
             entry = self._entry_for(failure.part, failure.since, failure.worked_at, now)
             entry.until = max(entry.until, failure.until)
-            own.setdefault(id(entry), []).append(failure)
+            assigned.append((entry, failure))
         for entry in self.entries:
-            failing = own.get(id(entry), [])
+            failing = [failure for owner, failure in assigned if owner is entry]
             entry.does_traffic_fail = any(each.is_failing and not each.end_reason for each in failing)
+            if not failing or entry.have_checks_failed:  # the summary of the checks is never replaced
+                continue
             share = sum(each.share_of_all for each in failing)
             is_worst = entry.does_traffic_fail and share > entry.worst_share
-            if failing and (is_worst or not entry.summary) and not entry.have_checks_failed:
+            if is_worst or not entry.summary:
                 entry.summary = how_requests_fail(_narrowed(description, failing))
                 entry.worst_share = share
 
     def _entry_for(self, subject: str, since: float, worked_at: float, now: float) -> _FaultSoFar:
+        """Add a subject to the newest fault that fits, preferring one that has it already, and return that fault.
+
+        If none fits, a new fault begins. Once the log is full, the last fault takes in everything else.
+        """
         fitting = [each for each in reversed(self.entries) if each.takes_in(subject, since, worked_at)]
-        if not fitting and len(self.entries) < MAX_FAULTS:
-            self.entries.append(_FaultSoFar(since=since, until=since, found_at=now))
-        entry = max(fitting, key=lambda each: subject in each.subjects, default=self.entries[-1])
+        if fitting:
+            entry = next((each for each in fitting if subject in each.subjects), fitting[0])
+        else:
+            if len(self.entries) < MAX_FAULTS:
+                self.entries.append(_FaultSoFar(since=since, until=since, found_at=now))
+            entry = self.entries[-1]
         entry.subjects.add(subject)
         return entry
 
     def faults(self, service: str, started_at: float, ended_at: float | None) -> list[Fault]:
         """Return the faults. The first begins with the alert, and the last to end does so with it."""
-        last = max(self.entries, key=lambda each: (each.is_failing, each.until), default=None)
+        last_to_end = max(self.entries, key=lambda each: (each.is_failing, each.until), default=None)
         faults = []
         for entry in self.entries:
             since = started_at if entry is self.entries[0] else max(started_at, entry.since)
-            until = ended_at if entry.is_failing or (entry is last and ended_at) else entry.until
+            ends_with_alert = entry.is_failing or (entry is last_to_end and bool(ended_at))
+            until = ended_at if ends_with_alert else entry.until
             fault = Fault(
                 service=service,
                 since=since,
@@ -113,6 +125,7 @@ def _narrowed(traffic: FailingTraffic, failures: Sequence[TrafficFailure]) -> Fa
     """Return the description of a service's traffic as if it had only these failures."""
     if any(failure.is_general for failure in failures):
         return replace(traffic, only_part=None, is_limited_to_parts=False)
+    # Two sources may report the same part. Its higher share is sorted last, and so is the one that is kept.
     shares = {each.part: each.share for each in sorted(failures, key=lambda each: each.share)}
     parts = sorted((FailedShare(name, share) for name, share in shares.items()), key=lambda part: -part.share)
     return replace(

@@ -100,14 +100,15 @@ def _how_requests_fail(alerts: Sequence[Alert]) -> str:
     if len(traffic) == 1:
         return how_requests_fail(traffic[0])
     if traffic and all(each.has_stopped for each in traffic):
-        words, *others = {how_requests_fail(each) for each in traffic}
-        return "good requests are missing" if others else words
+        texts = {how_requests_fail(each) for each in traffic}
+        return texts.pop() if len(texts) == 1 else "good requests are missing"
     return "requests fail" if traffic else ""
 
 
 def _failing_checks(alerts: Sequence[Alert]) -> set[str]:
     checks = {key.check for alert in alerts for key in alert.targets}
-    # A check stays among the targets while its recovery is watched.
+    # A flapping service's checks stay among the targets after they have recovered. Such a check has examples, but none
+    # from the latest return.
     with_example = {example.endpoint for alert in alerts for example in alert.counts.examples}
     only_watched = with_example - {example.endpoint for example in examples_of(alerts)}
     return checks - only_watched

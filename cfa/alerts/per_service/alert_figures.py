@@ -1,8 +1,4 @@
-"""Look up what describes an alert beyond its own counts: what still works, what got worse, and its downtime (pure).
-
-While a service's real requests (its *traffic*) fail, one *joint* alert stands for them and for the alerts of its
-checks, which are its *members*. A *part* is a tenant or a route. Time is *watched* if there are results for it.
-"""
+"""Look up what describes an alert beyond its own counts: what still works, what got worse, and its downtime (pure)."""
 
 from dataclasses import replace
 from typing import NamedTuple
@@ -89,10 +85,13 @@ def _downtime_seconds(
             stretches += recorder.watched.while_checked(alert.service, outage.stretches)
         else:  # the incident was open at the upgrade from 0.4.0 or earlier, which recorded outages of traffic
             stretches += outage.stretches if subject == WHOLE else outage.parts.get(subject, ())
-    recorded = [piece for _, piece in worst_of(stretches)]
-    # In each five minutes the worst source counts, so requests add only what they have beyond the record.
-    beyond = [each.seconds - seconds_between(recorded, *each.span) for each in alert.cost_in_incident(subject)]
-    return sum(each.seconds for each in recorded) + round(sum(max(0.0, seconds) for seconds in beyond), 6)
+    recorded = [piece for _, piece in worst_of(stretches)]  # where stretches overlap, only the worst counts
+    # In each five minutes the worst source counts, so requests add only what they have beyond the record. If the checks
+    # show 60 s and the requests 80 s, the requests add 20 s.
+    added_by_requests = sum(
+        max(0.0, each.seconds - seconds_between(recorded, *each.span)) for each in alert.cost_in_incident(subject)
+    )
+    return sum(each.seconds for each in recorded) + round(added_by_requests, 6)
 
 
 def _open_stretches(alert: Alert, monitor: ServiceMonitor | None, now: float) -> list[Stretch]:
@@ -105,7 +104,8 @@ def _open_stretches(alert: Alert, monitor: ServiceMonitor | None, now: float) ->
 
 def _unwatched_seconds(alert: Alert, recorder: UptimeRecorder, end: float) -> float:
     """Return for how much of an alert's latest outage there are no results, in whole seconds."""
-    if alert.only_traffic and alert.only_traffic.has_stopped:  # a log without lines is the very thing that was seen
+    # If requests have stopped, the lack of them is the outage itself, and no gap in the results.
+    if alert.only_traffic and alert.only_traffic.has_stopped:
         return 0.0
     start = alert.returns.since if alert.returns else alert.started_at
     watched = recorder.watched.of_service(alert.service, since=start)

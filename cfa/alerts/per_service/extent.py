@@ -1,9 +1,6 @@
 """Say how much of a service an alert is about: which checks are down everywhere, and whether most requests fail (pure).
 
-A *target* is one check at one address, and its *votes* are the latest results of each location.
-
-While real requests fail, the service's alert has ``traffic``, and the alerts of its checks are ``monitor.members``. A
-*source* of traffic is the service's servers or its clients, and a *part* is a tenant or a route.
+While real requests fail, the service's alert has ``traffic``, and the alerts of its checks are ``monitor.members``.
 """
 
 from cfa.alerts.model.alert import Alert
@@ -101,11 +98,18 @@ def totally_down(monitor: ServiceMonitor, now: float) -> list[Span]:
     if not targets or any(target.down_until == NEVER for target in targets):
         return []
     since = whole_second(max(target.down_since for target in targets))
-    until = whole_second(min(now if each.is_down else each.up_since or each.down_until for each in targets))
+    until = whole_second(min(_end_of_downtime(target, now) for target in targets))
     # Without a recent result, nobody knows whether the checks were still down.
     overdue_seconds = max(monitor.results.timing(check).overdue_seconds for check in monitor.results.checks)
     until = min(until, *(target.down_until + overdue_seconds for target in targets))
     return [(since, until)] if since < until else []
+
+
+def _end_of_downtime(target: Target, now: float) -> float:
+    """Return when a target came up again, or its last failure if no success has followed, or ``now`` if it is down."""
+    if target.is_down:
+        return now
+    return target.up_since or target.down_until
 
 
 def _deciding_targets(monitor: ServiceMonitor, check: str, now: float) -> list[Target]:

@@ -19,16 +19,18 @@ class PastOutage(NamedTuple):
     since: float
     until: float
     is_of_own_traffic: bool = False
-    """True if its times are those of the same counts, which a slow clock has therefore not moved."""
+    """True if it was dated by the same source of counts as the failure, so that both have the same delay."""
 
     def explains(self, failure: TrafficFailure) -> bool:
-        """Return whether all of a failure's requests may be from this time, be it only by their writers' own times."""
-        shifts = [0.0]
-        if not self.is_of_own_traffic:
-            shifts.append(failure.least_late_seconds)
-        return any(
-            self.since <= failure.began_by - each and failure.failed_after - each <= self.until for each in shifts
-        )
+        """Return whether all of a failure's requests may be from this time."""
+        if self._contains(failure, delay_seconds=0.0):
+            return True
+        # A slow writer's requests are dated later than they were made, so its own times are tried too.
+        return not self.is_of_own_traffic and self._contains(failure, failure.least_late_seconds)
+
+    def _contains(self, failure: TrafficFailure, delay_seconds: float) -> bool:
+        """Return whether a failure's first count ends after this time began, and its last begins before this ended."""
+        return self.since <= failure.began_by - delay_seconds and failure.failed_after - delay_seconds <= self.until
 
 
 def past_outages(own: ServiceMonitor, needed: Iterable[ServiceMonitor], muted: Iterable[Span]) -> list[PastOutage]:

@@ -1,8 +1,7 @@
 """Pass one service's results to its votes, and the votes to the rule of each kind of alert (pure).
 
-A *target* is one address of one check, and each location's recent results there are its *vote*. A target with a recent
-failure is a *suspect*. A probe is *planned* if it follows the schedule, and is not a retry. There are three kinds of
-alert, each with its own rule:
+A target with a recent failure is a *suspect*. A probe is *planned* if it follows the schedule, and is not a retry.
+There are three kinds of alert, each with its own rule:
 
 * :mod:`~cfa.alerts.checks.outage`: enough locations see the service fail.
 * :mod:`~cfa.alerts.checks.location`: one location cannot reach it, while the others can.
@@ -104,6 +103,7 @@ class ServiceMonitor:
         return [alert for alert in self.check_alerts if self._is_member(alert)]
 
     def _is_member(self, alert: Alert) -> bool:
+        """Return whether the joint alert stands for an alert of the checks. One with its own incident stays apart."""
         return self.joint.alert is not None and alert.kind != "location" and alert.incident_id is None
 
     @property
@@ -262,12 +262,13 @@ class ServiceMonitor:
         outage = self._outage.alert
         chronic = self._chronic.alert
         due = [failure for failure in failures if failure.is_due and not is_past(failure)]
+        is_outage_in_incident = outage is not None and bool(outage.incident_id)
         # An alert of the checks takes in traffic at once, so that it does not end while requests still fail.
         if outage and outage.has_fired:
             self.joint.take_over(outage)
-        elif chronic and chronic.started_at >= since - SAME_FAULT_SECONDS and not (outage and outage.incident_id):
+        elif chronic and chronic.started_at >= since - SAME_FAULT_SECONDS and not is_outage_in_incident:
             self.joint.take_over(chronic)
-        elif outage and outage.incident_id:
+        elif outage and is_outage_in_incident:
             # Another service's page has named this one while it was pending, so its own page belongs there.
             if any(failure.severity == "page" for failure in due):
                 self.joint.take_over(outage)
@@ -373,9 +374,9 @@ class ServiceMonitor:
     def close(self, alert: Alert, reason: str, now: float) -> None:
         """End an alert without a good result. If the service goes on failing, a new alert starts from now."""
         alert.close(reason, now)
-        for ticket in (self.standing, self.silent):
-            if alert is ticket.alert:
-                ticket.forget(now)
+        for rule in (self.standing, self.silent):
+            if alert is rule.alert:
+                rule.forget(now)
                 self._ended.append(alert)
                 return
         if alert is self.joint.alert:
@@ -391,11 +392,7 @@ class ServiceMonitor:
         self._keep_ended([alert])
 
     def retract(self, cut_off: CutOff) -> list[Alert]:
-        """Forget the failures of a cut-off, and remove and return the alerts that began with them.
-
-        In a cut-off, the machine that runs fivenines had lost its own network, so its canaries failed for no fault of
-        the service.
-        """
+        """Forget the failures of a cut-off, and remove and return the alerts that began with them."""
         false_alerts = [alert for alert in self.check_alerts if alert.began_in(cut_off)]
         for alert in false_alerts:
             self._remove(alert)

@@ -33,10 +33,7 @@ class Monitors:
         return self._environment.attendance.reported_at
 
     def healthy_at(self, alert: Alert) -> float:
-        """Return the time of the last success at an alert's failing targets, or the alert's start if that is earlier.
-
-        A *target* is one check at one address. It has a *vote* for each location, with that location's latest results.
-        """
+        """Return when an alert's failing targets last had a success, or the alert's start if that is earlier."""
         if alert.only_traffic:
             return alert.started_at
         targets = self.of(alert.service).votes.targets(alert.targets).values()

@@ -2,7 +2,7 @@
 
 If shop needs db, and db is under maintenance, :mod:`cfa.incidents.followers` uses this summary of db to decide whether
 the maintenance explains a failure of shop. The summary comes from the results themselves, because db may have no
-incident yet. A *target* is one check at one address, and its *votes* are the latest results of each location.
+incident yet.
 """
 
 from math import inf

@@ -53,8 +53,8 @@ def status_of(votes: ServiceVotes, outage: Alert | None, at: float) -> ServiceSt
 
 def is_present_known(votes: ServiceVotes, outage: Alert | None, at: float) -> bool:
     """Return whether one of a service's checks has a result that shows its present state."""
-    # A target is one check at one address. The suspects are the targets that are down or have failed lately, and a
-    # target's ``voters`` is the number of locations that had a recent result when it was last evaluated.
+    # The suspects are the targets that are down or have failed lately, and a target's ``voters`` is the number of
+    # locations that had a recent result when it was last evaluated.
     for target in votes.suspects.values():
         is_down = target.adds_downtime and target.voters > 0
         # If it is down without an alert, somebody has resolved the alert by hand, and no result has come since.

@@ -1,7 +1,7 @@
 """Pass the reports about traffic to the services' monitors (pure).
 
-*Traffic* is a service's real requests, which are evaluated every ten seconds, in a *tick*. While they fail, the service
-has one *joint* alert, and the alerts of its checks are that alert's *members* (:mod:`cfa.alerts.traffic.joint`).
+Failing requests go to the service's joint alert (:mod:`cfa.alerts.traffic.joint`). Standing errors, and requests that
+have stopped without paging, each go to a ticket of their own.
 """
 
 from collections import defaultdict
@@ -50,12 +50,16 @@ class TrafficAlerts:
             monitor.joint.follow_coverage(alert, report, checks, self._latest_news_at(alert, at), at)
 
     def follow_late_outage(self, service: str, report: TrafficReport, at: float) -> JointRule | None:
-        """Announce an outage that was over before its counts arrived, and return its rule, unless people know of it."""
+        """Announce an outage that was over before its counts arrived, unless people know of it.
+
+        Return the temporary rule that holds its alert, with which the caller measures the outage's cost.
+        """
         monitor = self._monitors.of(service)
         is_past = self._is_past(service, at)
         paging = [alert for alert in monitor.alerts if alert.severity == "page" and alert.has_fired]
-        known_since = min((alert.started_at for alert in paging), default=inf)
-        if all(each.is_muted or is_past(each) or each.until > known_since for each in report.failures):
+        # A failure that lasted into the time of an open page is a part of that page's outage.
+        paging_since = min((alert.started_at for alert in paging), default=inf)
+        if all(each.is_muted or is_past(each) or each.until > paging_since for each in report.failures):
             return None
         rule = JointRule()
         monitor.record_late_outage(rule.end_as_learned_late(service, report))
@@ -85,9 +89,11 @@ class TrafficAlerts:
         if status is None or not status.is_announced:
             return at  # its page is yet to come, and will say how things are then
         told_at = max(status.changed_at, status.worse_at)
-        # Whoever acknowledges checks that are down again expects the requests to fail again too.
+        # A check that went down before the acknowledgement counts as news that people have had. They expect the
+        # requests to fail with it.
         down = extent.total_failures(self._monitors.of(alert.service), alert, self._monitors.now())
-        return max([told_at, *(each.since for each in down if each.since <= (status.acknowledged_at or NEVER))])
+        acknowledged_starts = [each.since for each in down if each.since <= (status.acknowledged_at or NEVER)]
+        return max([told_at, *acknowledged_starts])
 
     def follow_healthy(self, service: str, at: float) -> None:
         """Apply a tick without failing requests.
