@@ -1,10 +1,8 @@
 """Define and validate operator actions on incidents, mutes and notices (pure).
 
-A *mute* is a silence or a maintenance window, and a *notice* is an operator's post on the status page.
-
-After a crash, the alarm engine replays the collector's *feed* (its ordered stream of results), and must apply each
-action at the same point to produce the same events. Each action is therefore stored with its position in the feed
-(:class:`RecordedAction`), in the same transaction as its effects.
+After a crash, the alarm engine replays the collector's feed, and must apply each action at the same point to produce
+the same events. Each action is therefore stored with its position in the feed (:class:`RecordedAction`), in the same
+transaction as its effects.
 """
 
 from collections.abc import Mapping

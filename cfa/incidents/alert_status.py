@@ -1,9 +1,8 @@
 """Define the status of an alert, which is all that delivery needs to know to decide what is owed (pure).
 
-An *alert* is one service's entry in an incident about checks. Any other incident is a single alert.
+An incident about checks has one alert for each of its services. Any other incident is a single alert.
 
-A service that fails again soon after its all-clear is flapping. That does not start a new outage. Each such further
-failure is called a *return*, and calls for a page only if it lasts.
+A return does not start a new outage, and calls for a page only if it lasts.
 
 An alert only counts the pages that it calls for. Delivery may still send an update instead, to a destination that
 has been paged for the same cause.

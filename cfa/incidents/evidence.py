@@ -1,7 +1,6 @@
 """Define the questions that triage asks the detectors (pure).
 
-*Triage* is the step after the detectors that applies silences and decides whether a page is due. It sees only
-incidents, and an incident does not say what the very latest results are, so triage has to ask.
+Triage sees only incidents, and an incident does not say what the very latest results are, so triage has to ask.
 """
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
@@ -38,9 +37,8 @@ class Suspect(NamedTuple):
 class Evidence:
     """The detectors' answers, as functions. :mod:`cfa.engine.evaluator_state` supplies them.
 
-    An *alert* is one service's problem within an incident, and is identified by the incident and the service's name.
-    Each docstring below begins with the function's arguments. By default, an alert counts as failing for as long as it
-    is open, and nothing else explains it.
+    An alert is identified by the incident and the service's name. Each docstring below begins with the function's
+    arguments. By default, an alert counts as failing for as long as it is open, and nothing else explains it.
     """
 
     expand_scope: Callable[[Mapping[str, str]], Mapping[str, str]]

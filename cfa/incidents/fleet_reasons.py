@@ -1,8 +1,6 @@
 """The reasons for which a ticket about locations opens and closes (pure).
 
-A *canary* is a process that probes services, and a *location* is a place from which canaries probe. The *centre* is the
-machine that holds the configuration. A canary either joins the centre and gets its checks from there, or reads its own
-copy of the configuration file.
+A canary either joins the centre and gets its checks from there, or reads its own copy of the configuration file.
 """
 
 from enum import StrEnum

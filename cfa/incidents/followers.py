@@ -1,7 +1,7 @@
 """Decide whether the maintenance window of one service also mutes the services that need it (pure).
 
-If the shop ``needs`` the database, the shop is a *follower* of the database. When the shop fails during the database's
-maintenance window, the window *covers* (mutes) the shop's alert, provided that the database's failure explains it.
+Suppose that the shop ``needs`` the database. When the shop fails during the database's maintenance window, the window
+*covers* (mutes) the shop's alert, provided that the database's failure explains it.
 
 This module is only about maintenance windows. For a follower whose needed service has failed and paged, see
 :mod:`cfa.incidents.needs`.

@@ -3,9 +3,7 @@
 Detectors report what they see as a :class:`Detection`, and a transition table turns that into events.
 :mod:`cfa.incidents.triage` then applies silences, maintenance windows and operator actions.
 
-An incident's *scope* says where the problem is, such as ``{"zone": "az1"}``. Its severity is ``page`` (wakes someone),
-``ticket`` (can wait) or ``watch`` (is only recorded). A closed incident can reopen, and each period from opening to
-closing is an *episode*.
+A closed incident can reopen, which begins a new episode.
 """
 
 import datetime as dt

@@ -1,7 +1,7 @@
 """Reconstruct maintenance windows, notices, exclusions and recorded times from the journal of actions (pure).
 
-The *journal* is the stored, numbered list of all operator actions. A *notice* is an operator's post on the status page.
-A *mute* is a silence or a scheduled maintenance, which may repeat; each occurrence of a maintenance is a *window*.
+The *journal* is the stored, numbered list of all operator actions. A scheduled maintenance may repeat, and each
+occurrence is a *window*.
 
 The alarm engine's live state forgets a window a day after its end, but the status page must still know which old
 failures happened during maintenance.

@@ -1,8 +1,7 @@
 """Name the reasons for which an alert is muted, and for which it no longer is (pure).
 
-An *alert* is one service's problem within an incident, and it is *muted* while its messages are held back. Its
-``muted_by`` lists the ids of what holds them back: silences and maintenance windows, which are both a :class:`Mute`,
-and other incidents that have already paged for the same failures.
+An alert's ``muted_by`` lists the ids of what holds back its messages: silences and maintenance windows, which are both
+a :class:`Mute`, and other incidents that have already paged for the same failures.
 """
 
 from collections.abc import Collection, Iterable, Mapping

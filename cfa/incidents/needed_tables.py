@@ -1,15 +1,14 @@
 """Decide whether an incident about database tables explains the failure of a service that needs them (pure).
 
-A service lists what it depends on under ``needs``. If an incident of a needed service explains its failure, that
-incident is the *cause*, and the service does not have to wake the same people again.
+A service lists what it depends on under ``needs``. If an incident of a needed service explains its failure, the service
+does not have to wake the same people again.
 
 An incident about tables is often limited to one zone or endpoint, whose loss a client survives by retrying. So it
 explains a service's failure only if both began together, or if the service began to fail later and its failure ratio is
 not much higher than the tables'. For example, tables that have failed 5 % of requests since 12:00 do not explain a shop
 that goes down completely at 12:30.
 
-An *alert* is one service's problem within an incident. ``affected`` holds that service's own times and counts, and is
-None if the incident is not about checks.
+``affected`` holds the failing service's own times and counts, and is None if the incident is not about checks.
 """
 
 from cfa.incidents.alert_status import AlertStatus

@@ -1,14 +1,9 @@
 """Decide whether a failing service needs no page of its own, because a service that it needs has paged (pure).
 
-An *alert* is one service's problem within an incident. A service's ``page_after`` is the time for which it must be down
-before it pages.
-
-A *follower* is a service that fails while one that it needs is failing. A *return* is a failure soon after a recovery.
-
-If the shop ``needs`` the database, and the database has paged, the database becomes a *cause* of the shop's alert.
+If the shop ``needs`` the database, and the database has paged, the database becomes a cause of the shop's alert.
 Delivery then sends an update in place of a second page, to the destinations that have the database's page. If the shop
-still fails once the database has been back for the shop's ``page_after``, it has *outlasted* its cause. That pages
-the destinations that have had only the update.
+still fails once the database has been back for the shop's ``page_after``, it has *outlasted* its cause. That pages the
+destinations that have had only the update.
 
 A failure of the database's checks explains the shop's only while it is *wide*: one check is down at all addresses, or
 half of all requests fail. The shop's failure must also have begun soon after that.
@@ -173,14 +168,15 @@ class Needs:
         """
         still_failing = self._failing_causes(incident, alert, affected)
         causes = []
+        has_outlasted_one = False
         for cause in alert.causes:
             if cause.recovered_at is not None and self._has_outlasted(incident, alert, cause.recovered_at, at):
+                has_outlasted_one = True
                 continue
             if cause.service in still_failing:
                 causes.append(Cause(cause.service))
             else:
                 causes.append(Cause(cause.service, recovered_at=cause.recovered_at or at))
-        has_outlasted_one = len(causes) < len(alert.causes)
         alert = replace(alert, causes=tuple(causes))
         if not has_outlasted_one:
             return alert

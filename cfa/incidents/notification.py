@@ -1,8 +1,7 @@
 """Define a notification (one message about an incident to one destination) and its delivery states (pure).
 
-A *destination* is a receiver of notifications, such as a mailbox or a pager. An *alert* is one service's problem within
-an incident, so one notification can be about several alerts. A *pager*, such as PagerDuty, keeps alerts of its own,
-which fivenines opens, updates and resolves by a *key*: the incident's id followed by a suffix.
+One notification can be about the alerts of several services. A pager keeps alerts of its own, which fivenines opens,
+updates and resolves by a *key*: the incident's id followed by a suffix.
 
 This module only defines the records. :mod:`cfa.delivery` fills them in and reads them.
 """

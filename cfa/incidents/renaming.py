@@ -9,10 +9,10 @@ from fivenines_core.wire.marked_values import Changes, change_marked
 from fivenines_core.wire.marks import Mark
 
 _SCOPE_KEYS_WITH_A_SERVICE = ("service", "table", "group")
-"""The keys whose value may contain a service's name, in a *scope* such as ``{"service": "shop"}``.
+"""The keys whose value may contain a service's name, in a scope such as ``{"service": "shop"}``.
 
-A scope says what an incident or a mute (a silence or maintenance window) is about. ``table`` and ``group`` are listed
-because they may hold one of a service's routes, such as ``shop/checkout``, in place of database tables.
+``table`` and ``group`` are listed because they may hold one of a service's routes, such as ``shop/checkout``, in place
+of database tables.
 """
 
 

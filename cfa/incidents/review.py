@@ -1,7 +1,6 @@
 """Decide whether one alert is muted now, and whether it calls for a page (pure).
 
-An *alert* is one service's problem within an incident. It is *muted* while a silence, a maintenance window or another
-incident that explains it holds back its messages.
+An alert is muted while a silence, a maintenance window or another incident that explains it holds back its messages.
 
 The detector says that a failure deserves a page. The review says whether that page is due now. It also calls for a page
 if the service still fails after a mute has ended, after a service that it needs has recovered, or after the engine's
@@ -10,8 +9,8 @@ state was restored from a backup, and if the failure has got worse.
 The review sends nothing: it only counts pages on the alert. ``has_paged`` means that a page was counted, even if
 :mod:`cfa.delivery`, which decides who gets what, then sends only an update.
 
-A failure that comes back soon after its recovery is a *return*. An alert's failures are numbered: ``FIRST_FAILURE`` is
-0, and its returns count from 1. ``paged_for`` is the number of the failure that last paged.
+An alert's failures are numbered: ``FIRST_FAILURE`` is 0, and its returns count from 1. ``paged_for`` is the number of
+the failure that last paged.
 """
 
 from collections.abc import Callable, Mapping

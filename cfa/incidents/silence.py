@@ -1,8 +1,7 @@
 """Define silences and maintenance windows (together "mutes"), and decide which incidents they cover (pure).
 
-A *scope* says where something applies, such as ``zone=az1``. A mute covers an incident only if the incident's entire
-scope lies inside the mute's. ``zone=az1`` covers zone az1, endpoint fips in az1 and a router in az1, but not the region
-or endpoint fips in all zones.
+A mute covers an incident only if the incident's entire scope lies inside the mute's. ``zone=az1`` covers zone az1,
+endpoint fips in az1 and a router in az1, but not the region or endpoint fips in all zones.
 
 A mute suppresses only notifications; measuring and recording continue. An incident that spreads beyond the muted scope
 notifies at once.
@@ -181,7 +180,7 @@ def ids_covering_affected(
 def patterns_in(key: str, value: str) -> list[str]:
     """Return the patterns in one value of a mute's scope. Commas outside brackets separate services or parts.
 
-    A *part* is a service's tenant or route, such as ``api/acme``, and is given under the key ``table``.
+    A part, such as ``api/acme``, is given under the key ``table``.
     """
     if key == "service":
         return split_patterns(value)

@@ -57,10 +57,7 @@ class _Change(NamedTuple):
 
     @property
     def concerns_delivery(self) -> bool:
-        """True if the alert has a new page, other news, different mutes, or a different number of causes.
-
-        A *cause* is a service that the alert's service depends on, and whose page explains the failure.
-        """
+        """True if the alert has a new page, other news, different mutes, or a different number of causes."""
         return (
             self.is_page
             or self.after.changes != self.before.changes
@@ -159,7 +156,10 @@ class Triage:
             faults=self.faults,
         )
         was_muted_by = triaged.muted_by
-        changes = [_Change(alert, review.reviewed(alert, each)) for alert, each in triaged.alerts_with_affected()]
+        changes = [
+            _Change(before=alert, after=review.reviewed(alert, affected))
+            for alert, affected in triaged.alerts_with_affected()
+        ]
         triaged.alerts = [change.after for change in changes]
         if not any(change.concerns_delivery for change in changes):
             return []
@@ -300,9 +300,8 @@ def _page_for_timeline(triaged: TriagedIncident, changes: list[_Change]) -> _Cha
     before, if it has a reason other than the incident's, or if it follows a mute.
     """
     pages = [change for change in changes if change.is_page]
-    paged_alerts = [alert for alert in triaged.alerts if alert.phase == "firing" and alert.has_paged]
-    # ``paged_alerts`` includes the alerts that page now. If there are no more than those, none had paged before.
-    is_first_page = len(pages) == len(paged_alerts)
+    others = [change.after for change in changes if not change.is_page]
+    is_first_page = not any(alert.phase == "firing" and alert.has_paged for alert in others)
     for page in pages:
         has_own_reason = page.after.reason != triaged.incident.reason
         if is_first_page or has_own_reason or page.before.muted_by:

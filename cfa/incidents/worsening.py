@@ -98,8 +98,10 @@ def _is_covered(failure: TotalFailure, recovered_at: float, alert: AlertStatus, 
         return True
     if recovered_at == NEVER:
         return False
+    # The check was down before. That failure still covers this one if the pause was too short to be a recovery, or if
+    # somebody has acknowledged the alert since the check went down again.
     has_not_recovered = failure.since < recovered_at + RECOVERY_SECONDS
-    is_taken_again = failure.since <= (alert.acknowledged_at or NEVER)
+    is_acknowledged_since = failure.since <= (alert.acknowledged_at or NEVER)
     # If the check failed again as part of the whole alert's return, that return pages for it once it has lasted.
     is_flapping = returns is not None and failure.worked_at <= returns.since + RECOVERY_SECONDS
-    return has_not_recovered or is_taken_again or is_flapping
+    return has_not_recovered or is_acknowledged_since or is_flapping
