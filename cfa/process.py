@@ -1,7 +1,7 @@
 """Entry point of the alarm engine process: :func:`build` wires its components, :func:`run` serves them (shell).
 
-The main loop evaluates the feed, the collector's ordered stream of results. Notification delivery and the optional
-features (:mod:`cfa.features`) run beside it as background tasks.
+The main loop evaluates the feed. Notification delivery and the optional features (:mod:`cfa.features`) run beside it as
+background tasks.
 """
 
 import asyncio
@@ -97,7 +97,8 @@ def look_after_engine(
     engine: Engine, database: EngineDatabase, committer: Committer, stack: AsyncExitStack
 ) -> dict[str, Work]:
     """Return the background tasks that report fivenines' own problems, such as a full disk, and rebuild statistics."""
-    config, faults = engine.config, FaultReporter(TROUBLES)
+    config = engine.config
+    faults = FaultReporter(TROUBLES)
     engine.evaluator.faults.handler = faults.record
     clients = _connect(config, (*config.feed_urls, *config.ledger_urls), stack)
     troubles = TroubleMonitor(
@@ -221,11 +222,13 @@ async def build(
         background = BackgroundTasks(ports.clock)
         # ``permit`` returns the seconds for which this engine may still send. In a pair, that ends with its lease.
         permit = pair.lease_seconds_left if pair is not None else lambda: math.inf
-        paces, sign = build_pacers(config), (await _build_signer(config, database)).sign
+        paces = build_pacers(config)
+        sign = (await _build_signer(config, database)).sign
         outbox = Outbox(
             database, clients, paces=paces, permit=permit, supervise=background.supervise, sign=sign, **clocks
         )
-        committer, engine.committer.wake = engine.committer, outbox.wake
+        committer = engine.committer
+        committer.wake = outbox.wake  # so that new notifications are sent at once
         outbox.failing_again = partial(failing_again, committer.planner.tracked)
         monitor = DeliveryMonitor(
             config, database, outbox, committer, clock=ports.clock, is_reading_backlog=engine.is_reading_backlog
@@ -313,11 +316,13 @@ def _open_uptime(engine: Engine, database: EngineDatabase, stack: AsyncExitStack
     return uptime
 
 
-def _build_heartbeat(config: CfaConfig, engine: Engine, is_mute: Callable[[], bool]) -> HeartbeatSender | None:
+def _build_heartbeat(config: CfaConfig, engine: Engine, can_reach_nobody: Callable[[], bool]) -> HeartbeatSender | None:
     """Build the heartbeat, which promises that an outage would be noticed and that its page could go somewhere."""
     if config.heartbeat is None:
         return None
-    return HeartbeatSender(config.heartbeat, lambda: engine.is_evaluating and not is_mute(), {"region": config.region})
+    return HeartbeatSender(
+        config.heartbeat, lambda: engine.is_evaluating and not can_reach_nobody(), {"region": config.region}
+    )
 
 
 def _wire_pair(pair: "PairMember", engine: Engine, app: web.Application, registry: CollectorRegistry) -> None:

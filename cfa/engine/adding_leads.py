@@ -1,4 +1,7 @@
-"""Add leads to the description of a service's failing traffic. A fault in finding them only leaves them out (pure)."""
+"""Add leads to the description of a service's failing traffic. A fault in finding them only leaves them out (pure).
+
+Leads are found in the *tallies*: the latest requests, counted by route, server, version and the like.
+"""
 
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
@@ -54,19 +57,26 @@ def _of_failures(
 def _of_one_source(
     tallies: RecentTallies, service: str, failures: Sequence[TrafficFailure], other_parts: set[str], at: float
 ) -> Leads | None:
+    """Return the leads of some failures at one source. ``other_parts`` fail there too, but are not to be described."""
     parts = {each.part for each in failures}
 
     def is_wanted(part: str) -> bool:
-        return part not in other_parts if WHOLE in parts else part in parts
+        if WHOLE in parts:
+            return part not in other_parts
+        return part in parts
 
     # In the whole time of an older failure, a second one would have too few of the failed requests to be a lead.
     newest = max(failures, key=lambda each: each.shown_time)
     vantage = VANTAGE_OF[newest.source]
     shown_since, _ = newest.shown_time
+    # The failure has *settled* once its first count, which is still partly healthy, has arrived.
     settled_at = max(shown_since, newest.began_by) + ARRIVAL_SECONDS
-    # Servers are scraped in turn, so their first counts have unequal healthy parts. Skip them, but keep a whole round.
-    covered_seconds = tallies.covered_seconds(service, vantage)
-    settled_at = max(settled_at, min(settled_at + covered_seconds, at - covered_seconds))
+    # Servers are scraped in turn, so it takes a whole round until each has delivered its first count. Skip that round
+    # too, as far as a whole round is left after it.
+    round_seconds = tallies.covered_seconds(service, vantage)
+    after_first_round = settled_at + round_seconds
+    start_of_latest_round = at - round_seconds
+    settled_at = max(settled_at, min(after_first_round, start_of_latest_round))
     settled = tallies.leads(service, vantage, (settled_at, at), is_wanted, newest.began_by)
     if settled and settled.failures >= ENOUGH_FAILURES:
         return settled

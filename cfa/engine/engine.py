@@ -1,8 +1,8 @@
 """The main loop: read results from the collector, pass them to the evaluator and store the incident events (shell).
 
-The feed is the collector's ordered stream of results, and the cursor is the engine's position in it. One loop reads,
-evaluates and commits in order, so a snapshot of the evaluator always matches its cursor. The loop never waits for a
-notification to be delivered. Entries that cause no event are committed only with the next snapshot.
+The cursor is the engine's position in the feed. One loop reads, evaluates and commits in order, so a snapshot of the
+evaluator always matches its cursor. The loop never waits for a notification to be delivered. Entries that cause no
+event are committed only with the next snapshot.
 
 After kill -9 the engine restores the newest snapshot and reads the feed again from that cursor. The evaluator is
 deterministic, so it finds the same incidents (:mod:`cfa.engine.replay`). This is called a replay. Operator actions are
@@ -60,7 +60,10 @@ WAIT_SECONDS = 10.0
 TICK_SECONDS = 1.0
 FIRST_READ_SECONDS = 30.0
 """How long after a start the evaluator's timers wait for the feed, which may hold minutes of unread entries."""
+BASE_BACKOFF_SECONDS = 0.25
 MAX_BACKOFF_SECONDS = 5.0
+MAX_DOUBLINGS = 8
+"""The wait after a failed read doubles with each failure in a row. This limit keeps the power from overflowing."""
 RECEIVING_SECONDS = 10.0
 """The engine is ready if it has evaluated an entry within this time."""
 
@@ -276,8 +279,8 @@ class Engine:
         except FeedUnavailable as error:
             self._feed_status.record_failure(error, self._clock())
             self._has_read_backlog = True
-            doublings = min(self._feed_status.failures, 8)
-            await self._back_off(min(MAX_BACKOFF_SECONDS, 0.25 * 2.0**doublings))
+            doublings = min(self._feed_status.failures, MAX_DOUBLINGS)
+            await self._back_off(min(MAX_BACKOFF_SECONDS, BASE_BACKOFF_SECONDS * 2.0**doublings))
         else:
             self._feed_status.record_success(self._clock())
             if entries:

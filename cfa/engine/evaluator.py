@@ -1,15 +1,15 @@
 """The evaluator: a state machine that turns probe results and operator actions into incident events (pure).
 
-:mod:`cfa.engine.engine` passes it each entry of the feed, the collector's ordered stream of results. For each entry,
-:meth:`Evaluator.step` updates the statistics, runs the detectors, and returns the incidents that opened, changed or
-closed. The attributes are described in :mod:`cfa.engine.evaluator_state`.
+:mod:`cfa.engine.engine` passes it each entry of the feed. For each entry, :meth:`Evaluator.step` updates the
+statistics, runs the detectors, and returns the incidents that opened, changed or closed. The attributes are described
+in :mod:`cfa.engine.evaluator_state`.
 
-A canary is a process that probes. It runs *checks* of ordinary services, and probes of DynamoDB *tables*. A canary host
-that proves faulty itself is untrusted (``recused`` in JSON), and its probes of tables are ignored. The evaluator is
-"blind" while no canary reports at all.
+A canary runs checks of ordinary services, and probes of DynamoDB tables. A canary host that proves faulty itself is
+untrusted (``recused`` in JSON), and its probes of tables are ignored. The evaluator is "blind" while no canary reports
+at all.
 
-The detectors' events pass through *triage*, which applies acknowledgements and mutes (silences and maintenance
-windows). An incident's *figures* are its current statistics, such as the number of failures.
+The detectors' events pass through triage. An incident's *figures* are its current statistics, such as the number of
+failures.
 
 The evaluator never reads a clock: it takes the time from entries, actions and :meth:`Evaluator.tick`. The same inputs
 in the same order therefore give the same events with the same incident ids, and a replay from a snapshot after kill -9
@@ -152,7 +152,7 @@ class Evaluator(EvaluatorState):
         if _is_sign_of_life(entry):
             self.canary_at = self.at
         # The first probe of a table creates the detector for tables. From then on, that detector sees every canary's
-        # entry, to start or extend its current *episode*: a run of failed probes.
+        # entry, to start or extend its current run of failed probes.
         probes_tables = any(not is_check(reading.series.operation) for reading in entry.readings)
         if self.tables or probes_tables:
             self.require_tables().follow_episode(entry)
@@ -218,19 +218,21 @@ class Evaluator(EvaluatorState):
     ) -> list[IncidentEvent]:
         """Open or close the single incident that reports that no canary is sending results.
 
-        ``is_reporting`` is true if a canary's entry is about to be ingested.
+        ``is_reporting`` is true if a canary's entry is about to be ingested. Canaries that keep restarting leave many
+        short gaps, which share a second ticket.
         """
         if self.canary_at is None:
             return []
         are_silent = at - self.canary_at > BLIND_SECONDS + grace_seconds
         tickets = self.rules.tickets
         if not are_silent and no_canaries.KEY not in tickets.open:
+            # Only the ticket about repeated gaps may be open. It ends once there has been no gap for a while.
             all_clear = no_canaries.detect_steadiness(at, self.gap_ended_at, tickets)
             return tickets.record(all_clear) if all_clear else []
         if are_silent and not is_reporting and no_canaries.awaits_first_report(at, self.started_at):
             return []
         region = self.config.region
-        if are_silent and is_reporting:
+        if are_silent and is_reporting:  # a gap ends with this entry
             repeated = no_canaries.detect_repeated_gap(region, (self.canary_at, at), self.gap_ended_at, tickets)
             self.gap_ended_at = at
             if repeated:

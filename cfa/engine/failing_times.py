@@ -2,6 +2,9 @@
 
 Each unbroken failure at a source gets a ``FailingTime``. The tenants or routes that are found in the same tick share
 one, so that thousands of them cost only a few rows.
+
+A *subject* is a part, or the service as a whole (``WHOLE``). An *echo* is a failure of the whole that only counts the
+other source's failing parts again. A *lone client* is a small client that fails while the others work.
 """
 
 from collections.abc import Iterator, Sequence
@@ -32,35 +35,46 @@ def follow_failing_times(
 ) -> None:
     """Bring a service's failing times up to date. ``incident`` is that of its alert, if it has one."""
     recorder = state.recorder
-    outages = [*state.alerts.open_outages_of(service), *recorder.outages.get(service, {}).values()]
     since = min(failure.traced_to for failure in report.failures)
-    recent = [time for time in recorder.failing_times.get(service, {}).values() if time.ended_at > since]
-    of_checks = [each for each in outages if each.source == "checks" and each.ended_at > since]
-    were_open = recorder.open_times.get(service, [])
-    followed = {(time.source, time.lone_client, subject): time for time, subjects in were_open for subject in subjects}
+    recent_times = [time for time in recorder.failing_times.get(service, {}).values() if time.ended_at > since]
+    outages = [*state.alerts.open_outages_of(service), *recorder.outages.get(service, {}).values()]
+    outages_of_checks = [each for each in outages if each.source == "checks" and each.ended_at > since]
 
-    times = {time.id: time for time, _ in were_open}
-    members: dict[str, list[_Failing]] = {}
+    times: dict[str, FailingTime] = {}  # the open and the new ones, by id
+    time_of_subject = {}
+    for open_time, subjects in recorder.open_times.get(service, []):
+        times[open_time.id] = open_time
+        for subject in subjects:
+            time_of_subject[open_time.source, open_time.lone_client, subject] = open_time
+
+    failing_by_time: dict[str, list[_Failing]] = {}
     for failing in _failing_subjects(report):
         failure = failing.failure
-        own_incident = incident if failure.is_due and incident else _incident_beside(failing, recent, of_checks)
-        time = followed.get((failure.source, failing.lone_client, failing.subject))
+        is_in_alert = failure.is_due and incident
+        own_incident = incident if is_in_alert else _incident_beside(failing, recent_times, outages_of_checks)
+        time = time_of_subject.get((failure.source, failing.lone_client, failing.subject))
         if time is None or _has_left(time, failure, own_incident):
+            # A lone client is recorded even without an incident, because its failures must not count as downtime.
             if not own_incident and not failing.lone_client:
                 continue
             time = _new_time(service, failing, own_incident, now)
         times[time.id] = replace(time, incident=time.incident or own_incident)
-        members.setdefault(time.id, []).append(failing)
+        failing_by_time.setdefault(time.id, []).append(failing)
 
-    updated = [_extended(time, members[key]) if key in members else _ended(time, report) for key, time in times.items()]
+    updated = [
+        _extended(time, failing_by_time[time.id]) if time.id in failing_by_time else _ended(time, report)
+        for time in times.values()
+    ]
     recorder.record_failing_times(service, updated)
 
 
 def record_past_times(state: EvaluatorState, service: str, report: TrafficReport, incident: str | None) -> None:
     """Record the times of an outage that was over before its counts arrived."""
+    subjects = list(_failing_subjects(report))
+    of_whole = [each for each in subjects if each.subject == WHOLE]
+    of_parts = [each for each in subjects if each.subject != WHOLE]
     times = []
-    for is_whole in (True, False):
-        members = [each for each in _failing_subjects(report) if (each.subject == WHOLE) == is_whole]
+    for members in (of_whole, of_parts):
         if members:
             start, _ = members[0].span
             time = replace(_new_time(service, members[0], incident, start), incident=incident)
@@ -69,11 +83,13 @@ def record_past_times(state: EvaluatorState, service: str, report: TrafficReport
 
 
 def _failing_subjects(report: TrafficReport) -> Iterator[_Failing]:
+    """Yield what fails in a report. An echo is divided evenly among the parts that it counts again."""
     starts = {failure.part: failure.traced_to for failure in report.failures}
     for failure in report.failures:
         if failure.is_stop:  # no request has failed
             continue
-        # An exclusion of the incident must reach its failed requests in the ledger, which has their own times.
+        # Excluding the incident must exclude all of its failed requests in the ledger. So the start is moved back over
+        # a quiet part's first few failures (``onset_seconds``), and by the delay of its slowest writer.
         start = failure.traced_to - failure.onset_seconds - failure.most_late_seconds
         _, end = failure.last_count
         if failure.lone_host:
@@ -83,13 +99,18 @@ def _failing_subjects(report: TrafficReport) -> Iterator[_Failing]:
         if not failure.echo_of:
             yield _Failing(failure, failure.part, (start, end), failure.share_of_all)
         for part in failure.echo_of:
-            # The echo may have begun long before, with another part.
-            own_start = max(start, min(starts.get(part, start), end) - failure.sample_seconds)
+            # The echo may have begun long before, with another part. This part's time begins one count before the other
+            # source saw it fail.
+            part_failed_at = min(starts.get(part, start), end)
+            own_start = max(start, part_failed_at - failure.sample_seconds)
             yield _Failing(failure, part, (own_start, end), failure.share_of_all / len(failure.echo_of))
 
 
 def _incident_beside(failing: _Failing, times: Sequence[FailingTime], outages: Sequence[RecordedOutage]) -> str | None:
-    """Return the incident in which another source has the same failure. Rare samples show it too late for an alert."""
+    """Return the incident in which another source has the same failure, if there is one.
+
+    A source that is sampled rarely may show a failure only after its alert has ended.
+    """
     others = [time for time in times if time.source != failing.failure.source and not time.lone_client]
     if failing.subject == WHOLE:
         known = [(time.incident, time.started_at, time.ended_at) for time in others if not time.parts]
@@ -98,6 +119,7 @@ def _incident_beside(failing: _Failing, times: Sequence[FailingTime], outages: S
         known = [(time.incident, *time.parts[failing.subject]) for time in others if failing.subject in time.parts]
     start, end = failing.span
     for incident, since, until in known:
+        # Each of the two sources may be off by ``LATE_SECONDS``.
         if incident and since - 2 * LATE_SECONDS <= start < until and since < end:
             return incident
     return None
@@ -124,15 +146,17 @@ def _new_time(service: str, failing: _Failing, incident: str | None, now: float)
 
 
 def _extended(time: FailingTime, members: Sequence[_Failing]) -> OpenTime:
+    """Return a time that also covers the latest failures of its ``members``."""
     parts = dict(time.parts)
     for each in members:
         if each.subject != WHOLE:
             parts[each.subject] = _covering([each.span, parts.get(each.subject, each.span)])
     start, end = _covering([(time.started_at, time.ended_at), *(each.span for each in members)])
-    # The share is the average over its time, and the report has that of the latest counts.
+    # The share is the average over the whole time. After 30 s at 20 %, a further 10 s at 60 % make it 30 %.
     known_seconds = time.ended_at - time.started_at if time.share else 0.0
+    weight_of_latest = 1 - known_seconds / max(1.0, end - start)
     latest_share = min(1.0, sum(each.share for each in members))
-    share = time.share + (latest_share - time.share) * (1 - known_seconds / max(1.0, end - start))
+    share = time.share + (latest_share - time.share) * weight_of_latest
     remaining = [each for each in members if not each.failure.end_reason]
     is_ongoing = any(each.failure.is_failing for each in remaining)
     time = replace(time, started_at=start, ended_at=end, share=share, parts=parts, is_ongoing=is_ongoing)
@@ -147,6 +171,7 @@ def _ended(time: FailingTime, report: TrafficReport) -> OpenTime:
     """End a time whose failure has vanished. One of the whole may have turned out to be that of a few parts."""
     if not time.parts and not time.lone_client:
         of_parts = [each for each in report.failures if each.part != WHOLE]
-        heirs = [each.part for each in of_parts if abs(each.traced_to - time.started_at) <= each.sample_seconds]
-        time = replace(time, parts=dict.fromkeys(heirs, (time.started_at, time.ended_at)))
+        # The time is then limited to the parts that began to fail within one count of its start.
+        parts = [each.part for each in of_parts if abs(each.traced_to - time.started_at) <= each.sample_seconds]
+        time = replace(time, parts=dict.fromkeys(parts, (time.started_at, time.ended_at)))
     return OpenTime(replace(time, is_ongoing=False), subjects=[])

@@ -48,7 +48,7 @@ def ingest_checks(state: EvaluatorState, entry: FeedEntry, at: float) -> list[In
 def ingest_traffic(state: EvaluatorState, entry: FeedEntry, at: float) -> None:
     """Pass an entry's counts to the detector for traffic, which judges them at the next tick."""
     for service, since, until, has_late_failures, is_redated in state.require_traffic().ingest(entry, at):
-        if is_redated:
+        if is_redated:  # its writer is behind, so its counts were judged as if they were from this time
             state.faults.run(f"service {service}", state.recorder.record_redated, service, since, until)
             continue
         state.faults.run(f"service {service}", state.recorder.record_traffic, service, since, until)
@@ -71,7 +71,7 @@ def tick_traffic(state: EvaluatorState, at: float) -> list[IncidentEvent]:
     traffic = state.traffic
     if traffic is None or not traffic.begin_tick(at):
         return []
-    incidents = {service: state.alerts.traffic.incident_of(service) for service in traffic.services}
+    incidents_before = {service: state.alerts.traffic.incident_of(service) for service in traffic.services}
     found = _Found(reports={}, late=[])
     for service in traffic.services:
         state.faults.run(f"service {service}", _tick_service, state, traffic, service, found, at)
@@ -82,7 +82,7 @@ def tick_traffic(state: EvaluatorState, at: float) -> list[IncidentEvent]:
         state.faults.run(f"service {service}", state.recorder.end_failing_times, service)
     for service, report in found.reports.items():
         # A new alert has its incident only now, and one that has just ended no longer has it.
-        incident = state.alerts.traffic.incident_of(service) or incidents[service]
+        incident = state.alerts.traffic.incident_of(service) or incidents_before[service]
         state.faults.run(f"service {service}", follow_failing_times, state, service, report, incident, at)
     return events
 
@@ -96,17 +96,8 @@ def _tick_service(state: EvaluatorState, traffic: "TrafficDetector", service: st
         state.recorder.watched.follow_stops(service, (), at)
         return
 
-    callers = alerts.traffic.callers[service]
-    known = KnownOfService(
-        resolved_at=alerts.traffic.resolved_at(service),
-        # A page can do without this, and without its cost, so a fault in them must not stop it.
-        totally_down=state.faults.run(f"service {service}", alerts.current.totally_down, service),
-        is_acknowledged=alerts.traffic.is_acknowledged(service),
-        muted_among=partial(alerts.traffic.muted_parts, service, at),
-        is_down=bool(state.faults.run(f"service {service}", alerts.current.wide_outages, service, at)),
-        is_caller_away=bool(state.faults.run(f"service {service}", _absent_callers, state, traffic, service, at)),
-        are_callers_muted=bool(callers) and all(alerts.current.is_muted(caller, at) for caller in callers),
-    )
+    known = _known_of_service(state, traffic, service, at)
+    # The cost and the stops each have a fault barrier of their own, because a page can do without them.
     state.faults.run(f"service {service}", _add_to_cost, state, traffic, service)
     report, learned_late = traffic.judge(service, known, at)
     if report is None:
@@ -135,7 +126,23 @@ def _tick_service(state: EvaluatorState, traffic: "TrafficDetector", service: st
     traffic.tidy_up(service, at)
 
 
+def _known_of_service(state: EvaluatorState, traffic: "TrafficDetector", service: str, at: float) -> KnownOfService:
+    """Return what the detector needs to know of a service's alerts. A lookup that raises gives an empty answer."""
+    alerts = state.alerts
+    callers = alerts.traffic.callers[service]
+    return KnownOfService(
+        resolved_at=alerts.traffic.resolved_at(service),
+        totally_down=state.faults.run(f"service {service}", alerts.current.totally_down, service),
+        is_acknowledged=alerts.traffic.is_acknowledged(service),
+        muted_among=partial(alerts.traffic.muted_parts, service, at),
+        is_down=bool(state.faults.run(f"service {service}", alerts.current.wide_outages, service, at)),
+        is_caller_away=bool(state.faults.run(f"service {service}", _absent_callers, state, traffic, service, at)),
+        are_callers_muted=bool(callers) and all(alerts.current.is_muted(caller, at) for caller in callers),
+    )
+
+
 def _record_stops(state: EvaluatorState, traffic: "TrafficDetector", service: str, at: float) -> None:
+    """Tell the uptime record when all of a service's requests have stopped, whether that pages or gets a ticket."""
     stops = traffic.state().services[service].stops
     current = [
         StoppedTime(stop.since, stop.until if stop.end_reason else None, stop.other_sources)
@@ -156,6 +163,7 @@ def _absent_callers(state: EvaluatorState, traffic: "TrafficDetector", service: 
 
 
 def _add_to_cost(state: EvaluatorState, traffic: "TrafficDetector", service: str) -> None:
+    """Add the new counts to the alert's *meters*, which measure the downtime of the service and of its worst parts."""
     joint = state.alerts.monitors.of(service).joint
     for subject, meter in joint.meters.items():
         readable = state.recorder.watched.readable(service, meter.origin)
@@ -163,7 +171,9 @@ def _add_to_cost(state: EvaluatorState, traffic: "TrafficDetector", service: str
 
 
 def _start_meters(state: EvaluatorState, traffic: "TrafficDetector", service: str, joint: JointRule) -> None:
-    until = (joint.alert and joint.alert.ended_at) or inf
+    """Start the meters that an alert lacks, with the counts that the detector has judged so far."""
+    ended_at = joint.alert.ended_at if joint.alert else None  # set for an outage that was learned late
+    until = ended_at or inf
     for subject, since in joint.start_meters().items():
         readable = state.recorder.watched.readable(service, joint.meters[subject].origin)
         joint.measure(subject, traffic.judged_counts(service, subject, since, until), readable)

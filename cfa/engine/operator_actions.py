@@ -1,8 +1,7 @@
 """Queue operator actions (acknowledge, silence, resolve, ...) for the evaluator, and replay them on restart (shell).
 
-The *feed* is the ordered stream of results from the collector, and a *cursor* is the number of one entry in it. The
-*evaluator* turns those entries into incidents. The engine's loop applies actions between two entries, and commits each
-action with its incident events before the caller gets a response.
+The engine's loop applies actions between two entries, and commits each action with its incident events before the
+caller gets a response.
 
 After a restart, the evaluator begins from a snapshot of its state. The actions since that snapshot are applied again at
 the same positions in the feed.

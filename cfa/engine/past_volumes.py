@@ -46,6 +46,7 @@ class PastVolumeReader:
                 logger.info("cannot read last week's requests yet: %s", error)
 
     def _outdated(self) -> Iterator[tuple[str, TrafficSource, SourceVolume]]:
+        """Yield the sources whose past was last read before the ledger could show its latest change."""
         for service, traffic in self._engine.evaluator.require_traffic().state().services.items():
             for source, flow in traffic.stops.flows.items():
                 if flow.volume.past_read_at < flow.volume.past_changed_at + RESEAL_SECONDS:
@@ -68,7 +69,7 @@ class PastVolumeReader:
         kind = "checks" if has_own_probes else "tables"
         by_ledger = [await ledger.totals(kind, since, until, "large") for ledger in self._ledgers]
         totals = await asyncio.to_thread(merge_totals, by_ledger)
-        # Only the sum matters here, and not whether a probe was refused.
+        # The last argument would give the times in which probes were refused. Only the sum of requests matters here.
         return await asyncio.to_thread(without_own_probes, totals, inventory, lambda _service, _route: ())
 
     def _ordinary_times(self, service: str, start: float, end: float) -> list[Span]:

@@ -1,7 +1,7 @@
 """Queue the pings of jobs for the engine's loop, and check the jobs' deadlines (shell).
 
-A scheduled job reports each run with a *ping*, an HTTP request. The engine's loop calls :meth:`PingQueue.step` to apply
-the pings that have arrived, and to notice those that are overdue.
+A scheduled job reports each run with a ping. The engine's loop calls :meth:`PingQueue.step` to apply the pings that
+have arrived, and to notice those that are overdue.
 
 After a crash, the engine can read the results of probes again from the collector, but not the pings. So a ping is
 confirmed to its sender only once the job's new state has been saved.

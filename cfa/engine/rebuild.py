@@ -1,8 +1,7 @@
 """Rebuild the 30-day statistics from the ledgers when the engine may have missed entries of the feed (shell).
 
-The *feed* is the stream of results that the engine reads from the collectors. The engine misses entries when its own
-state was lost, or is older than the oldest entry that the feed still has. Each collector also keeps a *ledger*, a
-database of probe counts in five-minute intervals, from which the statistics can be filled in.
+The engine misses entries when its own state was lost, or is older than the oldest entry that the feed still has. The
+statistics are then filled in from each collector's ledger.
 
 Evaluation does not wait for the rebuild.
 """

@@ -3,8 +3,7 @@
 An incident is orphaned if it is open in the database but unknown to the evaluator, because the evaluator's snapshots
 were lost. Nothing else would ever close it.
 
-The engine reports ready only after enough cells have responded to a probe. A cell is one combination of zone, endpoint,
-operation and connection type that canaries probe.
+The engine reports ready only after enough cells have responded to a probe.
 """
 
 from collections.abc import Collection, Sequence

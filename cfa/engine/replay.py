@@ -1,7 +1,7 @@
 """Follow how far the engine has caught up with its own earlier run (pure).
 
-The engine reads results from the *feed*, an ordered stream whose entries are numbered by a *cursor*. It commits the
-resulting incident events to its database at once, but saves a snapshot of the evaluator's state only now and then.
+The engine reads results from the feed, whose entries are numbered by a *cursor*. It commits the resulting incident
+events to its database at once, but saves a snapshot of the evaluator's state only now and then.
 
 Suppose that the snapshot was taken at cursor 100, and the last commit at 130. After a restart, the entries 101 to 130
 are evaluated again. This *replay* gives the same events, which are in the database already and must not be committed

@@ -1,9 +1,8 @@
 """Decide when the engine's next snapshot is due (pure).
 
-A snapshot is a saved copy of the engine's state. After a restart, the engine loads it and *replays* the feed: it
-evaluates again the results that have arrived since. While nothing happens, a snapshot therefore only shortens the next
-start. After an incident has changed, a snapshot is taken soon, because a replay under another configuration or version
-might not give the same change.
+After a restart, the engine loads its snapshot and *replays* the feed: it evaluates again the results that have arrived
+since. While nothing happens, a snapshot therefore only shortens the next start. After an incident has changed, a
+snapshot is taken soon, because a replay under another configuration or version might not give the same change.
 """
 
 from cfa.config.policy import SNAPSHOT_REST_SECONDS

@@ -1,7 +1,7 @@
 """Poll the troubles of this process and of the collectors, and commit the incidents about them (shell).
 
-A *trouble* is a problem of fivenines itself, such as a rejected reload of the configuration. This process posts its own
-troubles on a :class:`TroubleBoard`, and each collector is asked for its troubles over the network.
+This process posts its own troubles on a :class:`TroubleBoard`, and each collector is asked for its troubles over the
+network.
 """
 
 import asyncio

@@ -60,8 +60,7 @@ def status_view(
     """Return what the evaluator knows of the status, with up to ``limit`` scopes of each kind.
 
     ``counter_incidents`` are the open incidents of the counter pipeline, a separate loop that evaluates the request
-    counters of many DynamoDB tables. A *cell* of the status matrix is one combination of zone, endpoint, operation and
-    connection type.
+    counters of many DynamoDB tables.
     """
     config = evaluator.config
     matrix = evaluator.statistics.matrix

@@ -1,7 +1,7 @@
 """Read several collectors' feeds concurrently and serve their entries as one ordered feed (shell).
 
-A feed is a collector's ordered stream of results. This module does the polling and retries. :mod:`cfa.feeds.merging`
-decides the order, and journals it as *runs* (consecutive entries from one feed) so that a restart can reproduce it.
+This module does the polling and retries. :mod:`cfa.feeds.merging` decides the order, and journals it as *runs*
+(consecutive entries from one feed) so that a restart can reproduce it.
 """
 
 import asyncio

@@ -1,7 +1,6 @@
 """Rebuild approximate feed entries from stored counts, for periods that the feed no longer retains (pure).
 
-The *feed* is the collector's stream of recent results. The *ledger* is its long-term database, which keeps five-minute
-counts for each *series* (one combination of host, operation, table and so on).
+The counts come from the ledger, which keeps them for each series and five-minute interval.
 
 Failures that were stored with full details keep their own time and details. Results that were only counted (successes,
 and customer and server failures without details) are spread evenly over their interval in two-second steps. The rebuilt
@@ -21,7 +20,7 @@ from fivenines_core.wire.series import FeedEntry, Health, Reading, Series
 STEP_SECONDS = 2
 _STEPS = INTERVAL_SECONDS // STEP_SECONDS
 _STRIDE = 61
-"""The phase offset between series, coprime with the number of steps."""
+"""The difference between the phases of two series. It shares no factor with ``_STEPS``, so all phases get used."""
 _Counts = dict[Outcome, int]
 
 
@@ -64,14 +63,14 @@ def _series_of(row: FailureRow, counts: dict[Series, _Counts]) -> Series:
         if (series.host, series.vantage, series.operation, series.table) == wanted
         and remaining.get(observation.outcome, 0) > 0
     ]
-    dimensions = (observation.endpoint, observation.connection, observation.partition, observation.router)
-    matches.sort(
-        key=lambda s: (
-            -sum(a == b for a, b in zip((s.endpoint, s.connection, s.partition, s.router), dimensions, strict=True))
-        )
-    )
+    details = (observation.endpoint, observation.connection, observation.partition, observation.router)
+
+    def details_in_common(series: Series) -> int:
+        of_series = (series.endpoint, series.connection, series.partition, series.router)
+        return sum(own == other for own, other in zip(of_series, details, strict=True))
+
     if matches:
-        return matches[0]
+        return max(matches, key=details_in_common)
     return Series(
         vantage=row.vantage, host=row.host, zone=row.zone, operation=observation.operation, table=observation.table,
         endpoint=observation.endpoint, connection=observation.connection, partition=observation.partition,
@@ -106,9 +105,17 @@ def _spread_counts(start: int, counts: dict[Series, _Counts]) -> list[FeedEntry]
 
 
 def _counts_for_step(counts: _Counts, step: int, phase: int) -> _Counts:
-    """Return one step's portion of the counts, rounded so that the portions of all steps add up exactly."""
-    portions = {o: (n * (step + 1) + phase) // _STEPS - (n * step + phase) // _STEPS for o, n in counts.items()}
-    return {outcome: n for outcome, n in portions.items() if n}
+    """Return one step's portion of the counts, rounded so that the portions of all steps add up exactly.
+
+    Three results in 150 steps fall into every 50th step. A ``phase`` above 0 moves them to earlier steps.
+    """
+    portions = {}
+    for outcome, count in counts.items():
+        before_step = (count * step + phase) // _STEPS
+        after_step = (count * (step + 1) + phase) // _STEPS
+        if after_step != before_step:
+            portions[outcome] = after_step - before_step
+    return portions
 
 
 class EntrySequencer:
