@@ -7,6 +7,7 @@ failed during the incident, p_clear is 5 %, and about 90 requests without a fail
 The constants come from simulating this test together with the conditions for paging.
 """
 
+from collections.abc import Sequence
 from math import exp, lgamma, log
 
 from cfa.config.policy import MAX_QUIET_SECONDS
@@ -57,21 +58,25 @@ def is_quiet_tick(failures: int, attempts: int, failure_ratio: float) -> bool:
     return failures <= attempts * clear_ratio(failure_ratio) / 2
 
 
-def last_episode_start(slots: list[tuple[int, int, int]]) -> int:
+def last_run_start(slots: Sequence[tuple[int, int, int]]) -> int:
     """Return the index of the slot in which the latest run of failures began.
 
     Each slot is (start time, good, bad). Runs are separated by a pause long enough to close an incident.
     """
-    first, failed_at, good, bad, quiet_successes = 0, 0, 0, 0, 0
+    first = failed_at = 0
+    good = bad = 0  # the counts of the run so far
+    quiet_successes = 0
     for i, (at, succeeded, failed) in enumerate(slots):
         if not failed:
             quiet_successes += succeeded
             continue
-        if (
-            bad
-            and quiet_successes
-            and close_reason(at - failed_at - TICK_SECONDS, QUIET_SECONDS[0], 0, quiet_successes, bad / (good + bad))
-        ):
-            first, good, bad, quiet_successes = i, 0, 0, 0
-        failed_at, good, bad, quiet_successes = at, good + quiet_successes + succeeded, bad + failed, 0
+        if bad and quiet_successes:
+            quiet_seconds = at - failed_at - TICK_SECONDS
+            if close_reason(quiet_seconds, QUIET_SECONDS[0], 0, quiet_successes, bad / (good + bad)):
+                first = i
+                good = bad = quiet_successes = 0
+        failed_at = at
+        good += quiet_successes + succeeded
+        bad += failed
+        quiet_successes = 0
     return first

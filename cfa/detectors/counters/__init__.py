@@ -2,18 +2,16 @@
 
 All state is in NumPy arrays, so that it scales to a million tables. The modules share the terms below.
 
-A *vantage* is the source of the counts: clients or servers.
-
 A *subject* is one table or route as counted by one vantage, and it has a number. For example, the table ``orders``
 might be subject 3 as clients count it, and subject 8 as servers count it.
 
 A *row* is a position in the arrays. Each subject has two rows, one for reads and one for writes; these are its two
-*sides*. The row number is ``2·subject + side``, so subject 3 has its reads in row 6 and its writes in row 7.
+*sides*. :mod:`cfa.detectors.counters.layout` converts between these numbers.
 
-A *part* is a tenant or route of a configured service, such as ``api/acme``. Parts are counted here like tables, but
-their failures are judged by :mod:`cfa.detectors.traffic`. The tables of a ``dynamodb:`` service are no parts.
+The parts of services are counted here like tables, but their failures are judged by :mod:`cfa.detectors.traffic`. The
+tables of a ``dynamodb:`` service are no parts.
 
 A *roll-up* is a row that sums a group of tables, the parts of one service, or all tables (the "service-wide" roll-up).
 
-A *tick* is one evaluation of all rows, every ten seconds.
+A *slot* holds the counts of all rows for a short time: ten seconds at first, and more as the counts get older.
 """

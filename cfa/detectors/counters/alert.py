@@ -1,29 +1,28 @@
 """Track one ongoing failure of one or more tables: its start time, request counts and signs of recovery (pure).
 
-:mod:`cfa.detectors.counters.tracker` creates an alert when request counts show a failure. It then updates the alert
-at each *tick*, the evaluation that runs every ten seconds.
-
-The alert lists what is failing as *rows* of the count arrays. A row is one table's reads or its writes.
-
+:mod:`cfa.detectors.counters.tracker` creates an alert when request counts show a failure, and updates it at each tick.
 A failure is noticed some time after it begins. Its start, the *change point*, is therefore estimated by looking back
-through the recent counts. Those are kept in *slots*, each of which covers ten seconds or a minute.
+through the slots of recent counts.
 """
 
-from dataclasses import dataclass, field, fields, replace
+from dataclasses import replace
 from itertools import pairwise
 from typing import Any
 
 import msgspec
 import numpy as np
+from msgspec import field
 
+from cfa.detectors.counters import layout
 from cfa.detectors.counters.counter_set import CounterSet, TickResult
-from cfa.detectors.counters.policy import HOUR, RECENT_SECONDS, SEGMENTS
+from cfa.detectors.counters.policy import FIVE_MINUTES, HOUR, RECENT_SECONDS, SEGMENTS
+from cfa.detectors.counters.rings import SlotTotals
 from cfa.detectors.counters.rowsets import distinct, minus, union
 from cfa.incidents.incident import Incident
 from cfa.statistics.change_point import change_point
 from cfa.statistics.count_evidence import Rows
 from cfa.statistics.count_policy import MIN_CONFIRMING_FAILURES, MIN_CONFIRMING_FRACTION, TICK_SECONDS
-from cfa.statistics.count_recovery import QUIET_SECONDS, last_episode_start
+from cfa.statistics.count_recovery import QUIET_SECONDS, last_run_start
 from cfa.statistics.impact import FailureTrend, budget_burned, projected_budget_burn
 from cfa.statistics.objective import jeffreys_interval
 from cfa.statistics.packing import pack, unpack
@@ -35,56 +34,50 @@ MAX_ROWS_SAMPLED = 100
 """The number of an alert's rows that are examined one by one; the rest are assumed to be similar."""
 
 
-@dataclass(slots=True, kw_only=True)
-class CounterAlert:
-    """An ongoing failure of a set of table rows, with its incident once one has been opened.
-
-    * ``vantage``: the index of the source of the counts, clients or servers.
-    * ``kind``, ``scope``: the extent of the failure (table, group, tables or service), and the labels that name it.
-    * ``since``: the estimated start. ``good`` and ``bad`` count the requests from then on.
-    * ``failing_seconds``: the time from the start to the last failure.
-    * ``calm_since``, ``calm_good``, ``calm_bad``: the start and the counts of the current quiet period.
-    * ``asked_at``: the time of the last tick that had any requests.
-    * ``told_at``: the time of the last incident event.
-    * ``returns``: the number of times that the failure came back soon after closing.
-    * ``over_at``: the time at which the alert was closed.
-    * ``log_m``, ``log_a``, ``log_e``: the strongest row's log evidence, its log threshold, and their difference.
-    * ``spell_at``: the start of the current run of failures. It moves on after a pause, and past the failures that
-      another incident explains.
-    * ``children``: the ids of the incidents that were merged into this one.
-    """
+class CounterAlert(msgspec.Struct, kw_only=True):
+    """An ongoing failure of some rows, each a table's reads or writes, with its incident once one has been opened."""
 
     vantage: int
+    """The index in ``VANTAGES`` of those who count the requests."""
     kind: str
+    """The extent of the failure: ``table``, ``group``, ``tables`` or ``service``."""
     scope: Scope
     rows: Rows
     since: Timestamp
+    """The estimated start. ``good`` and ``bad`` count the requests from then on."""
     good: int = 0
     bad: int = 0
     failing_seconds: float = 0.0
-    calm_good: int = 0
-    calm_bad: int = 0
-    calm_since: Timestamp | None = None
-    asked_at: Timestamp = NEVER
-    told_at: Timestamp = NEVER
+    """The time from the start to the last failure."""
+    quiet_good: int = field(default=0, name="calm_good")
+    quiet_bad: int = field(default=0, name="calm_bad")
+    quiet_since: Timestamp | None = field(default=None, name="calm_since")
+    """The counts and the start of the latest ticks that look like a recovery, if there are any."""
+    requested_at: Timestamp = field(default=NEVER, name="asked_at")
+    """The last tick that had any requests."""
+    last_event_at: Timestamp = field(default=NEVER, name="told_at")
     returns: int = 0
-    over_at: Timestamp = NEVER
-    is_known: bool = True
+    """The number of times that the failure came back soon after closing."""
+    closed_at: Timestamp = field(default=NEVER, name="over_at")
+    was_reported: bool = field(default=True, name="is_known")
     """True if the failure was reported, either by its own incident or by another incident that explains it."""
     log_e: float = 0.0
-    log_m: float = 0.0
-    log_a: float = 0.0
-    worst: int = 0
+    """The strongest row's ``log_evidence`` minus its ``log_threshold``."""
+    log_evidence: float = field(default=0.0, name="log_m")
+    log_threshold: float = field(default=0.0, name="log_a")
+    worst_burst: int = field(default=0, name="worst")
     """The highest failure count in two consecutive ticks. That burst may be a fail-over, so it is discounted."""
-    lately: int = 0
+    latest_failures: int = field(default=0, name="lately")
     """The failures in the latest tick."""
-    spell_at: Timestamp = NEVER
+    run_began_at: Timestamp = field(default=NEVER, name="spell_at")
+    """The start of the current run of failures. It moves on after a pause, and past those that a cause explains."""
     failed_at: Timestamp = NEVER
     """The time of the last failure."""
     tail: int = 0
     """The successes since the last failure."""
     incident: Incident | None = None
     children: list[str] = field(default_factory=list)
+    """The ids of the incidents that were merged into this one."""
 
     @property
     def attempts(self) -> int:
@@ -98,47 +91,36 @@ class CounterAlert:
 
     def subjects(self) -> Rows:
         """Return the numbers of the alert's tables in the table index."""
-        return distinct(self.rows // 2)
+        return distinct(layout.subject_of(self.rows))
 
     def widen(self, rows: Rows, counter_set: CounterSet) -> None:
         """Add ``rows`` to the alert, with their counts since its change point, or since their own if earlier."""
         new_rows = minus(rows, self.rows)
-        if len(new_rows):
-            self.rows = union(self.rows, new_rows)
-            slots = self._recent_slots(new_rows, counter_set)
-            first = change_point([(good, bad) for _, good, bad in slots], counter_set.tables.allowed(new_rows))
-            self._add_slots(
-                [slot for slot in slots if slot[0] >= min(self.since, slots[first][0] if slots else self.since)]
-            )
+        if not len(new_rows):
+            return
+        self.rows = union(self.rows, new_rows)
+        if slots := _recent_slots(counter_set, new_rows):
+            own_start = slots[first_failing_slot(counter_set, new_rows, slots)].at
+            self._add_slots([slot for slot in slots if slot.at >= min(self.since, own_start)])
 
     def recount(self, counter_set: CounterSet, *, after: float, since: float | None = None) -> None:
         """Recompute the counts from the last hour's slots, starting at ``since``.
 
         If ``since`` is None, start at the estimated change point among the slots from the time ``after`` on.
         """
-        slots = [slot for slot in self._recent_slots(self.rows, counter_set) if slot[0] >= (since or after)]
+        slots = [slot for slot in _recent_slots(counter_set, self.rows) if slot.at >= (since or after)]
         if since is None:
-            slots = slots[
-                change_point([(good, bad) for _, good, bad in slots], counter_set.tables.allowed(self.rows)) :
-            ]
-            slots = slots[last_episode_start(slots) :]
+            slots = slots[first_failing_slot(counter_set, self.rows, slots) :]
+            slots = slots[last_run_start(slots) :]
         self.good = self.bad = 0
         self._add_slots(slots)
 
-    @staticmethod
-    def _recent_slots(rows: Rows, counter_set: CounterSet) -> list[tuple[int, int, int]]:
-        """Return (start time, good, bad) for the slots of the last hour, summed over ``rows``."""
-        # If this many rows fail, the failure has only just begun, so the last five minutes are enough. Summing a whole
-        # hour of all those rows would take a second.
-        # The second argument counts age ranges (``SEGMENTS``): 1 is five minutes, and ``HOUR + 1`` an hour.
-        return list(counter_set.tables.rings.recent_slots(rows, HOUR + 1 if len(rows) <= MANY_ROWS else 1))
-
-    def _add_slots(self, slots: list[tuple[int, int, int]]) -> None:
-        # Each slot is (start time, good, bad).
-        self.good, self.bad = self.good + sum(s[1] for s in slots), self.bad + sum(s[2] for s in slots)
-        # The most failures in two consecutive slots. The empty slot at the end gives a single slot a partner.
-        self.worst += max((a[2] + b[2] for a, b in pairwise([*slots, (0, 0, 0)])), default=0)
-        failing = [at for at, _, bad in slots if bad]
+    def _add_slots(self, slots: list[SlotTotals]) -> None:
+        self.good += sum(slot.good for slot in slots)
+        self.bad += sum(slot.bad for slot in slots)
+        failures = [slot.bad for slot in slots] + [0]  # the zero gives a single slot a partner
+        self.worst_burst += max((first + second for first, second in pairwise(failures)), default=0)
+        failing = [slot.at for slot in slots if slot.bad]
         for at in failing:
             self._record_failure_time(float(at))
         if failing:
@@ -148,11 +130,13 @@ class CounterAlert:
     def count_tick(self, tick: TickResult) -> tuple[int, int]:
         """Add a tick's counts for the alert's rows, and return them as (good, bad)."""
         good, bad = tick.totals_of(self.rows)
-        self.good, self.bad = self.good + good, self.bad + bad
-        self.worst, self.lately = max(self.worst, self.lately + bad), bad
+        self.good += good
+        self.bad += bad
+        self.worst_burst = max(self.worst_burst, self.latest_failures + bad)
+        self.latest_failures = bad
         self.tail = 0 if bad else self.tail + good
         if good + bad:
-            self.asked_at = float(tick.at)
+            self.requested_at = float(tick.at)
         if bad:
             self._record_failure_time(float(tick.at - TICK_SECONDS))
             self.failing_seconds = max(self.failing_seconds, tick.at - self.since)
@@ -171,7 +155,7 @@ class CounterAlert:
 
     def _record_failure_time(self, at: float) -> None:
         if at - self.failed_at > QUIET_SECONDS[0]:
-            self.spell_at = at
+            self.run_began_at = at
         self.failed_at = at
 
     def with_recent_ratio(self, incident: Incident, counter_set: CounterSet) -> Incident:
@@ -200,9 +184,10 @@ class CounterAlert:
         """
         needed = QUIET_SECONDS[min(self.returns, len(QUIET_SECONDS) - 1)]
         # A database table has no service in its name, and needs no longer wait.
-        if not service_of(counter_set.table_index.tables[int(self.rows[0]) // 2]):
+        if not service_of(counter_set.table_index.name_of(int(self.rows[0]))):
             return needed
-        failing = [at for at, _, bad in counter_set.tables.rings.recent_slots(self.rows, 1) if bad and at >= self.since]
+        slots = counter_set.tables.rings.recent_slots(FIVE_MINUTES, self.rows)
+        failing = [slot.at for slot in slots if slot.bad and slot.at >= self.since]
         pause = max((later - earlier - TICK_SECONDS for earlier, later in pairwise(failing)), default=0)
         return max(needed, min(2 * pause, QUIET_SECONDS[-1]))
 
@@ -210,12 +195,12 @@ class CounterAlert:
         """Return whether the other vantage counts failures of these rows too, or did earlier in the incident."""
         if self.incident is not None and self.incident.side == "both":
             return True
-        # Find the same tables' rows at the other vantage. There are two vantages, 0 and 1.
-        tables, subjects = counter_set.table_index.tables, counter_set.table_index.number_of[1 - self.vantage]
+        table_index = counter_set.table_index
+        other_subjects = table_index.number_of[layout.other_vantage(self.vantage)]
         rows = [
-            2 * subjects[tables[row // 2]] + row % 2
+            layout.row_of(other_subjects[table], layout.side_of(row))
             for row in self.rows[:MAX_ROWS_SAMPLED].tolist()
-            if tables[row // 2] in subjects
+            if (table := table_index.name_of(row)) in other_subjects
         ]
         if not rows:
             return False
@@ -233,10 +218,11 @@ class CounterAlert:
         Apart from the worst burst, only the lower confidence bound of the failure ratio counts. Otherwise a few chance
         failures after a fail-over would look like a trend.
         """
-        worst = min(self.worst, self.bad)
-        rest = self.attempts + self.tail - worst
+        worst = min(self.worst_burst, self.bad)
+        other_requests = self.attempts + self.tail - worst
+        other_ratio_low = jeffreys_interval(self.bad - worst, other_requests)[0] if other_requests else 0.0
         trend = FailureTrend(
-            failures=worst + (jeffreys_interval(self.bad - worst, rest)[0] * rest if rest else 0.0),
+            failures=worst + other_ratio_low * other_requests,
             attempts=self.attempts + self.tail,
             tail=self.tail,
             worst=worst,
@@ -248,6 +234,19 @@ class CounterAlert:
         return (counter_set.at or 0) - self.since
 
 
+def first_failing_slot(counter_set: CounterSet, rows: Rows, slots: list[SlotTotals]) -> int:
+    """Return the index of the slot in which ``rows`` most likely began to fail."""
+    return change_point([(slot.good, slot.bad) for slot in slots], counter_set.tables.allowed(rows))
+
+
+def _recent_slots(counter_set: CounterSet, rows: Rows) -> list[SlotTotals]:
+    """Return the slots of the last hour, summed over ``rows``."""
+    # If this many rows fail, the failure has only just begun, so the last five minutes are enough. Summing a whole hour
+    # of all those rows would take a second.
+    window = FIVE_MINUTES if len(rows) > MANY_ROWS else HOUR
+    return list(counter_set.tables.rings.recent_slots(window, rows))
+
+
 def recent_ratio_low(counter_set: CounterSet, rows: Rows) -> float:
     """Return the lower confidence bound of the failure ratio of ``rows`` in the last :data:`RECENT_SECONDS`."""
     now = counter_set.at or 0
@@ -257,18 +256,23 @@ def recent_ratio_low(counter_set: CounterSet, rows: Rows) -> float:
 
 def _totals(counter_set: CounterSet, rows: Rows, first: float, last: float) -> tuple[int, int]:
     """Return the failures and requests of ``rows`` in the slots that begin from ``first`` to ``last``, within an hour."""
-    segments = 1 if (counter_set.at or 0) - first <= SEGMENTS[0].seconds else HOUR + 1
-    slots = [slot for slot in counter_set.tables.rings.recent_slots(rows, segments) if first <= slot[0] <= last]
-    return sum(bad for _, _, bad in slots), sum(good + bad for _, good, bad in slots)
+    window = FIVE_MINUTES if (counter_set.at or 0) - first <= SEGMENTS[FIVE_MINUTES].seconds else HOUR
+    slots = [slot for slot in counter_set.tables.rings.recent_slots(window, rows) if first <= slot.at <= last]
+    return sum(slot.bad for slot in slots), sum(slot.good + slot.bad for slot in slots)
+
+
+_FIELD_BY_STORED_NAME = {each.encode_name: each.name for each in msgspec.structs.fields(CounterAlert)}
 
 
 def serialize_alert(alert: CounterAlert) -> dict[str, Any]:
     """Convert an alert to plain data for a checkpoint."""
-    plain = {f.name: getattr(alert, f.name) for f in fields(alert) if f.name not in ("rows", "incident")}
+    plain = {stored: getattr(alert, name) for stored, name in _FIELD_BY_STORED_NAME.items()}
+    del plain["rows"], plain["incident"]
     return plain | {"rows": pack(alert.rows), "incident": msgspec.to_builtins(alert.incident)}
 
 
 def deserialize_alert(state: dict[str, Any]) -> CounterAlert:
     """Rebuild an alert from the result of :func:`serialize_alert`."""
     incident = Incident.from_json(state["incident"]) if state["incident"] else None
-    return CounterAlert(**{**state, "rows": unpack(state["rows"]), "incident": incident})
+    decoded = {**state, "rows": unpack(state["rows"]), "incident": incident}
+    return CounterAlert(**{_FIELD_BY_STORED_NAME[stored]: value for stored, value in decoded.items()})

@@ -1,11 +1,7 @@
 """Compare every table's failures with its objective, in each rolling window from 5 minutes to 30 days (pure).
 
-A *row* holds the counts of one table's reads or of its writes. Each row gets two results for each window.
-
-The first is the *burn rate*: the failure ratio divided by the ratio that the objective allows (p0). For example, if 0.1
-% of requests may fail and 0.5 % do, the burn rate is 5. A rate above 1 spends the error budget too fast.
-
-The second is the *verdict*: OK, breach, not enough evidence or unobserved.
+Each row (a table's reads or writes) gets a burn rate and a verdict for each window. For example, if the objective
+allows a failure ratio (p0) of 0.1 % and 0.5 % fail, the burn rate is 5.
 
 This runs every ten seconds, vectorized in chunks that fit the CPU cache. The results serve the API and metrics, and
 rank the tables of an incident.
@@ -59,7 +55,8 @@ class WindowAssessment:
             self._recompute_chunk(windows.sums[GOOD][:, chunk], windows.sums[BAD][:, chunk], p0, chunk)
 
     def _recompute_chunk(self, good: Counts, bad: Counts, p0: Floats | float, chunk: slice) -> None:
-        enough_at = log(2) / p0
+        """Apply :func:`cfa.statistics.objective.verdict` to some rows. Each window adds a segment to the last one."""
+        requests_for_ok = log(2) / p0
         valid = np.zeros(good.shape[1], np.int64)
         failed = np.zeros(good.shape[1], np.int64)
         any_bad = False
@@ -73,7 +70,7 @@ class WindowAssessment:
             observed = valid > 0
             # Adding the two masks gives the verdict's code: 0 is unobserved, 1 is not enough evidence, and 2 is OK.
             verdict[:] = observed
-            verdict += valid >= enough_at
+            verdict += valid >= requests_for_ok
             if any_bad:
                 allowance = valid * p0
                 np.divide(failed, allowance, out=burn, casting="same_kind", where=observed)
@@ -82,9 +79,8 @@ class WindowAssessment:
                 over = np.flatnonzero((failed > allowance) & ~certain)
                 if len(over):
                     allowed_ratio = p0[over] if isinstance(p0, np.ndarray) else np.full(len(over), p0)
-                    verdict[over] = np.where(
-                        is_breach(failed[over], valid[over], allowed_ratio), _BREACH, _NOT_ENOUGH
-                    )  # fmt: skip
+                    are_breached = is_breach(failed[over], valid[over], allowed_ratio)
+                    verdict[over] = np.where(are_breached, _BREACH, _NOT_ENOUGH)
             else:
                 burn[:] = 0
             if not observed.all():

@@ -1,10 +1,7 @@
 """Update the rolling windows, failure evidence and verdicts of a set of tables every ten seconds (pure).
 
-The counts are arrays with one element per *row*. A table has one row for its reads and one for its writes. A *roll-up*
-is a row that sums a group of tables or the whole service.
-
-:class:`cfa.detectors.counters.counter_set.CounterSet` has one :class:`RowBlock` for tables and one for roll-ups. Every
-ten seconds it calls :meth:`RowBlock.tick` on both; one such update is a *tick*.
+:class:`cfa.detectors.counters.counter_set.CounterSet` has one :class:`RowBlock` for the rows of tables, and one for the
+roll-ups that sum them.
 
 A row's *evidence* is a score M that grows with failures. Once M reaches a threshold A, the failures are considered more
 than chance. A row that already has some evidence is called *hot*. To save work, a tick updates the score only of hot
@@ -13,14 +10,15 @@ rows and of rows that have just failed.
 
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
+from math import ceil
 from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
 
 from cfa.detectors.counters.assessment import WindowAssessment
-from cfa.detectors.counters.policy import FRESH_SECONDS, HOT_LOG_E, HOUR, SEGMENTS
-from cfa.detectors.counters.rings import BAD, EXCLUDED, GOOD, SegmentedWindows
+from cfa.detectors.counters.policy import FIVE_MINUTES, FRESH_SECONDS, HOT_LOG_E, HOUR, SEGMENTS
+from cfa.detectors.counters.rings import BAD, GOOD, SegmentedWindows
 from cfa.detectors.counters.rowsets import minus, union
 from cfa.statistics.count_evidence import BulkSequentialTest, Counts, Rows, log_threshold
 from cfa.statistics.count_policy import TICK_SECONDS
@@ -50,21 +48,21 @@ class SlotCounts:
 class RowEvidence:
     """The hot rows that were updated in a tick, as parallel arrays.
 
-    ``log_m`` is the logarithm of each row's evidence score, and ``log_a`` that of its threshold. ``bad`` and ``good``
-    are its counts in this tick. ``in_turn`` is true if there were too many rows to update them all, so they take turns.
+    ``bad`` and ``good`` are each row's counts in this tick. ``is_incomplete`` is true if there were too many rows to
+    update them all, so that they take turns.
     """
 
     rows: Rows
-    log_m: NDArray[np.float64]
-    log_a: NDArray[np.float64]
+    log_evidence: NDArray[np.float64]
+    log_thresholds: NDArray[np.float64]
     bad: Counts
     good: Counts
-    in_turn: bool = False
+    is_incomplete: bool = False
 
     @property
     def log_e(self) -> NDArray[np.float64]:
         """The log e-value ln(M / A); at 0 or above, a row is significant on its own."""
-        return self.log_m - self.log_a
+        return self.log_evidence - self.log_thresholds
 
 
 class RowBlock:
@@ -113,14 +111,14 @@ class RowBlock:
         due = union(failed, self.hot)
         rows = self._select_rows(due, failed)
         bads, goods = _counts_at(bad, rows), _counts_at(good, rows)
-        log_m = self.detector.update_rows(rows, bads, goods)
+        log_evidence = self.detector.update_rows(rows, bads, goods)
         if good is not None:
             self.detector.add_successes(good)
-        log_a = self.threshold(rows, total_rows, false_pages_per_year)
-        keep = log_m - log_a >= HOT_LOG_E
-        in_turn = len(rows) < len(due)
-        self.hot = union(minus(self.hot, rows), rows[keep]) if in_turn else rows[keep]
-        return RowEvidence(rows[keep], log_m[keep], log_a[keep], bads[keep], goods[keep], in_turn)
+        log_thresholds = self.threshold(rows, total_rows, false_pages_per_year)
+        keep = log_evidence - log_thresholds >= HOT_LOG_E
+        is_incomplete = len(rows) < len(due)
+        self.hot = union(minus(self.hot, rows), rows[keep]) if is_incomplete else rows[keep]
+        return RowEvidence(rows[keep], log_evidence[keep], log_thresholds[keep], bads[keep], goods[keep], is_incomplete)
 
     def _select_rows(self, due: Rows, failed: Rows) -> Rows:
         """Return all ``due`` rows or, if there are too many, every k-th one with an offset that rotates each tick.
@@ -128,7 +126,7 @@ class RowBlock:
         The failures of skipped rows add no evidence. That can delay an alarm but cannot cause a false one. The test
         still records that the last request of those rows failed.
         """
-        turns = -(-len(due) // MAX_UPDATES_PER_TICK)
+        turns = ceil(len(due) / MAX_UPDATES_PER_TICK)
         if turns <= 1:
             return due
         self._turn += 1
@@ -138,9 +136,12 @@ class RowBlock:
 
     def threshold(self, rows: Rows, total_rows: int, false_pages_per_year: float) -> NDArray[np.float64]:
         """Return the log threshold (ln A) of ``rows``, from the higher of their 5-minute and 1-hour request rates."""
-        short, hour = (sum(self.rings.window(w, rows)[:EXCLUDED]) for w in (0, HOUR))
-        rate = np.maximum(np.asarray(short) / SEGMENTS[0].seconds, np.asarray(hour) / SEGMENTS[HOUR].seconds)
-        return log_threshold(rate, total_rows, false_pages_per_year)
+        rates = (self.rings.requests(window, rows) / SEGMENTS[window].seconds for window in (FIVE_MINUTES, HOUR))
+        return log_threshold(np.maximum(*rates), total_rows, false_pages_per_year)
+
+    def burning_rows(self) -> Rows:
+        """Return the rows that failed more often in the last five minutes than their objective allows."""
+        return np.flatnonzero(self.assessment.burn[FIVE_MINUTES, : self.rows] > 1)
 
     def allowed(self, rows: Rows) -> float:
         """Return the mean allowed failure ratio (p0) of ``rows``."""
@@ -157,11 +158,14 @@ class RowBlock:
 
     def restore_evidence(self, arrays: Iterator[NDArray[Any]]) -> None:
         """Restore :meth:`evidence_arrays` once all rows are reserved; rows whose objective has changed lose their evidence."""
-        detector, allowed, hot = self.detector, next(arrays), next(arrays)
-        changed = detector.allowed[detector.level[: self.rows]] != allowed[next(arrays)]
-        self.hot = hot.copy()
-        for name in BulkSequentialTest.ARRAYS[1:]:
-            getattr(detector, name)[: self.rows] = next(arrays)
+        detector = self.detector
+        saved_allowed = next(arrays)
+        self.hot = next(arrays).copy()
+        saved = {name: next(arrays) for name in BulkSequentialTest.ARRAYS}
+        # ``level`` selects each row's objective. The saved one is only compared, because the current one applies.
+        changed = detector.allowed[detector.level[: self.rows]] != saved_allowed[saved.pop("level")]
+        for name, array in saved.items():
+            getattr(detector, name)[: self.rows] = array
         if changed.any():
             self.reset_evidence(np.flatnonzero(changed))
 

@@ -15,7 +15,7 @@ from numpy.typing import NDArray
 
 from cfa.statistics.count_evidence import Counts, Rows
 
-_WIDTHS: tuple[tuple[type[np.unsignedinteger[Any]], int], ...] = ((np.uint8, 1), (np.uint16, 2), (np.uint32, 4))
+_NARROW_TYPES: tuple[Any, ...] = (np.uint8, np.uint16, np.uint32)
 EXCEPTION_BYTES = 12  # one entry in the list of remainders: four bytes for its row, and eight for its value
 
 
@@ -71,22 +71,28 @@ def pack(values: Counts) -> PackedColumn | None:
     if used * EXCEPTION_BYTES <= size:
         return pack_sparse(np.flatnonzero(values), values)
     largest = int(values.max())
-    fits = [(kind, width) for kind, width in _WIDTHS if largest <= _limit(kind)]
-    # ``best`` is the integer type, its width in bytes, and the number of values that are too large for it.
-    best: tuple[Any, int, int] = (*fits[0], 0) if fits else (np.int64, 8, 0)
-    cost = size * best[1]
-    for kind, width in _WIDTHS:
-        if width >= best[1]:
+    # Begin with the narrowest type that holds every value. Then see whether a narrower one with a list costs less.
+    fitting = [each for each in _NARROW_TYPES if largest <= _limit(each)]
+    kind = fitting[0] if fitting else np.int64
+    cost = size * _width(kind)
+    has_remainders = False
+    for narrower in _NARROW_TYPES:
+        if _width(narrower) >= _width(kind):
             break
-        above = int(np.count_nonzero(values > _limit(kind)))
-        if size * width + above * EXCEPTION_BYTES < cost:
-            best, cost = (kind, width, above), size * width + above * EXCEPTION_BYTES
-    kind, _, above = best
-    if not above:
+        too_large = int(np.count_nonzero(values > _limit(narrower)))
+        narrower_cost = size * _width(narrower) + too_large * EXCEPTION_BYTES
+        if narrower_cost < cost:
+            kind, cost = narrower, narrower_cost
+            has_remainders = too_large > 0
+    if not has_remainders:
         return PackedColumn(values.astype(kind), np.empty(0, np.uint32), np.empty(0, np.int64))
     limit = _limit(kind)
     rows = np.flatnonzero(values > limit)
     return PackedColumn(np.minimum(values, limit).astype(kind), rows.astype(np.uint32), values[rows] - limit)
+
+
+def _width(kind: Any) -> int:
+    return int(np.dtype(kind).itemsize)
 
 
 def _limit(kind: Any) -> int:

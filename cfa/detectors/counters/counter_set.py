@@ -1,17 +1,10 @@
 """Collect the request counts of all tables, sum them by group and service, and evaluate them every 10 s (pure).
 
-Both clients and servers count requests, and the source of a count is its *vantage*. A table gets a separate number,
-its *subject* number, for each vantage that counts it.
+The counts are held in arrays with a *row* for each table's reads and one for its writes. A *roll-up* sums a group of
+tables, or all of them. Until the next tick, new counts wait in the ten-second slot in which the requests were made.
 
-The counts are held in arrays, in which each subject has two *rows*. For example, subject 3 has its reads in row 6 and
-its writes in row 7. A *roll-up* is an extra row that sums a group of tables, or all tables ("service-wide").
-
-The evaluation every ten seconds is called a *tick*. Until the next tick, incoming counts wait in *slots*, one for each
-ten-second period in which the requests were made.
-
-The counts arrive on the collector's *feed*, an ordered stream of entries. Time comes only from those entries, so the
-same entries in the same order give the same results. Right after a tick no counts are waiting. A checkpoint made at
-that moment therefore corresponds to exactly one position (cursor) in the feed.
+Time comes only from the feed's entries, so the same entries in the same order give the same results. Right after a tick
+no counts are waiting. A checkpoint made at that moment therefore corresponds to exactly one cursor in the feed.
 """
 
 from collections.abc import Callable, Sequence
@@ -22,7 +15,9 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
+from cfa.detectors.counters import layout
 from cfa.detectors.counters.block import RowBlock, RowEvidence, SlotCounts, sum_slots
+from cfa.detectors.counters.layout import BOTH_SIDES, ROWS_PER_PAIR, SERVICE_ROWS
 from cfa.detectors.counters.rings import BAD, GOOD, KINDS
 from cfa.detectors.counters.table_index import VANTAGES, TableIndex
 from cfa.statistics.count_evidence import Counts, Rows, significant_mask
@@ -32,14 +27,6 @@ from cfa.statistics.packing import pack, unpack
 from cfa.statistics.windows import KIND_OF
 from fivenines_core.model.subject import service_of
 from fivenines_core.wire.column_batch import FeedHeader, Frame, Increments
-
-SERVICE_ROWS = 2 * len(VANTAGES)
-"""The number of service-wide roll-up rows: reads and writes for each vantage. Two rows per group follow them."""
-
-
-def service_wide_rows(vantage: int, sides: Sequence[int]) -> Rows:
-    """Return a vantage's service-wide roll-up rows for reads, writes or both."""
-    return np.array([2 * vantage + side for side in sides], np.int64)
 
 
 @dataclass(frozen=True, slots=True)
@@ -93,6 +80,7 @@ class CounterSet:
         self._pending: dict[int, list[NDArray[np.int64] | None]] = {}
         """The counts that wait for the next tick: by the slot's start, an array each for good, bad and excluded."""
         self._rollup_of = np.zeros(0, np.int64)
+        """For each row, the roll-up of its group."""
         self._has_parts = has_parts
         self.is_part = np.zeros(0, np.bool_)
         """For each row, whether it is that of a service's part."""
@@ -113,19 +101,19 @@ class CounterSet:
     def reserve(self) -> None:
         """Allocate rows for newly registered tables and groups."""
         table_index = self.table_index
-        first = self.tables.rows // 2
-        if first == len(table_index.tables):
+        new_subjects = range(layout.subject_of(self.tables.rows), len(table_index.tables))
+        if not new_subjects:
             return
-        self.tables.reserve([table_index.allowed(s) for s in range(first, len(table_index.tables)) for _ in range(2)])
-        groups = np.array(table_index.group[first:], np.int64)
-        # For each new table, the two roll-up rows of its group: reads and writes.
-        rows = (SERVICE_ROWS + 2 * groups)[:, None] + np.arange(2)
-        self._rollup_of = np.concatenate([self._rollup_of, rows.ravel()])
-        are_parts = [self._has_parts(service_of(table)) for table in table_index.tables[first:]]
-        self.is_part = np.concatenate([self.is_part, np.repeat(are_parts, 2)])
+        self.tables.reserve([table_index.allowed(subject) for subject in new_subjects for _ in BOTH_SIDES])
 
-        new_groups = table_index.groups[(self.rollups.rows - SERVICE_ROWS) // 2 :]
-        self.rollups.reserve([self._allowed_in_group(name) for _, name in new_groups for _ in range(2)])
+        groups = np.array(table_index.group[new_subjects.start :], np.int64)
+        rollups = np.column_stack([layout.group_rollup(groups, side) for side in BOTH_SIDES])
+        self._rollup_of = np.concatenate([self._rollup_of, rollups.ravel()])
+        are_parts = [self._has_parts(service_of(table)) for table in table_index.tables[new_subjects.start :]]
+        self.is_part = np.concatenate([self.is_part, np.repeat(are_parts, ROWS_PER_PAIR)])
+
+        new_groups = table_index.groups[layout.group_of(self.rollups.rows) :]
+        self.rollups.reserve([self._allowed_in_group(group.name) for group in new_groups for _ in BOTH_SIDES])
         self.sums_parts = np.zeros(self.rollups.rows, np.bool_)
         self.sums_parts[self._rollup_of[self.is_part]] = True
 
@@ -135,7 +123,7 @@ class CounterSet:
 
     def names_of(self, rows: Rows) -> list[str]:
         """Return the name of each row's table or part."""
-        return [self.table_index.tables[row // 2] for row in rows.tolist()]
+        return [self.table_index.tables[subject] for subject in layout.subject_of(rows).tolist()]
 
     def reset_evidence(self, rows: Rows) -> None:
         """Clear the evidence of ``rows``, and of the roll-ups that are judged together with them."""
@@ -163,26 +151,27 @@ class CounterSet:
 
     def largest_group(self, subjects: Rows) -> tuple[int, int]:
         """Return the group that contains the most of ``subjects``, and how many it contains."""
-        members = np.bincount((self._rollup_of[2 * subjects] - SERVICE_ROWS) // 2)
+        rollups = self.rollup_of(layout.row_of(subjects, side=0))  # both sides are in the same group
+        members = np.bincount(layout.group_of(rollups))
         return int(members.argmax()), int(members.max())
 
     def rollup_vantage(self, rollups: Rows) -> Rows:
         """Return the vantage index of each roll-up row."""
-        groups = np.array([vantage for vantage, _ in self.table_index.groups], np.int64)
-        vantages = np.concatenate([np.arange(SERVICE_ROWS) // 2, np.repeat(groups, 2)])
-        return np.asarray(vantages[rollups], np.int64)
+        of_pairs = [*range(len(VANTAGES)), *(group.vantage for group in self.table_index.groups)]
+        return np.repeat(np.array(of_pairs, np.int64), ROWS_PER_PAIR)[rollups]
 
     # --- Counts ---
 
     def is_tick_due(self, received_at: float) -> bool:
         """Return whether a tick must run before an entry received at this time is counted."""
-        return self.at is not None and int(received_at) // TICK_SECONDS * TICK_SECONDS > self.at
+        return self.at is not None and _round_down_to_tick(received_at) > self.at
 
     def ingest(self, header: FeedHeader, increments: Sequence[Increments]) -> None:
         """Add a bulk feed entry's counts, unless its cursor shows that it was already counted."""
         if header.cursor <= self.cursor:
             return
-        self.cursor, slot = header.cursor, self._advance_to_slot(header.received_at, header.at)
+        self.cursor = header.cursor
+        slot = self._advance_to_slot(header.received_at, header.at)
         for increment in increments:
             kind = KIND_OF.get(increment.place)  # None for a latency bucket
             if kind is not None and len(increment.numbers):
@@ -199,14 +188,16 @@ class CounterSet:
         self._pending_counts(self._advance_to_slot(received_at, at), kind)[rows] += counts
 
     def _pending_counts(self, slot: int, kind: int) -> Counts:
-        """Return the per-row array of counts that wait in ``slot`` for one kind: good, bad or excluded."""
+        """Return the per-row array of counts that wait in ``slot`` for one kind: good, bad or excluded.
+
+        It has a spare element after the last row, which absorbs the series that are not evaluated.
+        """
         kinds = self._pending.setdefault(slot, [None] * KINDS)
         counts, size = kinds[kind], self.tables.rows + 1
         if counts is None or len(counts) < size:
             grown = np.zeros(size, np.int64)
             if counts is not None:
-                # The last element is a spare that absorbs the series that are not evaluated, so it is not copied.
-                grown[: len(counts) - 1] = counts[:-1]
+                grown[: len(counts) - 1] = counts[:-1]  # without the spare element
             counts = kinds[kind] = grown
         return counts
 
@@ -262,7 +253,7 @@ class CounterSet:
 
     def tick(self, received_at: float) -> TickResult:
         """Evaluate everything counted since the last tick, now that the feed has reached ``received_at``."""
-        now = int(received_at) // TICK_SECONDS * TICK_SECONDS
+        now = _round_down_to_tick(received_at)
         slots = [self._close_slot(slot) for slot in sorted(self._pending)]
         self._pending = {}
         sums = [SlotCounts(slot.at, tuple(map(self._roll_up, slot.counts))) for slot in slots]
@@ -282,7 +273,7 @@ class CounterSet:
         """Advance the feed time to ``received_at``, and return the slot for a count made in the second ``at``."""
         self.received_at = max(self.received_at, received_at)
         if self.at is None:
-            self.at = int(received_at) // TICK_SECONDS * TICK_SECONDS
+            self.at = _round_down_to_tick(received_at)
         return min(at, int(self.received_at)) // TICK_SECONDS * TICK_SECONDS
 
     def _roll_up(self, counts: Counts | None) -> Counts | None:
@@ -291,10 +282,15 @@ class CounterSet:
             return None
         # exact in floating point: a group has fewer than 2^53 requests in ten seconds
         sums: NDArray[Any] = np.bincount(self._rollup_of, counts, self.rollups.rows).astype(np.int64)
-        for number, (vantage, _) in enumerate(self.table_index.groups):
-            row = SERVICE_ROWS + 2 * number
-            sums[2 * vantage : 2 * vantage + 2] += sums[row : row + 2]
+        for number, group in enumerate(self.table_index.groups):
+            for side in BOTH_SIDES:
+                sums[layout.service_wide_rollup(group.vantage, side)] += sums[layout.group_rollup(number, side)]
         # The service-wide rows are evidence about tables, so the parts of services are taken out again.
-        parts = np.flatnonzero(self.is_part)
-        np.subtract.at(sums, 2 * self.table_index.vantage_of(parts) + parts % 2, counts[parts])
+        part_rows = np.flatnonzero(self.is_part)
+        service_wide = layout.service_wide_rollup(self.table_index.vantage_of(part_rows), layout.side_of(part_rows))
+        np.subtract.at(sums, service_wide, counts[part_rows])
         return sums
+
+
+def _round_down_to_tick(at: float) -> int:
+    return int(at) // TICK_SECONDS * TICK_SECONDS

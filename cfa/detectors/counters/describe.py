@@ -1,7 +1,6 @@
 """Build the details of an incident about failing tables: summary text, statistics and affected tables (pure).
 
-The input is an alert, which lists the failing rows. A row is one table's reads or writes. The alert's vantage says
-who counted the requests: clients or servers.
+The input is an alert, which lists the failing rows. A row is one table's reads or writes.
 """
 
 from collections.abc import Sequence
@@ -12,9 +11,10 @@ import numpy as np
 
 from cfa.detectors.counters.alert import CounterAlert
 from cfa.detectors.counters.block import RowBlock
-from cfa.detectors.counters.counter_set import SERVICE_ROWS, CounterSet, service_wide_rows
-from cfa.detectors.counters.policy import MAX_TABLES_NAMED, SEGMENTS
-from cfa.detectors.counters.rowsets import side_of_each, sides, subjects_of
+from cfa.detectors.counters.counter_set import CounterSet
+from cfa.detectors.counters.layout import BOTH_SIDES, SERVICE_ROWS, service_wide_rollup, side_of, subject_of
+from cfa.detectors.counters.policy import FIVE_MINUTES, MAX_TABLES_NAMED, SEGMENTS
+from cfa.detectors.counters.rowsets import sides
 from cfa.detectors.counters.table_index import VANTAGES
 from cfa.incidents.incident import Incident, once_in_years
 from cfa.incidents.lifecycle import IncidentDetails
@@ -38,8 +38,6 @@ from fivenines_core.wire.marks import NEVER
 from fivenines_core.wire.observation import Vantage
 
 VANTAGE_LABELS = {Vantage.CUSTOMER: "customers", Vantage.SERVER: "servers"}
-LAST_FIVE_MINUTES = 0
-"""The index of that window in ``SEGMENTS``."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -95,15 +93,15 @@ def details_of(alert: CounterAlert, counter_set: CounterSet, context: AlertConte
         slow_ms=context.limit_ms,
         examples=context.examples,
     )
-    is_closed = alert.over_at != NEVER
-    if is_closed and alert.calm_since is not None and counter_set.is_part[alert.rows].any():
+    is_closed = alert.closed_at != NEVER
+    if is_closed and alert.quiet_since is not None and counter_set.is_part[alert.rows].any():
         # A service's all-clear says how long it was affected, without the time that it took to be sure of the end.
         details["recovery"] = RecoveryEvidence(
-            last_failure_at=alert.calm_since,
-            quiet_seconds=alert.over_at - alert.calm_since,
+            last_failure_at=alert.quiet_since,
+            quiet_seconds=alert.closed_at - alert.quiet_since,
             hosts=context.hosts,
-            successes=alert.calm_good,
-            share_at_most=jeffreys_interval(alert.calm_bad, max(1, alert.calm_good + alert.calm_bad))[1],
+            successes=alert.quiet_good,
+            share_at_most=jeffreys_interval(alert.quiet_bad, max(1, alert.quiet_good + alert.quiet_bad))[1],
         )
     return details
 
@@ -133,8 +131,8 @@ def _evidence(alert: CounterAlert, counter_set: CounterSet, context: AlertContex
         share=alert.failure_ratio,
         share_low=low,
         share_high=high,
-        log_evidence=alert.log_m,
-        log_threshold=alert.log_a,
+        log_evidence=alert.log_evidence,
+        log_threshold=alert.log_threshold,
         hosts=context.hosts,
         budget_burned=alert.burned_fraction(counter_set),
         # Across all rows, chance reaches the threshold (log_e = 0) about false_pages times a year.
@@ -157,14 +155,14 @@ def _blast_radius(alert: CounterAlert, counter_set: CounterSet) -> BlastRadius:
         # The operation "check" tells readers of the incident that the names in ``tables`` belong to services.
         operations=("check",) if _is_of_services(alert, counter_set) else (),
         tables=_worst_tables(alert, counter_set),
-        share_of_region=_traffic_fraction(alert, counter_set, range(len(SIDES))),
+        share_of_region=_traffic_fraction(alert, counter_set, BOTH_SIDES),
         share_of_operations=_traffic_fraction(alert, counter_set, sides(alert.rows)),
     )
 
 
 def _worst_tables(alert: CounterAlert, counter_set: CounterSet) -> tuple[str, ...]:
     """Return the names of the alert's tables, highest current burn rate first."""
-    burn = np.nan_to_num(counter_set.tables.assessment.burn[LAST_FIVE_MINUTES, alert.rows])
+    burn = np.nan_to_num(counter_set.tables.assessment.burn[FIVE_MINUTES, alert.rows])
     limit = 4 * MAX_TABLES_NAMED  # a table has two rows, so more rows are taken than tables will be named
     if len(burn) > limit:  # sorting a million rows to name fifty would take most of the tick
         cutoff = np.partition(burn, len(burn) - limit)[len(burn) - limit]
@@ -173,7 +171,7 @@ def _worst_tables(alert: CounterAlert, counter_set: CounterSet) -> tuple[str, ..
         chosen = np.arange(len(burn))
     rows = alert.rows[chosen]
     worst_first = rows[np.lexsort((rows, -burn[chosen]))]  # by falling burn rate, and then by row
-    subjects = dict.fromkeys(subjects_of(worst_first[:limit]).tolist())  # each once, in that order
+    subjects = dict.fromkeys(subject_of(worst_first[:limit]).tolist())  # each once, in that order
     return tuple(counter_set.table_index.tables[subject] for subject in list(subjects)[:MAX_TABLES_NAMED])
 
 
@@ -182,21 +180,20 @@ def _traffic_fraction(alert: CounterAlert, counter_set: CounterSet, among: Seque
     if counter_set.is_part[alert.rows].any():  # the service-wide rows leave parts out
         rollups = _rollups_with_parts(alert, counter_set, among)
     else:
-        rollups = service_wide_rows(alert.vantage, among)
+        rollups = np.array([service_wide_rollup(alert.vantage, side) for side in among], np.int64)
     total = _recent_requests(counter_set.rollups, rollups)
     return round(_recent_requests(counter_set.tables, alert.rows) / total, 4) if total else 0.0
 
 
 def _recent_requests(block: RowBlock, rows: Rows) -> int:
-    good, bad, _excluded = block.rings.window(LAST_FIVE_MINUTES, rows)
-    return int(good.sum()) + int(bad.sum())
+    return int(block.rings.requests(FIVE_MINUTES, rows).sum())
 
 
 def _rollups_with_parts(alert: CounterAlert, counter_set: CounterSet, among: Sequence[int]) -> Rows:
     """Return the roll-ups that sum all tables and all parts, for the alert's vantages and the sides in ``among``."""
     rollups = np.concatenate([np.arange(SERVICE_ROWS), np.flatnonzero(counter_set.sums_parts)])
     has_vantage = np.isin(counter_set.rollup_vantage(rollups), counter_set.table_index.vantage_of(alert.rows))
-    has_side = np.isin(side_of_each(rollups), among)
+    has_side = np.isin(side_of(rollups), among)
     return np.asarray(rollups[has_vantage & has_side], np.int64)
 
 
@@ -231,8 +228,8 @@ def _affected_text(alert: CounterAlert) -> str:
 
 def _burn_text(alert: CounterAlert, counter_set: CounterSet) -> str:
     """Return the end of the summary, which is empty if no row has a burn rate."""
-    burn = counter_set.tables.assessment.burn[LAST_FIVE_MINUTES, alert.rows]
+    burn = counter_set.tables.assessment.burn[FIVE_MINUTES, alert.rows]
     known = burn[np.isfinite(burn)]
     if not len(known):
         return ""
-    return f"; budget burns {np.median(known):,.1f} times too fast ({SEGMENTS[LAST_FIVE_MINUTES].name}, median)"
+    return f"; budget burns {np.median(known):,.1f} times too fast ({SEGMENTS[FIVE_MINUTES].name}, median)"

@@ -6,14 +6,8 @@ group. It is service-wide if a large fraction of all tables fails, or if the ser
 When a failure spreads, one open incident widens its scope and keeps its id, and the others are merged ("folded") into
 it.
 
-A failure is first tracked as an *alert*, and gets an incident once it has lasted long enough. The counts are evaluated
-every ten seconds, and one evaluation is a *tick*.
-
-Clients' counts and servers' counts are evaluated separately. The source of a count is its *vantage*, and a table has
-a separate *subject* number for each vantage.
-
-Each subject has two *rows* in the count arrays. For example, subject 3 has its reads in row 6 and its writes in row 7,
-so ``row // 2`` is the subject. A *roll-up* is a row that sums a group of tables or the whole service.
+Each vantage has its own alerts. A *subject* is a table as one vantage counts it, with a *row* for reads and one for
+writes. A *roll-up* is a row that sums a group of tables or the whole service.
 """
 
 from collections.abc import Callable
@@ -21,16 +15,18 @@ from collections.abc import Callable
 import numpy as np
 
 from cfa.detectors.counters.alert import CounterAlert
-from cfa.detectors.counters.counter_set import SERVICE_ROWS, CounterSet, TickResult
+from cfa.detectors.counters.counter_set import CounterSet, TickResult
 from cfa.detectors.counters.describe import AlertContext, default_context
+from cfa.detectors.counters.layout import ROWS_PER_PAIR, is_service_wide, subject_of
 from cfa.detectors.counters.policy import (
+    FIVE_MINUTES,
     GROUP_TABLE_FRACTION,
     HOUR,
     MAX_SEPARATE_TABLES,
     MIN_SERVICE_TABLES,
     SERVICE_TABLE_FRACTION,
 )
-from cfa.detectors.counters.rings import BAD, EXCLUDED
+from cfa.detectors.counters.rings import BAD
 from cfa.detectors.counters.rowsets import distinct, union, within
 from cfa.detectors.counters.table_index import UNGROUPED, VANTAGES
 from cfa.detectors.counters.tracker import AlertTracker
@@ -78,16 +74,16 @@ class TableIncidents(AlertTracker):
         if any(alert.kind == "service" and within(rows, alert.rows).all() for alert in alerts):
             return []  # no scope is wider than the service
         failing_rows: Rows = union(rows, *(alert.rows for alert in alerts))
-        # With ``in_turn``, there were too many rows to test them all in this tick, so ``rows`` may be incomplete.
-        if tick.tables.in_turn and len(rollups):
+        # If there were too many rows to test them all in this tick, ``rows`` may lack some.
+        if tick.tables.is_incomplete and len(rollups):
             failing_rows = union(failing_rows, self._rows_behind_rollups(vantage, rollups, counter_set))
         if not len(failing_rows):
             failing_rows = self._rows_behind_rollups(vantage, rollups, counter_set)
-        kind, scope = self._choose_scope(vantage, distinct(failing_rows // 2), rollups, counter_set)
+        kind, scope = self._choose_scope(vantage, distinct(subject_of(failing_rows)), rollups, counter_set)
         if kind == "table":
-            return [
-                e for s in distinct(rows // 2) for e in self._assign_table(vantage, int(s), rows, tick, counter_set)
-            ]
+            for subject in distinct(subject_of(rows)).tolist():
+                self._assign_table(vantage, subject, rows, tick, counter_set)
+            return []
         widest = max(alerts, key=lambda alert: (SCOPE_KINDS.index(alert.kind), -alert.since), default=None)
         if widest is not None:
             return self._widen_alert(widest, (kind, scope), failing_rows, tick, counter_set)
@@ -106,15 +102,14 @@ class TableIncidents(AlertTracker):
             return "table", {}
         region = {"region": self._region}
         group, members = counter_set.largest_group(subjects)
-        name = counter_set.table_index.groups[group][1]
+        name = counter_set.table_index.groups[group].name
         if name != UNGROUPED and members >= GROUP_TABLE_FRACTION * len(subjects):
             is_service = service_of(counter_set.table_index.tables[int(subjects[0])])
             return "group", {"service" if is_service else "group": name}
         is_large = len(subjects) >= max(
             MIN_SERVICE_TABLES, SERVICE_TABLE_FRACTION * count_active_tables(counter_set, vantage)
         )
-        # The first ``SERVICE_ROWS`` roll-ups are those that sum all tables.
-        if is_large or (rollups < SERVICE_ROWS).any():
+        if is_large or is_service_wide(rollups).any():
             return "service", region
         return "tables", {**region, "tables": "many"}
 
@@ -125,35 +120,29 @@ class TableIncidents(AlertTracker):
         without the worst few of those rows, return only those few. For example, two tables that each have a leader
         fail-over within a minute are not a service outage.
         """
-        # Window 0 is the last five minutes. A burn rate above 1 exceeds the allowed failure ratio.
-        burning = np.flatnonzero(counter_set.tables.assessment.burn[0, : counter_set.tables.rows] > 1)
-        is_service = (rollups < SERVICE_ROWS).any()
-        inside = (
-            counter_set.table_index.vantage_of(burning) == vantage
-            if is_service
-            else np.isin(counter_set.rollup_of(burning), rollups)
-        )
+        burning = counter_set.tables.burning_rows()
+        if is_service_wide(rollups).any():
+            inside = counter_set.table_index.vantage_of(burning) == vantage
+        else:
+            inside = np.isin(counter_set.rollup_of(burning), rollups)
         candidates = burning[inside & ~counter_set.is_part[burning]]
-        bad, requests = (
-            counter_set.tables.rings.window(0, candidates)[BAD],
-            sum(counter_set.rollups.rings.window(0, rollups)[:EXCLUDED]),
-        )
-        worst = np.argsort(-bad, kind="stable")[:MAX_SEPARATE_TABLES]
-        rest = int(bad.sum() - bad[worst].sum())
-        rest_unhealthy = (
-            verdict(int(np.max(requests)) - rest, rest, counter_set.rollups.allowed(rollups)) is Verdict.BREACH
-        )
-        return candidates if rest_unhealthy else np.sort(candidates[worst])
 
-    def _assign_table(
-        self, vantage: int, subject: int, rows: Rows, tick: TickResult, counter_set: CounterSet
-    ) -> list[IncidentEvent]:
+        bad = counter_set.tables.rings.window(FIVE_MINUTES, candidates)[BAD]
+        worst = np.argsort(-bad, kind="stable")[:MAX_SEPARATE_TABLES]
+        bad_of_rest = int(bad.sum() - bad[worst].sum())
+        requests = int(counter_set.rollups.rings.requests(FIVE_MINUTES, rollups).max())
+        verdict_of_rest = verdict(requests - bad_of_rest, bad_of_rest, counter_set.rollups.allowed(rollups))
+        return candidates if verdict_of_rest is Verdict.BREACH else np.sort(candidates[worst])
+
+    def _assign_table(self, vantage: int, subject: int, rows: Rows, tick: TickResult, counter_set: CounterSet) -> None:
         """Add one table's failing rows to the open alert that covers the table, or start an alert for it."""
-        table_rows = rows[rows // 2 == subject]
+        table_rows = rows[subject_of(rows) == subject]
         for alert in self.open:
-            if alert.vantage == vantage and (alert.kind != "table" or within(table_rows // 2, alert.rows // 2).any()):
+            if alert.vantage == vantage and (
+                alert.kind != "table" or within(subject_of(table_rows), subject_of(alert.rows)).any()
+            ):
                 alert.widen(table_rows, counter_set)
-                return []
+                return
         name = counter_set.table_index.tables[subject]
         # A whole service is counted under its name with a slash, such as ``shop/``.
         scope = {"service": name[:-1]} if name.endswith("/") else {"table": name}
@@ -162,7 +151,6 @@ class TableIncidents(AlertTracker):
             tick,
             counter_set,
         )
-        return []
 
     def _widen_alert(
         self,
@@ -173,7 +161,8 @@ class TableIncidents(AlertTracker):
         counter_set: CounterSet,
     ) -> list[IncidentEvent]:
         """Widen an alert to cover ``rows``, and fold the vantage's other open alerts into it."""
-        before, (kind, scope) = alert.scope, kind_and_scope
+        before = alert.scope
+        kind, scope = kind_and_scope
         alert.widen(rows, counter_set)
         if SCOPE_KINDS.index(kind) > SCOPE_KINDS.index(alert.kind):
             alert.kind, alert.scope = kind, scope
@@ -191,6 +180,6 @@ class TableIncidents(AlertTracker):
 def count_active_tables(counter_set: CounterSet, vantage: int) -> int:
     """Return the number of tables for which a vantage counted requests in the last hour."""
     burn = counter_set.tables.assessment.burn[HOUR, : counter_set.tables.rows]
-    idle = np.isnan(burn).reshape(-1, 2).all(axis=1)
-    is_table = ~counter_set.is_part[::2]
+    idle = np.isnan(burn).reshape(-1, ROWS_PER_PAIR).all(axis=1)
+    is_table = ~counter_set.is_part[::ROWS_PER_PAIR]
     return int(np.count_nonzero(is_table & ~idle & (counter_set.table_index.vantages == vantage)))

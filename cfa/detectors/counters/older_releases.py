@@ -16,15 +16,15 @@ import msgspec
 import numpy as np
 
 from cfa.config.policy import PAGE_FAILURE_RATIO
-from cfa.detectors.counters.alert import CounterAlert, recent_ratio_low
+from cfa.detectors.counters.alert import CounterAlert, first_failing_slot, recent_ratio_low
 from cfa.detectors.counters.counter_set import CounterSet, TickResult
 from cfa.detectors.counters.describe import AlertContext
-from cfa.detectors.counters.policy import SEGMENTS
+from cfa.detectors.counters.layout import rows_of
+from cfa.detectors.counters.policy import THIRTY_DAYS
 from cfa.detectors.counters.tracker import AlertTracker, StoredAlerts
 from cfa.incidents.counter_inputs import MAX_RATIO_FACTOR
 from cfa.incidents.incident import Incident, IncidentEvent
 from cfa.incidents.triage import Triage
-from cfa.statistics.change_point import change_point
 from cfa.statistics.count_evidence import Rows
 from cfa.statistics.count_policy import TICK_SECONDS
 from fivenines_core.model.subject import STORE, service_of
@@ -133,7 +133,7 @@ def _covers(alert: CounterAlert, table: str, counter_set: CounterSet) -> bool:
         return False
     # When a few percent of all requests fail, it takes long to show in a small tenant. That is no new failure.
     subjects = [numbers[table] for numbers in counter_set.table_index.number_of if table in numbers]
-    ratios = [recent_ratio_low(counter_set, np.array([2 * subject, 2 * subject + 1])) for subject in subjects]
+    ratios = [recent_ratio_low(counter_set, rows_of(subject)) for subject in subjects]
     return max(ratios, default=0.0) < min(PAGE_FAILURE_RATIO, MAX_RATIO_FACTOR * alert.failure_ratio)
 
 
@@ -156,20 +156,20 @@ def _services_reached(incident: Incident) -> set[str]:
     return _services_named(incident) | {_owner(table) for table in incident.blast_radius.tables}
 
 
-def _rows_of(alert: CounterAlert, services: set[str], counter_set: CounterSet) -> Rows:
+def _rows_of_services(alert: CounterAlert, services: set[str], counter_set: CounterSet) -> Rows:
     return alert.rows[[_owner(table) in services for table in counter_set.names_of(alert.rows)]]
 
 
 def _narrow(alert: CounterAlert, services: set[str], counter_set: CounterSet) -> None:
     """Leave only ``services`` in an alert, so that it reaches no further team, and its all-clear waits for none."""
-    rows = _rows_of(alert, services, counter_set)
+    rows = _rows_of_services(alert, services, counter_set)
     if alert.incident is None or len(rows) in (0, len(alert.rows)):
         return
     alert.rows = rows
     radius = alert.incident.blast_radius
     tables = tuple(table for table in radius.tables if _owner(table) in services)
     alert.incident = replace(alert.incident, blast_radius=replace(radius, tables=tables))
-    alert.told_at = NEVER  # the next tick passes the change on
+    alert.last_event_at = NEVER  # the next tick passes the change on
 
 
 def _services_known_to_reader(alert: CounterAlert, incident: Incident, counter_set: CounterSet) -> list[str]:
@@ -181,7 +181,7 @@ def _services_known_to_reader(alert: CounterAlert, incident: Incident, counter_s
     assert alert.incident is not None
     reports = [entry.at for entry in alert.incident.timeline if entry.at <= incident.acknowledged_at]
     starts = {
-        service: _failing_since(_rows_of(alert, {service}, counter_set), alert.since, counter_set)
+        service: _failing_since(_rows_of_services(alert, {service}, counter_set), alert.since, counter_set)
         for service in services
     }
     # The service that failed first is known in any case.
@@ -191,12 +191,12 @@ def _services_known_to_reader(alert: CounterAlert, incident: Incident, counter_s
 
 def _failing_since(rows: Rows, not_before: float, counter_set: CounterSet) -> float:
     """Estimate from their counts when ``rows`` began to fail."""
-    slots = list(counter_set.tables.rings.recent_slots(rows, len(SEGMENTS)))
+    slots = list(counter_set.tables.rings.recent_slots(THIRTY_DAYS, rows))
     begun_earlier = sum(at <= not_before for at, _, _ in slots)
     slots = slots[max(begun_earlier - 1, 0) :]
     if not any(bad for _, _, bad in slots):
         return float(counter_set.at or not_before)
-    first = change_point([(good, bad) for _, good, bad in slots], counter_set.tables.allowed(rows))
+    first = first_failing_slot(counter_set, rows, slots)
     start, _, failures = slots[first]
     # The estimate below needs the next slot's width, and so the start of the slot after that.
     if first + 2 >= len(slots):
@@ -204,5 +204,5 @@ def _failing_since(rows: Rows, not_before: float, counter_set: CounterSet) -> fl
     # Old slots are minutes or hours wide. Assume that the first slot's failures came at the next slot's rate, and
     # count back from the first slot's end.
     end, _, next_failures = slots[first + 1]
-    failures_per_second = max(next_failures, 1) / max(slots[first + 2][0] - end, TICK_SECONDS)
+    failures_per_second = max(next_failures, 1) / max(slots[first + 2].at - end, TICK_SECONDS)
     return max(start, end - failures / failures_per_second)

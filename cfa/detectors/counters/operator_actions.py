@@ -1,8 +1,7 @@
 """Apply operator actions (acknowledge, resolve, mute …) to incidents about failing tables (pure).
 
-These incidents come from :mod:`cfa.engine.bulk.runner`, which evaluates per-table request counts every ten seconds;
-one evaluation is a "tick". The runner reads operator actions from the alarm engine's journal and applies each one
-between two ticks.
+These incidents come from :mod:`cfa.engine.bulk.runner`. It reads operator actions from the alarm engine's journal, and
+applies each one between two ticks.
 
 After a restart, the runner replays the counts since its last checkpoint and must reach the same result. Each action's
 tick is therefore stored in the same transaction as the action's effects, and the replay applies the action at that tick
@@ -18,6 +17,7 @@ import msgspec
 from cfa.detectors.counters.causes import causes_of
 from cfa.detectors.counters.counter_set import CounterSet
 from cfa.detectors.counters.incidents import TableIncidents
+from cfa.detectors.counters.layout import other_vantage
 from cfa.incidents.actions import RecordedAction
 from cfa.incidents.counter_inputs import CausesAtTick, PossibleCause, TableInputs
 from cfa.incidents.evidence import Evidence
@@ -53,7 +53,7 @@ class CounterTriage:
         A canary incident can explain it. So can an incident from the counts of the other vantage: servers or clients.
         """
         alert = self._incidents.alert_of(incident)
-        other_ids = self._incidents.ids_of(1 - alert.vantage) if alert else set()
+        other_ids = self._incidents.ids_of(other_vantage(alert.vantage)) if alert else set()
         others = (
             triaged.view(triaged.incident)
             for triaged in self.triage.incidents.values()
@@ -77,8 +77,12 @@ class CounterTriage:
 
     def replay_causes(self, at: float) -> bool:
         """Restore the causes recorded for tick ``at``; return False if no previous run got that far."""
-        while self._causes_to_replay and self._causes_to_replay[0][0] <= at:
-            self.causes = self._causes_to_replay.popleft()[1]
+        while self._causes_to_replay:
+            tick, causes = self._causes_to_replay[0]
+            if tick > at:
+                break
+            self._causes_to_replay.popleft()
+            self.causes = causes
         return self.is_replayed(at)
 
     def is_replayed(self, at: float) -> bool:
@@ -90,8 +94,12 @@ class CounterTriage:
 
         Their events are dropped, because the previous run has stored them.
         """
-        while self._actions_to_replay and self._actions_to_replay[0][1] <= (self._counter_set.at or 0):
-            self.apply_action(self._actions_to_replay.popleft()[0])
+        while self._actions_to_replay:
+            recorded, tick = self._actions_to_replay[0]
+            if tick > (self._counter_set.at or 0):
+                break
+            self._actions_to_replay.popleft()
+            self.apply_action(recorded)
 
     def accepts_new_actions(self) -> bool:
         """Return whether the replay is complete, so that new actions may be applied."""

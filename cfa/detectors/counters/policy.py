@@ -1,9 +1,7 @@
 """Constants for detecting failing tables from request counts: windows, and when incidents open and close (pure).
 
-Reads and writes are counted separately. A *row* holds the counts of one table's reads or of its writes.
-
-Each row has an *e-value*, a score that grows when the row fails more often than its objective allows. At 1 or above,
-the failures are considered more than chance. :mod:`cfa.statistics.count_evidence` computes this score.
+Each row (a table's reads or writes) has an *e-value*, a score that grows when the row fails more often than its
+objective allows. At 1 or above, the failures are more than chance. :mod:`cfa.statistics.count_evidence` computes it.
 """
 
 from dataclasses import dataclass
@@ -37,7 +35,10 @@ SEGMENTS: tuple[WindowSegment, ...] = (
     WindowSegment("30d", 2_592_000, 43_200),
 )
 """The windows of :data:`cfa.config.policy.WINDOWS`, with slots of 10 s, 1 min, 1 min, 6 min, 30 min, 4 h and 12 h."""
+FIVE_MINUTES = 0
 HOUR = [segment.name for segment in SEGMENTS].index("1h")
+THIRTY_DAYS = len(SEGMENTS) - 1
+"""The indexes of these windows in ``SEGMENTS``."""
 
 FRESH_SECONDS = 60
 """Counts older than this go into the windows but are not evidence, so that past failures page nobody."""

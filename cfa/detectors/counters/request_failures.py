@@ -9,14 +9,13 @@ Two kinds of counts are ignored. The first is the counts of tables that canaries
 so such tables are left to the canary detector. The second is the counts from storage nodes, because the routers in
 front of them have already counted the same requests.
 
-The *vantage* of a count is who reported it: clients or servers. Each table has a separate *subject* number for each
-vantage. Each subject has two *rows* in the count arrays: ``2·subject`` for reads and ``2·subject + 1`` for writes.
-Reads and writes are called *sides*.
+A *subject* is a table as one vantage counts it. It has a *row* in the count arrays for each side: reads and writes.
 """
 
 from collections import Counter
 from collections.abc import Collection, Iterable
 from dataclasses import dataclass, field, replace
+from math import ceil
 from typing import Any, ClassVar, TypedDict
 
 import msgspec
@@ -28,6 +27,7 @@ from cfa.detectors.counters.causes import causes_of
 from cfa.detectors.counters.counter_set import CounterSet
 from cfa.detectors.counters.describe import AlertContext, details_of
 from cfa.detectors.counters.incidents import TableIncidents
+from cfa.detectors.counters.layout import row_of, side_of
 from cfa.detectors.counters.older_releases import InheritedIncidents, StoredInheritance
 from cfa.detectors.counters.rings import BAD, EXCLUDED, GOOD
 from cfa.detectors.counters.table_index import VANTAGES
@@ -45,6 +45,7 @@ from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.subject import counted_name, service_of
 from fivenines_core.wire.marks import NEVER, ServiceName, Timestamp
 from fivenines_core.wire.observation import Level, Vantage
+from fivenines_core.wire.part import Part
 from fivenines_core.wire.series import FeedEntry, PartReadings, Reading, Series
 
 MAX_SUBJECTS = 4_000
@@ -147,14 +148,17 @@ class RequestFailureDetector:
         for parts in (*entry.by_part, *past):
             self._count_parts(parts, entry.received_at)
         for reading in entry.readings:
-            series, (good, bad, excluded) = reading.series, sum_by_kind(reading.counts)
+            series = reading.series
             if series.node is not None or series.table in self._probed_tables:
                 continue
+            good, bad, excluded = sum_by_kind(reading.counts)
             if self._should_count(series):
                 self._count(reading, entry.received_at, (good, bad, excluded))
-            reports = self._failure_reports.get((counted_name(series), SIDES.index(series.operation.side)))
-            if reports is not None and series.level is Level.CALL:
-                reports.calls, reports.calls_failed = reports.calls + good + bad, reports.calls_failed + bad
+            if series.level is Level.CALL:
+                reports = self._failure_reports.get((counted_name(series), SIDES.index(series.operation.side)))
+                if reports is not None:
+                    reports.calls += good + bad
+                    reports.calls_failed += bad
 
     def _should_count(self, series: Series) -> bool:
         """Return whether to count a series: attempts always, calls only from hosts that report no attempts."""
@@ -172,7 +176,7 @@ class RequestFailureDetector:
             self.dropped_requests += sum(counts)
             return
         self.counter_set.reserve()
-        row = 2 * subject + SIDES.index(series.operation.side)
+        row = row_of(subject, SIDES.index(series.operation.side))
         for kind, count in zip((GOOD, BAD, EXCLUDED), counts, strict=True):
             if count:
                 self.counter_set.add(at, reading.at, row, kind, count)
@@ -186,18 +190,18 @@ class RequestFailureDetector:
         for outcome, by_part in parts.counts.items():
             counts = by_part if by_part.keys() <= subjects.keys() else self._admit_parts(series, by_part, subjects)
             self.counter_set.reserve()
-            rows = 2 * np.fromiter(map(subjects.get, counts), np.int64) + SIDES.index(series.operation.side)
+            rows = row_of(np.fromiter(map(subjects.get, counts), np.int64), SIDES.index(series.operation.side))
             self.counter_set.add_rows(at, parts.at, rows, KIND_OF[outcome], np.fromiter(counts.values(), np.int64))
             # This detector has incidents about parts only if an older release has left them open.
             if outcome.is_bad and self.inherited.open:
                 for part, count in counts.items():
-                    self._record_failures(series, f"{series.table}/{part}", count, at)
+                    self._record_failures(series, str(Part(series.table, part)), count, at)
 
     def _admit_parts(self, series: Series, counts: dict[str, int], subjects: dict[str, int]) -> dict[str, int]:
         """Add new parts to a service's ``subjects``, and return the counts of those for which there is room."""
         admitted = {}
         for part, count in counts.items():
-            subject = subjects[part] if part in subjects else self._admit(series.vantage, f"{series.table}/{part}")
+            subject = subjects[part] if part in subjects else self._admit(series.vantage, str(Part(series.table, part)))
             if subject is None:
                 self.dropped_requests += count
             else:
@@ -239,9 +243,12 @@ class RequestFailureDetector:
             watched.update(row for alert in tracker.open for row in alert.rows.tolist())
         self._refresh_muted_incidents()
         # Failure reports are kept only for the rows that were tested in this tick, or that belong to an open alert.
-        keep = {(self.counter_set.table_index.tables[row // 2], row % 2) for row in watched}
+        keep = set(map(self._report_key, watched))
         self._failure_reports = {key: reports for key, reports in self._failure_reports.items() if key in keep}
         return events
+
+    def _report_key(self, row: int) -> tuple[str, int]:
+        return self.counter_set.table_index.name_of(row), side_of(row)
 
     def _refresh_muted_incidents(self) -> None:
         """Keep the figures of muted incidents current. Each may page at any tick, because it has just got worse."""
@@ -256,25 +263,20 @@ class RequestFailureDetector:
         hosts = reports.trusted if VANTAGES[alert.vantage] is Vantage.SERVER else reports.customers
         # "not_covered" says that real requests show a failure that no probe has seen.
         context = AlertContext(hosts=tuple(sorted(hosts)), finding="not_covered")
-        if (
-            reports.calls
-            and jeffreys_interval(reports.calls_failed, reports.calls)[1] <= MASKED_RATIO * alert.failure_ratio
-        ):
-            text = (
-                f"customers' calls succeed, {reports.calls - reports.calls_failed} of {reports.calls}: retries mask it"
-            )
+        _, call_ratio_high = jeffreys_interval(reports.calls_failed, reports.calls)
+        if reports.calls and call_ratio_high <= MASKED_RATIO * alert.failure_ratio:
+            succeeded = reports.calls - reports.calls_failed
+            text = f"customers' calls succeed, {succeeded} of {reports.calls}: retries mask it"
             return replace(context, finding="masked_by_retries", text=text, ticket="masked_by_retries")
-        return (
-            replace(context, text="nobody else reports it", ticket=ONE_CUSTOMER_ALONE)
-            if reports.is_one_client
-            else context
-        )
+        if reports.is_one_client:
+            return replace(context, text="nobody else reports it", ticket=ONE_CUSTOMER_ALONE)
+        return context
 
     def _combined_reports(self, alert: CounterAlert) -> FailureReports:
         """Return the failure reports of an alert's rows, added together."""
-        tables, total = self.counter_set.table_index.tables, FailureReports()
+        total = FailureReports()
         for row in alert.rows[:MAX_ROWS_SAMPLED].tolist():
-            reports = self._failure_reports.get((tables[row // 2], row % 2), FailureReports())
+            reports = self._failure_reports.get(self._report_key(row), FailureReports())
             total.customers = dict(Counter(total.customers) + Counter(reports.customers))
             total.trusted = dict(Counter(total.trusted) + Counter(reports.trusted))
             total.calls, total.calls_failed = total.calls + reports.calls, total.calls_failed + reports.calls_failed
@@ -326,7 +328,7 @@ class RequestFailureDetector:
         """Return the ids of the alert's causes, and note that its failures so far are explained if it has any."""
         causes = self._causes(alert, incident, at)
         if causes:
-            alert.spell_at = alert.failed_at  # a later cause need only explain later failures
+            alert.run_began_at = alert.failed_at  # a later cause need only explain later failures
         return [cause.id for cause in causes]
 
     def _causes(self, alert: CounterAlert, incident: Incident, at: float) -> list[PossibleCause]:
@@ -335,7 +337,7 @@ class RequestFailureDetector:
         Failures from before a pause are not considered, because they may have had another cause.
         """
         incident = alert.with_recent_ratio(incident, self.counter_set)
-        incident = replace(incident, first_failure_at=max(incident.first_failure_at, alert.spell_at))
+        incident = replace(incident, first_failure_at=max(incident.first_failure_at, alert.run_began_at))
         own_ids = self.alerts.ids_of(alert.vantage) | {old.id for old in self.inherited.all_incidents}
         others = (
             triaged.view(triaged.incident)
@@ -360,11 +362,13 @@ class RequestFailureDetector:
             vantage=index,
             kind="table" if scope_table else "service",
             scope=incident.scope,
-            rows=np.array([2 * s + SIDES.index(side) for s in sorted(subjects) for side in incident.operations]),
+            rows=np.array(
+                [row_of(each, SIDES.index(side)) for each in sorted(subjects) for side in incident.operations]
+            ),
             since=incident.first_failure_at,
             good=evidence.attempts - evidence.failures,
             bad=evidence.failures,
-            asked_at=incident.opened_at,
+            requested_at=incident.opened_at,
             incident=incident,
         )
         self.alerts.open.append(alert)
@@ -386,7 +390,7 @@ class RequestFailureDetector:
 
     def set_back(self, seconds: int) -> None:
         """Shift the counts back by ``seconds``, rounded up to whole ticks, after the clock was set back."""
-        self.counter_set.set_back(-(-seconds // TICK_SECONDS) * TICK_SECONDS)
+        self.counter_set.set_back(ceil(seconds / TICK_SECONDS) * TICK_SECONDS)
 
     def state(self) -> dict[str, Any]:
         """Return the state to store in a snapshot."""

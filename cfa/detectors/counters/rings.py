@@ -1,8 +1,6 @@
 """Keep exact request counts for every table over rolling windows from 5 minutes to 30 days (pure).
 
-The counts are arrays with one element per *row*. A row stands for one table's reads or its writes.
-
-Time is divided into *slots*. A slot holds the counts of all rows for one short period, such as 12:00:00 to 12:00:10.
+The counts are arrays with one element per row. A slot holds them for one short period, such as 12:00:00 to 12:00:10.
 
 Older counts need less detail, so slots get wider with age. The slots of one age range form a *segment*. The first
 segment covers the last 5 minutes in ten-second slots. The second covers 5 to 30 minutes ago in one-minute slots, and so
@@ -18,7 +16,7 @@ first segment plus the second. A ten-second update therefore only has to add one
 
 from collections.abc import Iterator
 from dataclasses import dataclass
-from typing import Any
+from typing import Any, NamedTuple
 
 import numpy as np
 
@@ -52,6 +50,14 @@ class SlotChunk:
 
 
 Slots = dict[int, list[SlotChunk]]
+
+
+class SlotTotals(NamedTuple):
+    """The requests of some rows in the slot that begins ``at``."""
+
+    at: int
+    good: int
+    bad: int
 
 
 class SegmentedWindows:
@@ -143,10 +149,10 @@ class SegmentedWindows:
         """Merge the chunks of each slot in segment ``i`` that will receive nothing more from segment ``i - 1``."""
         if not i:
             return
-        before, width = SEGMENTS[i - 1].width, SEGMENTS[i].width
-        begins = self._oldest_slot(i - 1) * before
+        previous_segment_begins_at = self._oldest_slot(i - 1) * SEGMENTS[i - 1].width
         for slot, chunks in self.slots[i].items():
-            if len(chunks) > 1 and (slot + 1) * width <= begins:
+            ends_at = (slot + 1) * SEGMENTS[i].width
+            if len(chunks) > 1 and ends_at <= previous_segment_begins_at:
                 self._merge(chunks)
 
     def _merge(self, chunks: list[SlotChunk]) -> None:
@@ -160,19 +166,21 @@ class SegmentedWindows:
         """Return the good, bad and excluded counts of ``rows`` in a window, given as an index into ``SEGMENTS``."""
         return tuple(sums[: window + 1, rows].sum(axis=0) for sums in self.sums)
 
-    def recent_slots(self, rows: Rows, segments: int) -> Iterator[tuple[int, int, int]]:
-        """Yield (start time, good, bad) for each slot of the newest ``segments`` segments, oldest slot first.
+    def requests(self, window: int, rows: Rows) -> Counts:
+        """Return the good and bad requests of each of ``rows`` in a window, added together."""
+        good, bad, _excluded = self.window(window, rows)
+        return good + bad
 
-        The counts are summed over ``rows``, which must be sorted.
-        """
-        for i in range(segments - 1, -1, -1):
+    def recent_slots(self, window: int, rows: Rows) -> Iterator[SlotTotals]:
+        """Yield the slots of a window, oldest first. The counts are summed over ``rows``, which must be sorted."""
+        for i in reversed(range(window + 1)):
             for slot in sorted(self.slots[i]):
                 sums = [0, 0]
                 for chunk in self.slots[i][slot]:
                     for kind in (GOOD, BAD):
                         column = chunk.columns[kind]
                         sums[kind] += 0 if column is None else column.sum_of(rows)
-                yield slot * SEGMENTS[i].width, sums[GOOD], sums[BAD]
+                yield SlotTotals(slot * SEGMENTS[i].width, sums[GOOD], sums[BAD])
 
     def restore(self, now: int, slots: list[Slots], chunks_made: int, rows: int) -> None:
         """Restore saved slots and recompute their sums."""

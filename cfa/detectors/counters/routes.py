@@ -38,10 +38,11 @@ class TablesApi:
         name = request.match_info["name"]
 
         def view(counters: CounterSet) -> dict[str, object]:
-            rows = [s for vantage in VANTAGES if (s := counters.table_index.find_subject(vantage, name)) is not None]
-            if not rows:
+            found = (counters.table_index.find_subject(vantage, name) for vantage in VANTAGES)
+            subjects = [subject for subject in found if subject is not None]
+            if not subjects:
                 raise web.HTTPNotFound(text=f"there are no counters for the table {name}")
-            return {"at": counters.at, "views": [table_view(counters, row) for row in rows]}
+            return {"at": counters.at, "views": [table_view(counters, subject) for subject in subjects]}
 
         return await self._respond(view)
 

@@ -5,6 +5,7 @@ For a million rows they take milliseconds, where ``numpy.unique`` takes seconds.
 
 import numpy as np
 
+from cfa.detectors.counters.layout import side_of
 from cfa.statistics.count_evidence import Rows
 
 
@@ -40,17 +41,7 @@ def minus(rows: Rows, others: Rows) -> Rows:
     return rows[~within(rows, others)]
 
 
-def subjects_of(rows: Rows) -> Rows:
-    """Return each row's subject, a table as clients or servers count it. Subject n owns the rows 2n and 2n + 1."""
-    return rows // 2
-
-
-def side_of_each(rows: Rows) -> Rows:
-    """Return each row's side: 0 for reads, 1 for writes."""
-    return rows % 2
-
-
 def sides(rows: Rows) -> list[int]:
     """Return the sides (0 for reads, 1 for writes) that occur among ``rows``."""
-    writes = int(np.count_nonzero(rows & 1))
+    writes = int(np.count_nonzero(side_of(rows)))
     return [side for side, count in enumerate((len(rows) - writes, writes)) if count]

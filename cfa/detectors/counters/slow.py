@@ -19,6 +19,7 @@ from cfa.config.policy import EPISODE_GAP_SECONDS
 from cfa.config.slow import SlowObjective
 from cfa.detectors.counters.alert import CounterAlert
 from cfa.detectors.counters.describe import AlertContext
+from cfa.detectors.counters.policy import FIVE_MINUTES
 from cfa.detectors.counters.request_failures import (
     MAX_SUBJECTS,
     ONE_CUSTOMER_ALONE,
@@ -123,14 +124,18 @@ class SlowResponseDetector(RequestFailureDetector):
 
     def _follow_spell(self, reading: Reading, fast_buckets: int) -> None:
         """Start, prolong or end a spell. The first ``fast_buckets`` of the reading's histogram are within the limit."""
-        series, at, slow = reading.series, float(reading.at), reading.latency[fast_buckets:]
+        series, at = reading.series, float(reading.at)
+        slow = reading.latency[fast_buckets:]
         check = series.endpoint if series.vantage is Vantage.CANARY and is_check(series.operation) else None
-        spell = self._spells.get(key := (counted_name(series), check or ""))
+        key = (counted_name(series), check or "")
+        spell = self._spells.get(key)
         if any(slow) and (spell or len(self._spells) < MAX_SUBJECTS):
             if spell is None or spell.is_over:
                 spell = self._spells[key] = SlowSpell(*key, at)
-            spell.latency = [a + b for a, b in zip_longest(spell.latency, [0] * fast_buckets + [*slow], fillvalue=0)]
-            spell.last_at, spell.fast = max(at, spell.last_at), 0
+            only_slow = [0] * fast_buckets + [*slow]
+            spell.latency = [old + new for old, new in zip_longest(spell.latency, only_slow, fillvalue=0)]
+            spell.last_at = max(at, spell.last_at)
+            spell.fast = 0
         elif spell:
             spell.fast += sum(reading.latency)
             spell.is_over = spell.fast >= FAST_TO_END and at - spell.last_at > EPISODE_GAP_SECONDS
@@ -144,8 +149,8 @@ class SlowResponseDetector(RequestFailureDetector):
 
     def slow_names(self) -> set[str]:
         """Return the parts, such as ``api/acme``, that are slow in a ticket or page. ``api/`` stands for the checks."""
-        # Window 0 is the last five minutes. After a restart, it has no rows until the first tick.
-        fast_rows = np.flatnonzero(self.counter_set.tables.assessment.burn[0] <= 1)
+        # After a restart, ``burn`` has no rows until the first tick.
+        fast_rows = np.flatnonzero(self.counter_set.tables.assessment.burn[FIVE_MINUTES] <= 1)
         names: set[str] = set()
         for alert in self._trackers["slow_services"].open:
             if alert.incident and alert.incident.severity != "watch":
@@ -165,7 +170,8 @@ class SlowResponseDetector(RequestFailureDetector):
         return tuple(spell.example(limit) for spell in current[:MAX_EXAMPLES] if (limit := self._limit(spell.table)))
 
     def _alert_context(self, alert: CounterAlert) -> AlertContext:
-        reports, table = self._combined_reports(alert), self.counter_set.table_index.tables[int(alert.rows[0]) // 2]
+        reports = self._combined_reports(alert)
+        table = self.counter_set.table_index.name_of(int(alert.rows[0]))
         hosts = tuple(sorted({**reports.trusted, **reports.customers}))
         return AlertContext(
             hosts=hosts,

@@ -11,8 +11,9 @@ from collections.abc import Callable
 import numpy as np
 
 from cfa.detectors.counters.alert import CounterAlert
-from cfa.detectors.counters.counter_set import SERVICE_ROWS, CounterSet, TickResult
+from cfa.detectors.counters.counter_set import CounterSet, TickResult
 from cfa.detectors.counters.describe import AlertContext
+from cfa.detectors.counters.layout import BOTH_SIDES, SERVICE_ROWS
 from cfa.detectors.counters.policy import SUSTAINED_SECONDS
 from cfa.detectors.counters.slow_places import SlowPlaces
 from cfa.detectors.counters.tracker import AlertTracker, severity_of
@@ -67,7 +68,7 @@ class SlowServices(AlertTracker):
         if alert.incident is None:
             return scope | places
         # While responses are fast again, the counts no longer show where they were slow.
-        is_recovering = alert.calm_since is not None
+        is_recovering = alert.quiet_since is not None
         for key in ("zone", "version"):
             if key in alert.scope and (is_recovering or places.get(key) == alert.scope[key]):
                 scope[key] = alert.scope[key]
@@ -82,7 +83,7 @@ class SlowServices(AlertTracker):
         check_rows = alert.rows[[_is_of_checks(name) for name in counter_set.names_of(alert.rows)]]
         if len(check_rows) == len(alert.rows):
             return severity, reason
-        if len(check_rows) and alert.calm_since is None:
+        if len(check_rows) and alert.quiet_since is None:
             # Judge the checks alone, in a temporary alert. Thousands of real requests must neither dilute the few
             # probes nor cause a page themselves.
             now = float(counter_set.at or alert.since)
@@ -105,18 +106,20 @@ def _service_of(alert: CounterAlert) -> str:
 
 def _slow_rows_by_service(tick: TickResult, counter_set: CounterSet) -> dict[str, Rows]:
     """Return the rows of each service that the tick shows to be slow."""
-    # ``groups`` has the group's name for each roll-up row, of which a group has two (reads and writes). A service's
-    # parts form a group with the service's name. The first rows sum all tables, and belong to no group.
-    groups = np.array([""] * SERVICE_ROWS + [name for _, name in counter_set.table_index.groups for _ in range(2)])
+    # ``groups`` has the group's name for each roll-up. A service's parts form a group with the service's name. The
+    # service-wide roll-ups come first, and belong to no group.
+    names = [group.name for group in counter_set.table_index.groups for _ in BOTH_SIDES]
+    groups = np.array([""] * SERVICE_ROWS + names)
     rollups_of_rows = counter_set.rollup_of(tick.tables.rows)
     with_evidence = np.union1d(rollups_of_rows, tick.rollups.rows)
     slow_rows = {}
-    for service in np.unique(groups[with_evidence[counter_set.sums_parts[with_evidence]]]).tolist():
+    of_services = with_evidence[counter_set.sums_parts[with_evidence]]
+    for service in np.unique(groups[of_services]).tolist():
         rows, rollups = tick.significant_among(groups[rollups_of_rows] == service, groups[tick.rollups.rows] == service)
         if not len(rows):
             # Many small tenants may show together what none of them shows alone. So take the rows of the slow roll-ups
-            # that have more slow responses than allowed (a burn rate above 1) in the shortest window (index 0).
-            burning = np.flatnonzero(counter_set.tables.assessment.burn[0, : counter_set.tables.rows] > 1)
+            # that have more slow responses than allowed.
+            burning = counter_set.tables.burning_rows()
             rows = burning[np.isin(counter_set.rollup_of(burning), rollups)]
         if len(rows):
             slow_rows[service] = rows

@@ -10,7 +10,7 @@ import numpy as np
 
 from cfa.detectors.counters.alert import MAX_ROWS_SAMPLED, CounterAlert
 from cfa.detectors.counters.counter_set import CounterSet
-from cfa.detectors.counters.policy import SUSTAINED_SECONDS
+from cfa.detectors.counters.policy import FIVE_MINUTES, SUSTAINED_SECONDS
 from cfa.detectors.counters.rings import BAD, GOOD
 from cfa.statistics.count_evidence import Rows
 from cfa.statistics.count_policy import MIN_CONFIRMING_FAILURES, TICKET_SECONDS
@@ -19,8 +19,6 @@ from fivenines_core.model.subject import service_of
 
 MIN_SUSPECT_RATIO = 0.01
 """A table that fails less than this does not bring down a service that retries."""
-_FIVE_MINUTES = 0
-"""The index of the shortest window."""
 
 
 def newly_failing_tables(counter_set: CounterSet, alerts: Iterable[CounterAlert], at: float) -> set[str]:
@@ -40,7 +38,7 @@ def newly_failing_tables(counter_set: CounterSet, alerts: Iterable[CounterAlert]
 
 def _rows_with_most_failures(counter_set: CounterSet) -> Rows:
     rows = np.flatnonzero(~counter_set.is_part)
-    failures = counter_set.tables.rings.window(_FIVE_MINUTES, rows)[BAD] + counter_set.pending_totals(BAD)[rows]
+    failures = counter_set.tables.rings.window(FIVE_MINUTES, rows)[BAD] + counter_set.pending_totals(BAD)[rows]
     worst = np.argsort(-failures, kind="stable")[:MAX_ROWS_SAMPLED]
     return rows[worst[failures[worst] > 0]]
 
@@ -48,7 +46,7 @@ def _rows_with_most_failures(counter_set: CounterSet) -> Rows:
 def _is_failing(counter_set: CounterSet, rows: Rows, at: float) -> bool:
     good = int(counter_set.pending_totals(GOOD)[rows].sum())
     bad = int(counter_set.pending_totals(BAD)[rows].sum())
-    for start, slot_good, slot_bad in counter_set.tables.rings.recent_slots(rows, segments=1):
+    for start, slot_good, slot_bad in counter_set.tables.rings.recent_slots(FIVE_MINUTES, rows):
         if start >= at - SUSTAINED_SECONDS:
             good += slot_good
             bad += slot_bad

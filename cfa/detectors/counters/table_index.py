@@ -1,8 +1,7 @@
 """Assign array rows to tables, and hold each table's name, group and objective (pure).
 
 The collector sends counts for numbered series, and each series has labels such as table, operation and vantage. The
-vantage is who counted: clients or servers. The two are never added together, so a table gets a separate "subject"
-number for each. Subject n owns row 2n for reads and row 2n + 1 for writes.
+counts of clients and servers are never added together, so a table gets a separate *subject* number for each.
 
 Only series that count single attempts get a row, not those that count whole calls with their retries. Canary series are
 ignored because the canary detector handles them.
@@ -10,11 +9,12 @@ ignored because the canary detector handles them.
 
 import re
 from collections.abc import Mapping, Sequence
-from typing import Any
+from typing import Any, NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
 
+from cfa.detectors.counters.layout import row_of, subject_of
 from cfa.statistics.cube import SIDES
 from cfa.statistics.objective import Objective
 from fivenines_core.model.subject import service_of
@@ -24,6 +24,13 @@ from fivenines_core.wire.observation import Level, OperationClass, Vantage
 VANTAGES: tuple[Vantage, ...] = (Vantage.CUSTOMER, Vantage.SERVER)
 NO_ROW = -1
 UNGROUPED = ""
+
+
+class TableGroup(NamedTuple):
+    """The tables of one name pattern, or the parts of one service, as one vantage counts them."""
+
+    vantage: int
+    name: str
 
 
 class TableIndex:
@@ -40,8 +47,8 @@ class TableIndex:
         self.number_of: tuple[dict[str, int], ...] = tuple({} for _ in VANTAGES)
         self.tables: list[str] = []
         self.vantage: list[int] = []
-        self.groups: list[tuple[int, str]] = []
-        """The vantage and name of each group, including :data:`UNGROUPED`."""
+        self.groups: list[TableGroup] = []
+        """The groups by their number, including :data:`UNGROUPED`."""
         self.group: list[int] = []
         self._group_of: dict[tuple[int, str], int] = {}
         self._row_of = np.zeros(1024, np.int64)
@@ -55,7 +62,11 @@ class TableIndex:
 
     def vantage_of(self, rows: NDArray[np.int64]) -> NDArray[np.int64]:
         """Return the vantage index of each row."""
-        return self.vantages[rows // 2]
+        return self.vantages[subject_of(rows)]
+
+    def name_of(self, row: int) -> str:
+        """Return the name of a row's table or part."""
+        return self.tables[subject_of(row)]
 
     @property
     def vantages(self) -> NDArray[np.int64]:
@@ -96,7 +107,7 @@ class TableIndex:
         evaluated = (vantage >= 0) & (side >= 0) & (level >= 0)
         rows = np.full(count, NO_ROW, np.int64)
         subjects = self._register_subjects(columns.get("table"), vantage, evaluated)
-        rows[evaluated] = 2 * subjects[evaluated] + side[evaluated]
+        rows[evaluated] = row_of(subjects[evaluated], side[evaluated])
         self._append_series_rows(rows)
 
     def _append_series_rows(self, rows: NDArray[np.int64]) -> None:
@@ -144,14 +155,17 @@ class TableIndex:
         if service := service_of(table):
             return service
         match = self._pattern.search(table) if self._pattern else None
-        return UNGROUPED if match is None else match.group(1 if match.re.groups else 0) or UNGROUPED
+        if match is None:
+            return UNGROUPED
+        name = match.group(1) if match.re.groups else match.group()
+        return name or UNGROUPED
 
     def _register_group(self, vantage: int, table: str) -> int:
         name = self.group_name(table)
         number = self._group_of.get((vantage, name))
         if number is None:
             number = self._group_of[vantage, name] = len(self.groups)
-            self.groups.append((vantage, name))
+            self.groups.append(TableGroup(vantage, name))
         return number
 
     def forget_series(self) -> None:

@@ -10,11 +10,13 @@ from dataclasses import replace
 from typing import Any, ClassVar, TypedDict
 
 import numpy as np
+from msgspec import structs
 
 from cfa.config.policy import MIN_ATTEMPTS_FOR_RATIO, PAGE_BUDGET_FRACTION, PAGE_FAILURE_RATIO
 from cfa.detectors.counters.alert import CounterAlert, deserialize_alert, serialize_alert
 from cfa.detectors.counters.counter_set import CounterSet, TickResult
 from cfa.detectors.counters.describe import AlertContext, default_context, details_of
+from cfa.detectors.counters.layout import BOTH_SIDES, service_wide_rollup
 from cfa.detectors.counters.policy import (
     MAX_CLOSED_KEPT,
     REFRESH_SECONDS,
@@ -28,7 +30,7 @@ from cfa.incidents.actions import RESOLVED
 from cfa.incidents.incident import FIGURES, Incident, IncidentEvent
 from cfa.incidents.lifecycle import AlarmSignal, AlarmState, Detection, append_event, apply_detection, with_details
 from cfa.statistics.count_evidence import Rows
-from cfa.statistics.count_policy import PAUSES_VANISHED, TICKET_SECONDS, VANISHED_SECONDS
+from cfa.statistics.count_policy import PAUSES_VANISHED, TICK_SECONDS, TICKET_SECONDS, VANISHED_SECONDS
 from cfa.statistics.count_recovery import close_reason, is_quiet_tick
 from cfa.statistics.objective import jeffreys_interval
 from cfa.statistics.set_back import shift_timestamps
@@ -83,7 +85,7 @@ class AlertTracker(ABC):
     def is_quiet(self, incident: Incident) -> bool:
         """Return whether an open incident's latest tick looked like a recovery, which may take long to confirm."""
         alert = self.alert_of(incident)
-        return alert is not None and alert.calm_since is not None
+        return alert is not None and alert.quiet_since is not None
 
     def evaluate(self, tick: TickResult, counter_set: CounterSet) -> list[IncidentEvent]:
         """Update the alerts from a tick's result, and return the incident events in order."""
@@ -107,12 +109,14 @@ class AlertTracker(ABC):
     def _start_alert(self, alert: CounterAlert, tick: TickResult, counter_set: CounterSet) -> None:
         """Start tracking an alert, and note whether the same scope was failing shortly before."""
         previous = self._previous_alert(alert)
-        is_return = previous is not None and tick.at - previous.over_at <= RETURN_SECONDS
-        alert.returns = previous.returns + 1 if previous and is_return else 0
-        # Short failures in quick succession count as one, unless the earlier one was already reported.
-        since = previous.since if previous and is_return and not previous.is_known else None
-        alert.recount(counter_set, after=previous.over_at if previous else 0.0, since=since)
-        alert.asked_at = float(tick.at)
+        since = None
+        if previous is not None and tick.at - previous.closed_at <= RETURN_SECONDS:
+            alert.returns = previous.returns + 1
+            # Short failures in quick succession count as one, unless the earlier one was already reported.
+            if not previous.was_reported:
+                since = previous.since
+        alert.recount(counter_set, after=previous.closed_at if previous else 0.0, since=since)
+        alert.requested_at = float(tick.at)
         self.open.append(alert)
 
     # --- Escalating and closing ---
@@ -124,14 +128,14 @@ class AlertTracker(ABC):
         self._update_evidence(alert, tick)
         if alert.incident is None and self._has_ended_with_cause(alert, tick.at):
             self._close_alert(alert, "recovered", tick.at, counter_set)
-            alert.is_known = True  # its cause has reported it, however long ago
+            alert.was_reported = True  # its cause has reported it, however long ago
             return []
         # An alert that began in this tick has no ``tick_counts``, and cannot have recovered yet.
         end_reason = self._check_recovery(alert, tick_counts, tick, counter_set) if tick_counts else None
         if end_reason is not None:
             return self._close_alert(alert, end_reason, tick.at, counter_set)
         # Report nothing until the failure has lasted, and open no incident while it seems to be recovering.
-        if alert.failing_seconds < SUSTAINED_SECONDS or (alert.incident is None and alert.calm_since is not None):
+        if alert.failing_seconds < SUSTAINED_SECONDS or (alert.incident is None and alert.quiet_since is not None):
             return []
         severity, reason = self._severity(alert, counter_set)
         if alert.incident is None:
@@ -139,34 +143,30 @@ class AlertTracker(ABC):
             return self._apply(alert, AlarmSignal(severity), reason, tick.at, counter_set) if is_due else []
         if severity == "page" and alert.incident.paged_at is None:
             return self._apply(alert, AlarmSignal.PAGE, reason, tick.at, counter_set)
-        return (
-            self._refresh(alert, alert.incident, tick.at, counter_set)
-            if tick.at - alert.told_at >= REFRESH_SECONDS
-            else []
-        )
+        if tick.at - alert.last_event_at >= REFRESH_SECONDS:
+            return self._refresh(alert, alert.incident, tick.at, counter_set)
+        return []
 
     def _update_evidence(self, alert: CounterAlert, tick: TickResult) -> None:
-        """Record on the alert the strongest evidence among its rows.
-
-        ``log_m`` is a row's log evidence, ``log_a`` its log threshold, and ``log_e`` their difference. An alert's
-        ``log_a`` is zero until its first evidence is recorded.
-        """
+        """Record on the alert the strongest evidence among its rows."""
         for evidence, rows in ((tick.tables, alert.rows), (tick.rollups, _service_rows(alert))):
             inside = within(evidence.rows, rows)
             if inside.any():
                 best = int(np.argmax(np.where(inside, evidence.log_e, -np.inf)))
                 log_e = float(evidence.log_e[best])
-                if (alert.incident is None and not alert.log_a) or log_e > alert.log_e:
-                    alert.log_e, alert.log_m, alert.log_a = (
-                        log_e,
-                        float(evidence.log_m[best]),
-                        float(evidence.log_a[best]),
-                    )
+                is_first_evidence = alert.incident is None and not alert.log_threshold
+                if is_first_evidence or log_e > alert.log_e:
+                    alert.log_e = log_e
+                    alert.log_evidence = float(evidence.log_evidence[best])
+                    alert.log_threshold = float(evidence.log_thresholds[best])
 
     def _severity(self, alert: CounterAlert, counter_set: CounterSet) -> tuple[Severity, str]:
         """Return the severity and its reason. A page becomes a ticket if the context gives a reason in ``ticket``."""
-        decision, ticket = severity_of(alert, counter_set), self._context_of(alert).ticket
-        return ("ticket", ticket) if decision[0] == "page" and ticket else decision
+        severity, reason = severity_of(alert, counter_set)
+        ticket_reason = self._context_of(alert).ticket
+        if severity == "page" and ticket_reason:
+            return "ticket", ticket_reason
+        return severity, reason
 
     def _check_recovery(
         self, alert: CounterAlert, tick_counts: tuple[int, int], tick: TickResult, counter_set: CounterSet
@@ -174,39 +174,29 @@ class AlertTracker(ABC):
         """Update the alert's quiet period with a tick's counts, and return the reason to close it or None."""
         at = tick.at
         good, bad = tick_counts
-        # ``asked_at`` is the last tick with requests. Once they stop, no recovery can show, so the alert closes after a
-        # pause that is much longer than the average gap between them.
-        request_gap = (alert.asked_at - alert.since) / max(1, alert.good + alert.bad)
-        if at - alert.asked_at >= max(VANISHED_SECONDS, PAUSES_VANISHED * request_gap):
+        # Once requests stop, no recovery can show. So the alert closes after a pause much longer than their usual one.
+        request_gap = (alert.requested_at - alert.since) / max(1, alert.good + alert.bad)
+        if at - alert.requested_at >= max(VANISHED_SECONDS, PAUSES_VANISHED * request_gap):
             return "attempts_vanished"
         if not is_quiet_tick(bad, good + bad, alert.failure_ratio) or alert.has_failing_part(tick, counter_set):
-            alert.calm_good = alert.calm_bad = 0
-            alert.calm_since = None
+            alert.quiet_good = alert.quiet_bad = 0
+            alert.quiet_since = None
             return None
-        if alert.calm_since is None:
+        if alert.quiet_since is None:
             # The quiet period includes this tick's ten seconds.
-            alert.calm_since = at - 10.0
-        alert.calm_good, alert.calm_bad = alert.calm_good + good, alert.calm_bad + bad
+            alert.quiet_since = float(at - TICK_SECONDS)
+        alert.quiet_good, alert.quiet_bad = alert.quiet_good + good, alert.quiet_bad + bad
         needed = alert.quiet_seconds_needed(counter_set)
         return close_reason(
-            at - alert.calm_since, needed, alert.calm_bad, alert.calm_good + alert.calm_bad, alert.failure_ratio
+            at - alert.quiet_since, needed, alert.quiet_bad, alert.quiet_good + alert.quiet_bad, alert.failure_ratio
         )
 
     def resolve(self, incident_id: str, counter_set: CounterSet, reason: str = RESOLVED) -> list[IncidentEvent]:
         """Close an incident on request and clear its evidence, so that only later failures can open another."""
-        alert = next(
-            (
-                candidate
-                for candidate in self.open
-                if candidate.incident is not None and candidate.incident.id == incident_id
-            ),
-            None,
-        )
-        return (
-            []
-            if alert is None or counter_set.at is None
-            else self._close_alert(alert, reason, counter_set.at, counter_set)
-        )
+        for alert in self.open:
+            if alert.incident is not None and alert.incident.id == incident_id and counter_set.at is not None:
+                return self._close_alert(alert, reason, counter_set.at, counter_set)
+        return []
 
     def _close_alert(
         self, alert: CounterAlert, reason: str, at: int, counter_set: CounterSet, into: str = ""
@@ -215,12 +205,12 @@ class AlertTracker(ABC):
         self.open.remove(alert)
         if not into:
             counter_set.reset_evidence(alert.rows)
-        alert.over_at = float(at)
+        alert.closed_at = float(at)
         # Try to open a ticket for a copy of the alert. If that gives no events, another incident reports this failure.
-        alert.is_known = alert.incident is not None or not self._apply(
-            replace(alert), AlarmSignal.TICKET, reason, at, counter_set
+        alert.was_reported = alert.incident is not None or not self._apply(
+            structs.replace(alert), AlarmSignal.TICKET, reason, at, counter_set
         )
-        self.closed = [*self.closed[1 - MAX_CLOSED_KEPT :], alert]
+        self.closed = [*self.closed, alert][-MAX_CLOSED_KEPT:]
         if alert.incident is None:
             return []
         if into:
@@ -237,7 +227,7 @@ class AlertTracker(ABC):
         events = self._events_of(alert, signal, reason, at, counter_set)
         if alert.incident is None and self._is_already_reported(alert, events[-1].incident, float(at)):
             return []
-        alert.incident, alert.told_at = events[-1].incident, at
+        alert.incident, alert.last_event_at = events[-1].incident, at
         return events
 
     def draft_incident(self, alert: CounterAlert, at: int, counter_set: CounterSet) -> Incident:
@@ -265,7 +255,7 @@ class AlertTracker(ABC):
         event = append_event(
             with_details(old, details_of(alert, counter_set, self._context_of(alert))), "updated", float(at), FIGURES
         )
-        alert.incident, alert.told_at = event.incident, at
+        alert.incident, alert.last_event_at = event.incident, at
         return [event]
 
     def state(self) -> dict[str, Any]:
@@ -286,7 +276,7 @@ class AlertTracker(ABC):
 
 def severity_of(alert: CounterAlert, counter_set: CounterSet) -> tuple[Severity, str]:
     """Return the severity and its reason: a page if the failure is severe or endangers the budget, else a ticket."""
-    if alert.calm_since is not None:
+    if alert.quiet_since is not None:
         return "ticket", "evidence_not_sustained"
     # A few requests may overstate the ratio by chance, so its lower confidence bound is used for them.
     few = alert.attempts < MIN_ATTEMPTS_FOR_RATIO
@@ -300,4 +290,5 @@ def severity_of(alert: CounterAlert, counter_set: CounterSet) -> tuple[Severity,
 
 def _service_rows(alert: CounterAlert) -> Rows:
     """Return the two service-wide roll-up rows of a service-wide alert, and no rows for any other alert."""
-    return np.arange(2 * alert.vantage, 2 * alert.vantage + 2) if alert.kind == "service" else np.empty(0, np.int64)
+    sides = BOTH_SIDES if alert.kind == "service" else ()
+    return np.array([service_wide_rollup(alert.vantage, side) for side in sides], np.int64)

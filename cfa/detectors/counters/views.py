@@ -1,20 +1,21 @@
 """Build the JSON for ``GET /v1/tables``: the rolling windows of tables, groups and the whole service (pure).
 
-A *vantage* is the source of the counts: clients or servers. Each table has a separate *subject* number for each
-vantage.
-
-Reads and writes, the two *sides*, are counted in separate *rows* of the count arrays. Subject n has row 2n for reads
-and row 2n + 1 for writes. Each group of tables, and the whole service, has such a pair of rows in
-``counter_set.rollups``.
+A *subject* is a table as one vantage counts it. It has a *row* in the count arrays for each side: reads and writes.
+Each group of tables, and the whole service, has such a pair of rows in ``counter_set.rollups``.
 """
+
+from collections.abc import Callable
+from functools import partial
 
 import numpy as np
 from numpy.typing import NDArray
 
+from cfa.detectors.counters import layout
 from cfa.detectors.counters.assessment import top_rows
 from cfa.detectors.counters.block import RowBlock
-from cfa.detectors.counters.counter_set import SERVICE_ROWS, CounterSet
-from cfa.detectors.counters.policy import SEGMENTS, SUSTAINED_SECONDS
+from cfa.detectors.counters.counter_set import CounterSet
+from cfa.detectors.counters.layout import ROWS_PER_PAIR, SERVICE_ROWS
+from cfa.detectors.counters.policy import SEGMENTS, SUSTAINED_SECONDS, THIRTY_DAYS
 from cfa.detectors.counters.rings import BAD, EXCLUDED, GOOD
 from cfa.detectors.counters.table_index import UNGROUPED, VANTAGES
 from cfa.statistics.count_evidence import Rows
@@ -22,7 +23,7 @@ from cfa.statistics.cube import SIDES
 from cfa.statistics.objective import availability, budget_remaining, burn_rate, verdict
 from cfa.statistics.outage import WINDOWS_UP_TO_DAY, seconds_to_detect, to_json_seconds
 
-ORDERS = {"burned": len(SEGMENTS) - 1, **{segment.name: w for w, segment in enumerate(SEGMENTS)}}
+ORDERS = {"burned": THIRTY_DAYS, **{segment.name: w for w, segment in enumerate(SEGMENTS)}}
 """The window index for each sort order: ``burned`` uses the 30-day budget, a window's name its burn rate."""
 SLOW_DETECTION_SECONDS = 600.0
 """Tables whose outage would take longer than this to detect are listed in the status."""
@@ -30,9 +31,9 @@ MAX_SLOW_TO_DETECT = 20
 """The most tables in that list."""
 
 
-def sides_view(block: RowBlock, first: int) -> dict[str, object]:
-    """Return the windows of the read row ``first`` and the write row after it; unknown values are null."""
-    return {name: _windows_view(block, first + side) for side, name in enumerate(SIDES)}
+def _sides_view(block: RowBlock, row_of_side: Callable[[int], int]) -> dict[str, object]:
+    """Return the windows of a pair of rows, for reads and writes; unknown values are null."""
+    return {name: _windows_view(block, row_of_side(side)) for side, name in enumerate(SIDES)}
 
 
 def _windows_view(block: RowBlock, row: int) -> dict[str, object]:
@@ -55,13 +56,13 @@ def _windows_view(block: RowBlock, row: int) -> dict[str, object]:
 
 def table_view(counter_set: CounterSet, subject: int) -> dict[str, object]:
     """Return the view of one table as counted by one vantage."""
-    table_index, rows = counter_set.table_index, np.arange(2 * subject, 2 * subject + 2)
+    table_index, rows = counter_set.table_index, layout.rows_of(subject)
     return {
         "table": table_index.tables[subject],
         "vantage": str(VANTAGES[table_index.vantage[subject]]),
-        "group": table_index.groups[table_index.group[subject]][1] or None,
+        "group": table_index.groups[table_index.group[subject]].name or None,
         "objective": 1 - table_index.allowed(subject),
-        "sides": sides_view(counter_set.tables, 2 * subject),
+        "sides": _sides_view(counter_set.tables, partial(layout.row_of, subject)),
         "outage_seen_after_seconds": dict(
             zip(SIDES, map(to_json_seconds, outage_detection_seconds(counter_set, rows)), strict=True)
         ),
@@ -83,20 +84,19 @@ def slow_to_detect_tables(counter_set: CounterSet) -> list[dict[str, object]]:
 
     The entries have the same format as those that the status shows for canaries.
     """
-    delays, table_index = (
-        outage_detection_seconds(counter_set, np.arange(counter_set.tables.rows)),
-        counter_set.table_index,
-    )
+    table_index = counter_set.table_index
+    delays = outage_detection_seconds(counter_set, np.arange(counter_set.tables.rows))
 
     def soonest(row: int) -> float:
-        subjects = (table_index.find_subject(vantage, table_index.tables[row // 2]) for vantage in VANTAGES)
-        return float(np.nanmin([delays[2 * subject + row % 2] for subject in subjects if subject is not None]))
+        subjects = (table_index.find_subject(vantage, table_index.name_of(row)) for vantage in VANTAGES)
+        rows = [layout.row_of(subject, layout.side_of(row)) for subject in subjects if subject is not None]
+        return float(np.nanmin(delays[rows]))
 
     late = [row for row in np.flatnonzero(delays > SLOW_DETECTION_SECONDS).tolist() if delays[row] <= soonest(row)]
     return [
         {
-            "scope": {"table": table_index.tables[row // 2]},
-            "side": SIDES[row % 2],
+            "scope": {"table": table_index.name_of(row)},
+            "side": SIDES[layout.side_of(row)],
             "windows": _windows_view(counter_set.tables, row),
             "outage_seen_after_seconds": to_json_seconds(delays[row]),
         }
@@ -107,17 +107,17 @@ def slow_to_detect_tables(counter_set: CounterSet) -> list[dict[str, object]]:
 def tables_view(counter_set: CounterSet, order: str, limit: int) -> dict[str, object]:
     """Return the response body: the tables with the highest burn first, plus the service and group totals."""
     window, all_rows = ORDERS[order], slice(0, counter_set.tables.rows)
-    rows = top_rows(counter_set.tables.assessment.burn[window, all_rows], 2 * limit)
-    if len(rows) < 2 * limit:  # fill up with the busiest tables that burned nothing
-        rows = np.append(rows, top_rows(counter_set.tables.rings.window(window, all_rows)[GOOD], 2 * limit))
-    subjects = list(dict.fromkeys((rows // 2).tolist()))[:limit]
+    rows = top_rows(counter_set.tables.assessment.burn[window, all_rows], ROWS_PER_PAIR * limit)
+    if len(rows) < ROWS_PER_PAIR * limit:  # fill up with the busiest tables that burned nothing
+        rows = np.append(rows, top_rows(counter_set.tables.rings.window(window, all_rows)[GOOD], ROWS_PER_PAIR * limit))
+    subjects = list(dict.fromkeys(layout.subject_of(rows).tolist()))[:limit]
     return {
         "at": counter_set.at,
         "tables_total": len(counter_set.table_index.tables),
         "order": order,
         "tables": [table_view(counter_set, subject) for subject in subjects],
         "services": [
-            {"vantage": str(vantage), "sides": sides_view(counter_set.rollups, 2 * v)}
+            {"vantage": str(vantage), "sides": _sides_view(counter_set.rollups, partial(layout.service_wide_rollup, v))}
             for v, vantage in enumerate(VANTAGES)
             if counter_set.table_index.number_of[v]
         ],
@@ -127,13 +127,14 @@ def tables_view(counter_set: CounterSet, order: str, limit: int) -> dict[str, ob
 
 def _groups_view(counter_set: CounterSet, order: str, limit: int) -> list[dict[str, object]]:
     burn = counter_set.rollups.assessment.burn[ORDERS[order], SERVICE_ROWS : counter_set.rollups.rows]
-    numbers = dict.fromkeys((top_rows(burn, 2 * limit) // 2).tolist())
-    named = [n for n in numbers if counter_set.table_index.groups[n][1] != UNGROUPED][:limit]
+    rollups = SERVICE_ROWS + top_rows(burn, ROWS_PER_PAIR * limit)
+    groups = counter_set.table_index.groups
+    named = [number for number in dict.fromkeys(layout.group_of(rollups).tolist()) if groups[number].name != UNGROUPED]
     return [
         {
-            "group": counter_set.table_index.groups[n][1],
-            "vantage": str(VANTAGES[counter_set.table_index.groups[n][0]]),
-            "sides": sides_view(counter_set.rollups, SERVICE_ROWS + 2 * n),
+            "group": groups[number].name,
+            "vantage": str(VANTAGES[groups[number].vantage]),
+            "sides": _sides_view(counter_set.rollups, partial(layout.group_rollup, number)),
         }
-        for n in named
+        for number in named[:limit]
     ]

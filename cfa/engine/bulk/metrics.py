@@ -1,7 +1,6 @@
 """Export Prometheus metrics on the cost and progress of evaluating per-table request counts (shell).
 
-:mod:`cfa.engine.bulk.runner` records the values. It reads the counts from the collector's bulk feed and evaluates
-them every ten seconds; one evaluation is a "tick". ``docs/reference/metrics.md`` lists the metrics.
+:mod:`cfa.engine.bulk.runner` records the values, and ``docs/reference/metrics.md`` lists the metrics.
 """
 
 import time

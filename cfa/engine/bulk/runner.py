@@ -1,7 +1,7 @@
 """Read per-table request counts from a collector, evaluate them, and commit the resulting incidents (shell).
 
 The counts come from the collector's bulk feed, a compact stream meant for very many tables. They are evaluated every
-ten seconds (a "tick") in a worker thread, so the rest of the alarm engine does not wait. The tick's incidents and
+ten seconds in a worker thread, so the rest of the alarm engine does not wait. The tick's incidents and
 notifications are then committed to the state database in one transaction.
 
 About once a minute, right after a tick, the state is written to a checkpoint together with its position in the feed.
@@ -108,7 +108,8 @@ class CounterPipeline:
         self._has_caught_up = False
 
     def _read_checkpoint(self) -> tuple[CounterSet, TableIncidents, CounterTriage]:
-        region, counter_set = self._settings[0], CounterSet(*self._settings[1:])
+        region, objective, false_pages_per_year, group_pattern = self._settings
+        counter_set = CounterSet(objective, false_pages_per_year, group_pattern)
         incidents = TableIncidents(region)
         counter_triage = CounterTriage(region, incidents, counter_set)
         if (saved := self._checkpoints.read(counter_set)) is None:
@@ -228,7 +229,10 @@ class CounterPipeline:
 
     def _caught_up(self, at: float) -> list[IncidentEvent]:
         """At the first tick after a replay, return an event for each open incident, in case the stored one differs."""
-        replayed, self._has_caught_up = [] if self._has_caught_up else self.counter_triage.open_incidents(), True
+        if self._has_caught_up:
+            return []
+        replayed = self.counter_triage.open_incidents()
+        self._has_caught_up = True
         return [IncidentEvent(incident=incident, event="updated", at=at, reason=FIGURES) for incident in replayed]
 
     async def _update_causes(self, at: float) -> tuple[CausesAtTick, ...]:

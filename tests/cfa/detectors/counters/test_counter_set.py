@@ -6,7 +6,8 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from cfa.detectors.counters.counter_set import SERVICE_ROWS, CounterSet
+from cfa.detectors.counters.counter_set import CounterSet
+from cfa.detectors.counters.layout import SERVICE_ROWS
 from cfa.detectors.counters.policy import SEGMENTS
 from cfa.statistics.objective import Objective
 from tests.cfa.detectors.counters.feeding import BEGIN, FeedBuilder
