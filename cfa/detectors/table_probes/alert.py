@@ -1,23 +1,19 @@
 """Track one alert about failing probes: its scope, its state and the attempts since its first failure (pure).
 
-An alert is the canary detector's working state for one failing *scope*, such as a zone or a router. The incident that
-people see is built from the alert.
-
-Probe attempts arrive as numbered *rows* (:mod:`cfa.statistics.attempts`). The alert remembers the number of the last
-row that it counted, so no row is counted twice.
+The incident that people see is built from the alert. Probe attempts arrive as numbered rows, whose ``place`` is the
+index of their path in the cube. The alert remembers the last row that it has counted, so no row is counted twice.
 
 Successes after the last failure are counted separately, as the *tail*. If another failure follows, those successes
 become part of the incident's counts. Otherwise they are evidence that the incident is over.
-
-The *cube* is the index of all scopes and *paths*. A path is the host, endpoint, router and so on of an attempt, and a
-row's ``place`` is the index of its path.
 """
 
 from collections import Counter
 from collections.abc import Collection
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 
+import msgspec
 import numpy as np
+from msgspec import field
 from numpy.typing import NDArray
 
 from cfa.detectors.table_probes.scan import Explanation, scope_mask
@@ -56,8 +52,7 @@ class ProbeShare:
         return jeffreys_interval(self.failures, self.attempts)[1] if self.attempts else 1.0
 
 
-@dataclass(slots=True, kw_only=True)
-class ProbeAlertCounts:
+class ProbeAlertCounts(msgspec.Struct, kw_only=True):
     """The attempts counted within an alert's scope.
 
     Confirmation probes are extra probes sent because of a failure. They count like any other attempt, except that they
@@ -66,8 +61,6 @@ class ProbeAlertCounts:
     * ``sequence``: the sequence number of the last row counted.
     * ``successes``: the successes between the first failure and the last.
     * ``tail``, ``tail_hosts``: the successes since the last failure, in total and by canary host.
-    * ``looks``, ``failed_looks``: the confirmation probes, and those of them that failed.
-    * ``samples``: the failures that help to locate the fault, which are those of scheduled probes.
     * ``wrong``: the number of wrong answers.
     * ``sides``: the failures of reads (0) and of writes (1).
     * ``failed_places``: the failures by index into ``Cube.paths``.
@@ -78,9 +71,9 @@ class ProbeAlertCounts:
     failures: int = 0
     successes: int = 0
     tail: int = 0
-    looks: int = 0
-    failed_looks: int = 0
-    samples: int = 0
+    confirmations: int = field(default=0, name="looks")
+    failed_confirmations: int = field(default=0, name="failed_looks")
+    scheduled_failures: int = field(default=0, name="samples")
     wrong: int = 0
     first_failure_at: Timestamp = NEVER
     last_failure_at: Timestamp = NEVER
@@ -106,14 +99,16 @@ class ProbeAlertCounts:
         return self.failures / self.attempts if self.failures else 0.0
 
     @property
-    def planned(self) -> tuple[int, int]:
-        """The failures and attempts of scheduled probes only, without confirmation probes."""
-        return self.failures - self.failed_looks, self.attempts + self.tail - self.looks
+    def scheduled(self) -> ProbeShare:
+        """The failures and attempts without the confirmation probes."""
+        return ProbeShare(
+            failures=self.failures - self.failed_confirmations, attempts=self.attempts + self.tail - self.confirmations
+        )
 
     @property
     def rate_multiplier(self) -> float:
         """The number of attempts made divided by the number scheduled."""
-        return (self.attempts + self.tail) / max(1, self.planned[1])
+        return (self.attempts + self.tail) / max(1, self.scheduled.attempts)
 
     def add_failures(self, row: Rows, cube: Cube) -> None:
         """Count the failures of one row."""
@@ -129,10 +124,10 @@ class ProbeAlertCounts:
         self.last_failure_received = max(self.last_failure_received, float(row["received"]))
         self.failures += bad
         if row["confirm"]:
-            self.looks += bad
-            self.failed_looks += bad
+            self.confirmations += bad
+            self.failed_confirmations += bad
         else:
-            self.samples += bad
+            self.scheduled_failures += bad
         path = cube.paths[path_index]
         self.bad_hosts[path.host] += bad
         self.sides[path.side] += bad
@@ -149,9 +144,11 @@ class ProbeAlertCounts:
         """
         counted_before = max(1, self.attempts + self.tail)
         self.first_failure_at = at
-        self.failures, self.successes = max(bad, self.failures), max(good - self.tail, self.successes)
+        self.failures = max(bad, self.failures)
+        self.successes = max(good - self.tail, self.successes)
         scale = (self.attempts + self.tail) / counted_before
-        self.looks, self.failed_looks = round(self.looks * scale), min(self.failures, round(self.failed_looks * scale))
+        self.confirmations = round(self.confirmations * scale)
+        self.failed_confirmations = min(self.failures, round(self.failed_confirmations * scale))
 
     def _drop_tail(self) -> None:
         self.tail = 0
@@ -164,7 +161,7 @@ class ProbeAlertCounts:
             return
         host = cube.paths[int(row["place"])].host
         self.good_hosts[host] += good
-        self.looks += good if row["confirm"] else 0
+        self.confirmations += good if row["confirm"] else 0
         if at > self.last_failure_at:
             self.tail += good
             self.tail_hosts[host] += good
@@ -172,8 +169,7 @@ class ProbeAlertCounts:
             self.successes += good
 
 
-@dataclass(slots=True, kw_only=True)
-class ProbeAlert:
+class ProbeAlert(msgspec.Struct, kw_only=True):
     """An alert on one failing scope, with the latest version of its incident.
 
     * ``node``, ``kind``: the scope's index in the cube, and its type, such as ``zone``.
@@ -181,9 +177,8 @@ class ProbeAlert:
     * ``tally``: the attempts counted so far.
     * ``returns``: the number of times that the failure came back soon after closing.
     * ``servers``: the last unhealthy server report, kept so that a recovery does not hide it.
-    * ``answered_until``: when an operator closed the alert by hand; earlier failures cannot reopen it.
+    * ``resolved_at``: when an operator closed the alert by hand; earlier failures cannot reopen it.
     * ``scoped_at``: when the scope last changed.
-    * ``told_at``: when the last event was emitted.
     * ``refreshed_at``: when the incident's details were last recomputed.
     * ``share_paged_for_tables``: set if the alert paged because it explains failures in the request counts of tables.
       It holds the share of the probes that were failing then.
@@ -199,9 +194,9 @@ class ProbeAlert:
     incident: Incident | None = None
     returns: int = 0
     servers: ServerAssessment | None = None
-    answered_until: Timestamp = NEVER
+    resolved_at: Timestamp = field(default=NEVER, name="answered_until")
     scoped_at: Timestamp = NEVER
-    told_at: Timestamp = NEVER
+    last_event_at: Timestamp = field(default=NEVER, name="told_at")
     refreshed_at: Timestamp = NEVER
     closed_at: Timestamp | None = None
     share_paged_for_tables: ProbeShare | None = None
@@ -220,7 +215,7 @@ class ProbeAlert:
     @property
     def covers_until(self) -> float:
         """The time up to which failures belong to this alert and cannot open another."""
-        return max(self.tally.last_failure_at, self.answered_until)
+        return max(self.tally.last_failure_at, self.resolved_at)
 
     def count_new_rows(
         self, cube: Cube, rows: Rows, failures: list[FailedAttempt], others: Collection[Explanation] = ()

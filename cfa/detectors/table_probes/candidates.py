@@ -1,19 +1,18 @@
 """Track the scopes that are blamed for failures from one scan to the next, and match them to open alerts (pure).
 
-A *scope* is a part of the system, such as a zone or a router. A *scan* (:mod:`cfa.detectors.table_probes.scan`) blames
-the recent probe failures on a few scopes. It returns one *explanation* for each, whose ``node`` is the scope's index.
+The scan returns an *explanation* for each scope that it blames, whose ``node`` is the scope's index.
 
 A single scan can blame the wrong scope by chance. A *candidate* therefore records for how long consecutive scans have
 blamed the same scope.
 
-This module also finds alerts to *fold* (merge) into a broader one, such as a router's alert into its zone's. That
+This module also finds alerts to fold into a broader one, such as a router's alert into its zone's. That
 happens only if the scan no longer blames the narrow scope and nearly all of the narrow scope's failures lie inside the
 broad one. Both conditions keep an independent fault from being hidden.
 """
 
 from collections.abc import Iterator
-from dataclasses import dataclass, field
 
+import msgspec
 import numpy as np
 from numpy.typing import NDArray
 
@@ -116,18 +115,17 @@ ExplanationKey = tuple[int, str | None, str | None]
 """The scope index, connection type and side (read or write) of an explanation."""
 
 
-@dataclass(slots=True, kw_only=True)
-class CandidateScope:
+class CandidateScope(msgspec.Struct, kw_only=True):
     """A scope that consecutive scans have blamed.
 
-    ``case`` is the alert that will open if the failures are serious enough. ``since`` is the time of the first of these
+    The ``alert`` will open if the failures are serious enough. ``since`` is the time of the first of these
     scans, and ``evaluations`` is their number. ``others`` are the explanations that the latest scan ranked higher.
     """
 
-    case: ProbeAlert
+    alert: ProbeAlert = msgspec.field(name="case")
     since: Timestamp
     evaluations: int = 1
-    others: list[ExplanationKey] = field(default_factory=list)
+    others: list[ExplanationKey] = msgspec.field(default_factory=list)
 
 
 def update_candidates(
@@ -142,14 +140,14 @@ def update_candidates(
         # detector counts its rows instead.
         if candidate is None:
             candidate = CandidateScope(
-                case=_new_alert(e, before, rows, context), since=context.at, evaluations=0, others=others
+                alert=_new_alert(e, before, rows, context), since=context.at, evaluations=0, others=others
             )
-        elif (candidate.case.connection, candidate.case.side) != (e.connection, e.side):
-            candidate.case = _new_alert(e, before, rows, context)
-        elif not candidate.case.is_open and candidate.others != others:
-            candidate.case.recount(context.cube, rows, context.failures, before, since=context.since)
-        elif not candidate.case.is_open:
-            candidate.case.count_new_rows(context.cube, rows, context.failures, before)
+        elif (candidate.alert.connection, candidate.alert.side) != (e.connection, e.side):
+            candidate.alert = _new_alert(e, before, rows, context)
+        elif not candidate.alert.is_open and candidate.others != others:
+            candidate.alert.recount(context.cube, rows, context.failures, before, since=context.since)
+        elif not candidate.alert.is_open:
+            candidate.alert.count_new_rows(context.cube, rows, context.failures, before)
         candidate.evaluations, candidate.others = candidate.evaluations + 1, others
         candidates[e.node] = candidate
     return candidates

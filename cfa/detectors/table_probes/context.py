@@ -3,18 +3,14 @@
 The canary detector opens incidents when probes fail. Each time it runs, the evaluator hands it a read-only
 :class:`EvaluationContext` with the recent probe results, the statistics and the servers' own reports.
 
-A *scope* is a part of the system that can be blamed, such as a zone or an endpoint. In the code, ``node`` is a scope's
-index and ``side`` is read or write. The context prepares the *scan*, the search for the scopes that best explain the
-failures (:mod:`cfa.detectors.table_probes.scan`).
-
-A scope's *evidence* measures how unlikely its failures would be if it met its availability objective. The evidence
-builds up over time, so it can also reveal a *slow burn*. That is a failure ratio which exceeds the objective but is too
-low to show within one minute.
+In the code, ``node`` is a scope's index in the cube, and ``side`` is read or write. A scope's evidence builds up over
+time, so it can also reveal a *slow burn*: a failure ratio that exceeds the objective, but is too low to show in a minute.
 """
 
 from collections.abc import Callable, Collection, Iterator
 from dataclasses import dataclass
 from math import log
+from typing import NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
@@ -38,6 +34,13 @@ SLOW_BURN_KINDS = frozenset(name for name, kind in KINDS.items() if kind.pages) 
 """The scope kinds checked for slow burns. A network path (kind ``path``) has too few attempts for that."""
 
 BURN_SEVERITIES: tuple[Severity | None, ...] = (None, "ticket", "page")
+
+
+class _BurningScope(NamedTuple):
+    node: int
+    side: int
+    score: float
+    """The log evidence minus ln(number of scopes of its kind), since one of many scopes may look bad by chance."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -126,43 +129,28 @@ class EvaluationContext:
         return BURN_SEVERITIES[int(by_side.max() if side is None else by_side[SIDES.index(side)])]
 
     def worst_burn_rule_match(self) -> tuple[int, str] | None:
-        """Return the scope and side that meet the most severe burn-rate rule, or None.
-
-        Ties are broken by the same score as in :meth:`strongest_slow_burn`.
-        """
+        """Return the scope and side that meet the most severe burn-rate rule, or None. The score breaks ties."""
         if self.burn_levels is None or not self.burn_levels.any():
             return None
-        kinds = [kind for kind, _ in self.cube.nodes]
-        matches = [
-            (
-                int(self.burn_levels[node, side]),
-                float(self.log_evidence[node, side]) - log(kinds.count(kinds[node])),
-                -node,
-                side,
-            )
-            for node, side in np.argwhere(self.burn_levels > 0).tolist()
-            if kinds[node] in SLOW_BURN_KINDS
-        ]
-        # The index is negated so that the lowest wins a tie. A positive value can only be the default, for no match.
-        _, _, node, side = max(matches, default=(0, 0.0, 1, 0))
-        return None if node > 0 else (-node, SIDES[side])
+        levels = self.burn_levels
+        # Of equals, the first scope wins, and its writes before its reads.
+        matches = sorted(self._slow_burn_candidates(levels > 0), key=lambda match: (match.node, -match.side))
+        worst = max(matches, key=lambda match: (levels[match.node, match.side], match.score), default=None)
+        return None if worst is None else (worst.node, SIDES[worst.side])
 
     def strongest_slow_burn(self) -> tuple[int, str] | None:
-        """Return the scope and side with the strongest evidence above the threshold, or None.
+        """Return the scope and side with the strongest evidence above the threshold, or None."""
+        matches = self._slow_burn_candidates(self.log_evidence >= self.log_threshold)
+        best = max(matches, key=lambda match: match.score, default=None)
+        return None if best is None else (best.node, SIDES[best.side])
 
-        The score is the log evidence minus ln(number of scopes of that kind), since one of many scopes may look bad by
-        chance. Only scope kinds that may page are considered.
-        """
-        best: tuple[float, int, int] | None = None
-        for node, side in np.argwhere(self.log_evidence >= self.log_threshold).tolist():
-            kind = self.cube.nodes[node][0]
-            if kind not in SLOW_BURN_KINDS:
-                continue
-            scopes_of_kind = sum(other_kind == kind for other_kind, _ in self.cube.nodes)
-            score = float(self.log_evidence[node, side]) - log(scopes_of_kind)
-            if best is None or score > best[0]:
-                best = (score, node, side)
-        return None if best is None else (best[1], SIDES[best[2]])
+    def _slow_burn_candidates(self, is_selected: NDArray[np.bool_]) -> Iterator[_BurningScope]:
+        """Yield the scopes and sides of a ``[node, side]`` mask whose kind is checked for slow burns."""
+        for node, side in np.argwhere(is_selected).tolist():
+            kind, _ = self.cube.nodes[node]
+            if kind in SLOW_BURN_KINDS:
+                scopes_of_kind = sum(other_kind == kind for other_kind, _ in self.cube.nodes)
+                yield _BurningScope(node, side, float(self.log_evidence[node, side]) - log(scopes_of_kind))
 
     def build_scan(self, explained: NDArray[np.bool_], favoured: Collection[int] = ()) -> ScopeScan | None:
         """Return a scan of the attempts since ``since`` without the ``explained`` rows, or None if none failed.
@@ -223,12 +211,13 @@ class EvaluationContext:
         A single report is not enough. Zones do not lose or regain power at the same instant, so a host may report the
         first or last moment of an outage without having seen the rest.
         """
-        hosts, hosts_and_zones = self.cube.observer.take(rows["place"]), list(self.cube.observer_indices)
+        hosts = self.cube.observer.take(rows["place"])
+        zone_of_host = [zone for _name, zone in self.cube.observer_indices]
         failed = rows["at"][rows["bad"] > 0]
         # Successes carry the start of their second as their time, and are sent when that second ends. A host that
         # reported the second in which the failures began was therefore still running after they began.
         reporting = np.flatnonzero(np.bincount(hosts[rows["at"] >= int(began)])).tolist()
-        return (hosts_and_zones[n][1] for n in reporting if not self._missed_most(rows.compress(hosts == n), failed))
+        return (zone_of_host[n] for n in reporting if not self._missed_most(rows.compress(hosts == n), failed))
 
     def _missed_most(self, host_rows: Rows, failed: NDArray[np.float64]) -> bool:
         """Return whether the host was absent at most of the ``failed`` times.
@@ -238,9 +227,8 @@ class EvaluationContext:
         report_times = np.append(np.sort(host_rows["received"]), self.at)
         gaps = np.diff(report_times)
         # The host's attempts per second while it was reporting, which leaves out the long gaps.
-        rate = float(host_rows["good"].sum() + host_rows["bad"].sum()) / max(
-            1.0, float(gaps[gaps < REPORT_DELAY_SECONDS].sum())
-        )
+        reporting_seconds = max(1.0, float(gaps[gaps < REPORT_DELAY_SECONDS].sum()))
+        rate = float(host_rows["good"].sum() + host_rows["bad"].sum()) / reporting_seconds
         silent = (gaps >= REPORT_DELAY_SECONDS) & (rate * gaps >= MIN_MISSED_ATTEMPTS)
         # For each failure, the index of the gap in which it lies.
         within = np.searchsorted(report_times, failed, side="right") - 1

@@ -1,8 +1,7 @@
 """Build the details of an incident about failing probes: summary text, statistics and blast radius (pure).
 
-The canary detector calls :func:`details_of` whenever it opens or refreshes an incident. The inputs are the *alert*,
-which holds the failing scope (such as a zone) and its counts, and the context of the current evaluation. In the code,
-``node`` is the index of a scope, and a *path* records the host, endpoint, router and so on of an attempt.
+The canary detector calls :func:`details_of` whenever it opens or refreshes an incident. In the code, ``node`` is the
+index of a scope in the cube, and ``place`` that of a path.
 """
 
 from collections.abc import Iterable, Mapping
@@ -90,13 +89,17 @@ def _shown_cost(alert: ProbeAlert, context: EvaluationContext) -> float:
             planned_rate += inventory.store_probes_per_second
         elif service in inventory.services:
             planned_rate += inventory.services[service].probes_per_second
-    return budget_burned(*alert.tally.planned, context.allowed(alert.node), planned_rate or context.region_rate)
+    return _budget_burned_at(planned_rate or context.region_rate, alert, context)
 
 
 def budget_burned_by(alert: ProbeAlert, context: EvaluationContext) -> float:
     """Return the fraction of the region's 30-day error budget that the alert has cost so far."""
-    allowed = context.allowed(alert.node)
-    return budget_burned(*alert.tally.planned, allowed, context.region_rate)
+    return _budget_burned_at(context.region_rate, alert, context)
+
+
+def _budget_burned_at(probes_per_second: float, alert: ProbeAlert, context: EvaluationContext) -> float:
+    scheduled = alert.tally.scheduled
+    return budget_burned(scheduled.failures, scheduled.attempts, context.allowed(alert.node), probes_per_second)
 
 
 def strictest_allowed(alert: ProbeAlert, context: EvaluationContext) -> float:
@@ -113,7 +116,7 @@ def projected_burn_of(alert: ProbeAlert, context: EvaluationContext, rows: Rows)
     counts, seconds = alert.tally, context.at - alert.tally.first_failure_at
     rows = rows.compress(rows["at"] >= counts.first_failure_at)  # earlier failures belong to another alert
     inside = rows.compress(scope_mask(context.cube, rows["place"], alert.node, alert.connection, alert.side))
-    rate = counts.planned[1] / max(seconds, 1.0)
+    rate = counts.scheduled.attempts / max(seconds, 1.0)
     # A scope without a budget of its own spends the region's. ``part`` is then its fraction of the region's attempts.
     trend = FailureTrend(
         failures=counts.failures,
@@ -262,8 +265,11 @@ def build_summary(
     counted_from = alert.tally.first_failure_at
     first = counted_from if alert.returns else _first_failure(alert, context)
     # If the failure began well before the counts do, say "of the last N attempts", because they cover only its end.
-    since, last = (time_of_day(first), "the last ") if counted_from - first >= 10 else (time_of_day(counted_from), "")
-    statistics = f"{evidence.failures:,} of {last}{evidence.attempts:,} attempts ({percent(evidence.share_low)}–{percent(evidence.share_high)})"
+    began_before_counts = counted_from - first >= 10
+    since = time_of_day(first if began_before_counts else counted_from)
+    the_last = "the last " if began_before_counts else ""
+    bounds = f"{percent(evidence.share_low)}–{percent(evidence.share_high)}"
+    statistics = f"{evidence.failures:,} of {the_last}{evidence.attempts:,} attempts ({bounds})"
     paths = [context.cube.paths[path_index] for path_index in alert.tally.failed_places]
     zones = join_names(_sorted_names(path.observer_zone for path in paths))
     if not KINDS[alert.kind].pages:

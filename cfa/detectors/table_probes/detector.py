@@ -1,19 +1,15 @@
 """Open, update and close incidents for failing canary probes (pure).
 
-A *scope* is a part of the system, such as a zone or a router. Before each evaluation, a *scan*
-(:mod:`cfa.detectors.table_probes.scan`) blames the recent failures on a few scopes.
-
-The scan returns one *explanation* for each blamed scope. An explanation's ``node`` is the scope's index, and its *gain*
-scores how well the scope fits the failures.
-
-This module tracks each explanation as an *alert*, and opens an incident once the alert deserves a page or a ticket.
+Before each evaluation, the scan blames the recent failures on a few scopes, and returns an *explanation* for each. Its
+``node`` is the scope's index, and its *gain* scores how well the scope fits the failures. This module tracks each
+explanation as an alert, and opens an incident once the alert deserves a page or a ticket.
 
 Five rules keep one fault from opening many incidents:
 
 * An explanation that overlaps an open incident belongs to it, and may change that incident's scope.
 * A broader scope that begins to fail together with a paged one waits, because it will probably take that one's place.
 * Brief storage failures during or just after a larger incident open no incident of their own.
-* A narrow incident is *folded* (merged) into a broader one that explains its failures.
+* A narrow incident is folded into a broader one that explains its failures.
 * A failure that returns soon after closing reopens its incident, which then needs more evidence to close.
 """
 
@@ -88,6 +84,10 @@ STATISTICS_EVENT_SECONDS = 5.0
 """The interval at which an open incident's statistics are recorded in an event that notifies nobody."""
 
 
+LATEST_SECONDS = 10
+"""The results of this time show whether canaries are reporting, and whether the region is healthy."""
+STILL_PROBED_SECONDS = 30
+"""A scope that has had an attempt within this time is still being probed."""
 REOPEN_SIGNALS = {"page": AlarmSignal.PAGE_AGAIN, "ticket": AlarmSignal.TICKET_AGAIN}
 
 
@@ -222,7 +222,7 @@ class CanaryDetector:
         """Return whether ``e`` is a brief storage failure caused by a larger incident, judging by its ``rows``."""
         if not KINDS[e.kind].storage:
             return False
-        counts = self.candidates[e.node].case.tally
+        counts = self.candidates[e.node].alert.tally
         inside = scope_mask(context.cube, rows["place"], e.node, e.connection, e.side)
         if time_failing(rows["at"][inside & (rows["bad"] > 0)]) >= AFTERMATH_SUSTAINED_SECONDS:
             return False
@@ -239,14 +239,13 @@ class CanaryDetector:
 
     def _maybe_open(self, e: Explanation, rows: Rows, context: EvaluationContext) -> list[IncidentEvent]:
         """Open an alert for a candidate that deserves a page or a ticket and whose scope is stable."""
-        alert = self.candidates[e.node].case
+        alert = self.candidates[e.node].alert
         decision = self._decide(alert, context, rows)
-        needed = (
-            self._thresholds_of(alert, context).stable_seconds if decision.severity == "page" else STABLE_TICKET_SECONDS
-        )
+        is_page = decision.severity == "page"
+        needed = self._thresholds_of(alert, context).stable_seconds if is_page else STABLE_TICKET_SECONDS
         if decision.severity not in ("page", "ticket") or not self.is_stable(e.node, context.at, needed):
             return []
-        if alert.tally.samples < SCOPE_SAMPLES[decision.severity] and not alert.tally.wrong:
+        if alert.tally.scheduled_failures < SCOPE_SAMPLES[decision.severity] and not alert.tally.wrong:
             return []  # too few failures to locate the scope
         if self.open and e.gain < context.alone_log_threshold:
             return []  # the scope's evidence includes the open incident's failures, so the gain alone must suffice
@@ -270,10 +269,8 @@ class CanaryDetector:
             alert.returns = earlier.returns + 1
             if earlier.incident is not None:
                 signal = REOPEN_SIGNALS[decision.severity]
-                alert.incident, earlier.incident = (
-                    reopen_incident(earlier.incident, context.at, alert.tally.first_failure_at),
-                    None,
-                )
+                alert.incident = reopen_incident(earlier.incident, context.at, alert.tally.first_failure_at)
+                earlier.incident = None  # it must not be listed as closed too
         self.open.append(alert)
         return self._apply(alert, signal, decision.reason, context)
 
@@ -341,8 +338,9 @@ class CanaryDetector:
         """Close, escalate or refresh an open alert. Failures explained by ``others`` cannot escalate it."""
         # An alert has no failures left if the hosts that saw them are no longer trusted ("recused").
         if not alert.tally.failures:
-            close_reason = "witnesses_recused" if self._is_disproved(alert, context) else None
-            return self._apply(alert, AlarmSignal.CLEAR, close_reason, context) if close_reason else []
+            if not self._is_disproved(alert, context):
+                return []
+            return self._apply(alert, AlarmSignal.CLEAR, "witnesses_recused", context)
         close_reason = self._close_reason(alert, context)
         if close_reason is not None:
             return self._apply(alert, AlarmSignal.CLEAR, close_reason, context)
@@ -365,21 +363,20 @@ class CanaryDetector:
         merely because no data arrives.
         """
         rows, needed = context.rows, quiet_seconds_needed(alert.returns)
-        if not len(context.received_since(context.at - 10)) or context.at - float(rows["received"][0]) < needed:
+        if (
+            not len(context.received_since(context.at - LATEST_SECONDS))
+            or context.at - float(rows["received"][0]) < needed
+        ):
             return False
         inside = rows.compress(scope_mask(context.cube, rows["place"], alert.node, alert.connection, alert.side))
         failure_ratio = alert.incident.evidence.share if alert.incident else 1.0
         return not len(inside) or int(inside["good"].sum()) >= successes_needed(failure_ratio, alert.returns)
 
     def _close_reason(self, alert: ProbeAlert, context: EvaluationContext) -> str | None:
-        """Return why an alert can close now, or None.
-
-        Besides the alert's counts, this looks at whether its scope was still probed in the last 30 s, and whether all
-        of the region's probes succeeded in the last 10 s.
-        """
-        rows = context.received_since(context.at - 30)
+        """Return why an alert can close now, or None."""
+        rows = context.received_since(context.at - STILL_PROBED_SECONDS)
         mask = scope_mask(context.cube, rows["place"], alert.node, alert.connection, alert.side)
-        elsewhere = context.received_since(context.at - 10)
+        elsewhere = context.received_since(context.at - LATEST_SECONDS)
         return clear_reason(
             quiet=context.at - alert.tally.last_failure_received,
             successes=alert.tally.tail,
@@ -394,7 +391,7 @@ class CanaryDetector:
         """Close an incident on request; only failures of attempts made after now can reopen it."""
         for alert in self.open:
             if alert.incident is not None and alert.incident.id == incident_id:
-                alert.answered_until = context.at
+                alert.resolved_at = context.at
                 self.forget_candidates()
                 return self._apply(alert, AlarmSignal.CLEAR, reason, context)
         return []
@@ -421,15 +418,15 @@ class CanaryDetector:
             return []
         alert.refreshed_at = context.at
         new = with_details(old, details_of(alert, context))
-        if (new.side, new.finding, new.operations) != (old.side, old.finding, old.operations):
-            reason = "side" if new.side != old.side else "finding" if new.finding != old.finding else "operations"
-            return self._apply(alert, AlarmSignal.NEWS, reason, context)
+        for field in ("side", "finding", "operations"):
+            if getattr(new, field) != getattr(old, field):
+                return self._apply(alert, AlarmSignal.NEWS, field, context)
         if _services_in(new) - _services_in(old):
             return self._apply(alert, AlarmSignal.NEWS, "joined", context)
         alert.incident = new
-        if context.at - alert.told_at < STATISTICS_EVENT_SECONDS:
+        if context.at - alert.last_event_at < STATISTICS_EVENT_SECONDS:
             return []
-        alert.told_at = context.at
+        alert.last_event_at = context.at
         return [IncidentEvent(incident=new, event="updated", at=context.at, reason=FIGURES)]
 
     def _apply(
@@ -443,7 +440,7 @@ class CanaryDetector:
             alert.incident, alert.state, Detection(signal, reason, context.at, details)
         )
         if events:
-            alert.incident, alert.told_at = events[-1].incident, context.at
+            alert.incident, alert.last_event_at = events[-1].incident, context.at
         if not alert.is_open:
             alert.closed_at = context.at
             self.open.remove(alert)

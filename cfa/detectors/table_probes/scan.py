@@ -1,10 +1,8 @@
 """Work out where a failure is, by finding the few scopes that best explain the failed probes (pure).
 
-A scope is a part of the system that can be blamed: the region, a zone, an endpoint, a router and so on. Scopes overlap,
-so the same failures can be blamed in many ways. Suppose that 30 of 300 probes fail, and that these 30 are all the
-probes that went through router r1. "The region fails 10 %" is true, but "r1 fails 100 %" fits far better. The scan
-therefore scores every scope by how well it fits, picks the best, sets that scope's attempts aside, and repeats with the
-rest.
+Scopes overlap, so the same failures can be blamed in many ways. Suppose that 30 of 300 probes fail, and that these 30
+are all the probes that went through router r1. "The region fails 10 %" is true, but "r1 fails 100 %" fits far better.
+The scan therefore scores every scope by how well it fits, picks the best, sets its attempts aside, and repeats.
 
 The score is called the *gain*. It is a log likelihood ratio, in natural-log units (nats), minus a penalty that grows
 with the number of similar scopes, since one of many may look bad by chance. This is a Bernoulli scan with a
@@ -20,14 +18,14 @@ The greedy search runs in three ways, and the result with the largest total gain
 3. Pick by gain, but begin with another scope than search 1. Two small scopes may fit better than one around both.
 
 The code uses the indices of :class:`cfa.statistics.cube.Cube`. A ``node`` is the index of a scope, and does not mean a
-storage node. A *path* is one combination of canary host, endpoint, operation, router and so on; attempts are counted
-per path. A ``side`` is read or write. A zone's scope covers the attempts whose router or storage node is in that zone,
-and a canary host's scope covers its own attempts.
+storage node. Attempts are counted per path. A ``side`` is read or write. A zone's scope covers the attempts whose router
+or storage node is in that zone, and a canary host's scope covers its own attempts.
 """
 
 from collections.abc import Collection
 from dataclasses import dataclass, replace
 from math import log
+from typing import NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
@@ -78,8 +76,19 @@ RANK = {kind: rank for rank, kind in enumerate(KINDS)}
 CONNECTIONS: tuple[str | None, ...] = (None, str(Connection.FRESH), str(Connection.POOLED))
 """The values along the connection axis; None means both."""
 
-OPERATIONS: tuple[str | None, ...] = (None, *SIDES)
+SIDE_CHOICES: tuple[str | None, ...] = (None, *SIDES)
 """The values along the side (read, write) axis; None means both."""
+BOTH = 0
+"""The index of None on either axis."""
+BINS_PER_SCOPE = 4
+"""Attempts are summed in this order: fresh reads, fresh writes, pooled reads and pooled writes."""
+
+
+class _ScopeCounts(NamedTuple):
+    """Two arrays that are indexed by scope, by ``CONNECTIONS`` and by ``SIDE_CHOICES``."""
+
+    failures: Floats
+    attempts: Floats
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -136,10 +145,7 @@ def affected_mask(
 
 
 class ScopeScan:
-    """One search for the failing scopes; a new one is built for every evaluation.
-
-    ``f`` and ``n`` hold the failures and the attempts of each path, and ``p0`` is the allowed failure ratio.
-    """
+    """One search for the failing scopes; a new one is built for every evaluation."""
 
     def __init__(
         self,
@@ -161,26 +167,24 @@ class ScopeScan:
         get a bonus. Scope kinds in ``excluded_kinds`` cannot be picked. Attempts at ``lone_endpoints``, which only one
         location probes, are no evidence against its canaries, because no others can contradict them.
         """
-        self.cube, self.p0, self._favoured = cube, allowed, list(favoured)
+        self.cube, self._allowed, self._favoured = cube, allowed, list(favoured)
         self._excluded_ranks = [RANK[kind] for kind in excluded_kinds]
-        self.path_indices, self.f, self.n = path_indices, failures, attempts
+        self.path_indices, self._failures, self._attempts = path_indices, failures, attempts
         self._attempts_while_failing = attempts if attempts_while_failing is None else attempts_while_failing
-        self._connection_side_offsets = (2 * (~cube.fresh[path_indices]).astype(np.int64) + cube.side[path_indices])[
-            :, None
-        ]
         scopes_of_path = cube.membership[path_indices].astype(np.int64)
         self._kind_ranks = np.array([RANK.get(kind, -1) for kind, _ in cube.nodes], np.int64)
         # Take the attempts at lone endpoints out of the scopes that blame canaries ("observers").
-        if lone := [node for name in lone_endpoints if (node := cube.node_index(("endpoint", (name,)))) != NO_NODE]:
+        lone_nodes = (cube.node_index(("endpoint", (name,))) for name in lone_endpoints)
+        if lone := [node for node in lone_nodes if node != NO_NODE]:
             is_observer = np.isin(self._kind_ranks[scopes_of_path], (RANK["observer"], RANK["observer_zone"]))
             scopes_of_path[is_observer & np.isin(scopes_of_path, lone).any(axis=1, keepdims=True)] = NO_NODE
         self._scope_count = len(cube.nodes)
-        # Each scope has four bins, for (fresh, pooled) by (read, write), so that one ``bincount`` sums all scopes.
-        # Entries with ``NO_NODE`` go to an extra scope at the end, which ``_count`` drops.
-        self._count_bins = (
-            np.where(scopes_of_path == NO_NODE, self._scope_count, scopes_of_path) * 4 + self._connection_side_offsets
-        )
-        # The pair (failures, attempts). In each, ``[scope, 0, 0]`` is the sum over both connection types and sides.
+        # Each path gets a bin in each of its scopes, so that one ``bincount`` sums all scopes. Entries with ``NO_NODE``
+        # go to an extra scope at the end, which ``_count`` drops.
+        is_pooled = ~cube.fresh[path_indices]
+        bin_in_scope = len(SIDES) * is_pooled.astype(np.int64) + cube.side[path_indices]
+        first_bins = BINS_PER_SCOPE * np.where(scopes_of_path == NO_NODE, self._scope_count, scopes_of_path)
+        self._count_bins = first_bins + bin_in_scope[:, None]
         self._totals = self._count(np.ones(len(path_indices), np.bool_))
         self._penalty = self._compute_penalties()
 
@@ -206,7 +210,7 @@ class ScopeScan:
         scope that still has failures. If it counted once per scope, five services that were blamed before would collect
         five bonuses, and the single explanation "the region is failing" could not win against them.
         """
-        previous = {node for node in self._favoured if self._totals[0][node, 0, 0]}
+        previous = {node for node in self._favoured if self._totals.failures[node, BOTH, BOTH]}
         named = [e.node for e in solution]
         gain = sum(e.gain for e in solution) - FAVOUR_NATS * sum(node in previous for node in named)
         return gain + FAVOUR_NATS * previous.issubset(named)
@@ -218,7 +222,7 @@ class ScopeScan:
         becomes that service.
         """
         own_kind, values = self.cube.nodes[e.node]
-        attempts = self._totals[1][:, 0, 0]
+        attempts = self._totals.attempts[:, BOTH, BOTH]
         equivalents: list[int] = []
         if own_kind == "table" and (service := service_of(values[0])):
             equivalents = [self.cube.node_index(("service", (service,)))]
@@ -240,7 +244,7 @@ class ScopeScan:
         """Return whether ``e`` is an operation whose failures are all accounted for by one other explanation."""
         if e.kind != OPERATION_KIND:
             return False
-        failed = self.path_indices[self._mask(e) & (self.f > 0)]
+        failed = self.path_indices[self._mask(e) & (self._failures > 0)]
         others = (
             affected_mask(self.cube, failed, o.node, o.connection, o.side) for o in among if o.kind != OPERATION_KIND
         )
@@ -249,7 +253,7 @@ class ScopeScan:
     def gain_of(self, node: int, connection: str | None, side: str | None) -> float:
         """Return an explanation's gain over all attempts of this scan."""
         inside = scope_mask(self.cube, self.path_indices, node, connection, side)
-        gain, _, _ = self._score(inside, node, CONNECTIONS.index(connection), OPERATIONS.index(side))
+        gain, _, _ = self._score(inside, node, connection, side)
         return gain
 
     def _search_alternatives(self, first: int) -> list[ExplanationSet]:
@@ -267,7 +271,7 @@ class ScopeScan:
         """Pick the best explanation, set its attempts aside, and repeat; the first pick may not be in ``without``."""
         remaining = np.ones(len(self.path_indices), np.bool_)
         chosen: list[Explanation] = []
-        while len(chosen) < MAX_EXPLANATIONS and self.f[remaining].sum():
+        while len(chosen) < MAX_EXPLANATIONS and self._failures[remaining].sum():
             best = self._best_explanation(remaining, contrast=contrast, without=without if not chosen else ())
             if best is None or best.gain < (MIN_CONTRAST_GAIN if contrast else MIN_GAIN):
                 break
@@ -286,9 +290,7 @@ class ScopeScan:
         # Score them again in order, so that each attempt counts once, and drop those that no longer gain enough.
         remaining, refined = np.ones(len(self.path_indices), np.bool_), list[Explanation]()
         for e, mask in zip(members, masks, strict=True):
-            gain, failures, attempts = self._score(
-                mask & remaining, e.node, CONNECTIONS.index(e.connection), OPERATIONS.index(e.side)
-            )
+            gain, failures, attempts = self._score(mask & remaining, e.node, e.connection, e.side)
             if gain >= MIN_GAIN:
                 refined.append(replace(e, failures=failures, attempts=attempts, gain=gain))
                 remaining &= ~mask
@@ -305,7 +307,7 @@ class ScopeScan:
             & scope_mask(self.cube, self.path_indices, e.node, e.connection, e.side)
             & ~self.cube.multi_partition[self.path_indices]
         )
-        if not self.f[inside].any():
+        if not self._failures[inside].any():
             return e
         # Find the partition scope of each path, or ``NO_NODE``. ``worst`` is that of the path with the most failures.
         members = self.cube.membership[self.path_indices[inside]]
@@ -313,7 +315,7 @@ class ScopeScan:
         partitions = np.where(
             of_partition.any(axis=1), members.max(axis=1, where=of_partition, initial=NO_NODE), NO_NODE
         )
-        f, n = self.f[inside], self._attempts_while_failing[inside]
+        f, n = self._failures[inside], self._attempts_while_failing[inside]
         worst = int(partitions[int(np.argmax(f))])
         others = partitions != worst
         if (
@@ -322,44 +324,41 @@ class ScopeScan:
             or f[others].sum() > MAX_OTHER_FAILURE_RATIO * f.sum()
         ):
             return e
-        connection_index, side_index = CONNECTIONS.index(e.connection), OPERATIONS.index(e.side)
         rows = remaining & scope_mask(self.cube, self.path_indices, worst, e.connection, e.side)
-        gain, failures, attempts = self._score(rows, worst, connection_index, side_index)
+        gain, failures, attempts = self._score(rows, worst, e.connection, e.side)
         if gain < MIN_GAIN:
             return e
         return replace(
             e, node=worst, kind="partition", failures=failures, attempts=attempts, gain=min(gain, e.gain)
         )  # only a more precise name, so the gain must not increase
 
-    def _score(self, inside: Mask, node: int, connection_index: int, side_index: int) -> tuple[float, int, int]:
+    def _score(self, inside: Mask, node: int, connection: str | None, side: str | None) -> tuple[float, int, int]:
         """Return the gain, failures and attempts of an explanation, counting only the paths in the mask ``inside``."""
-        f, n = int(self.f[inside].sum()), int(self.n[inside].sum())
-        ratio = float(_log_ratio(np.array([float(f)]), np.array([float(n)]), self.p0)[0])
-        return ratio - float(self._penalty[node, connection_index, side_index]), f, n
+        f, n = int(self._failures[inside].sum()), int(self._attempts[inside].sum())
+        ratio = float(_log_ratio(np.array([float(f)]), np.array([float(n)]), self._allowed)[0])
+        return ratio - float(self._penalty[node, CONNECTIONS.index(connection), SIDE_CHOICES.index(side)]), f, n
 
-    def _remaining_counts(self, remaining: Mask) -> tuple[Floats, Floats]:
+    def _remaining_counts(self, remaining: Mask) -> _ScopeCounts:
         """Return the failures and attempts of the ``remaining`` paths, in the layout of :meth:`_count`."""
         removed = ~remaining
         # If fewer than half of the paths are removed, it is quicker to count those and subtract them.
         if removed.any() and 2 * removed.sum() < len(removed):
             f, n = self._count(removed)
-            return self._totals[0] - f, self._totals[1] - n
+            return _ScopeCounts(self._totals.failures - f, self._totals.attempts - n)
         return self._count(remaining) if removed.any() else self._totals
 
-    def _count(self, rows: Mask) -> tuple[Floats, Floats]:
-        """Sum the failures and the attempts of the selected paths into two ``[scope, connection, side]`` arrays.
-
-        The connection axis is (both, fresh, pooled), and the side axis is (both, read, write).
-        """
-        bins, length = self._count_bins[rows].ravel(), 4 * (self._scope_count + 1)
+    def _count(self, rows: Mask) -> _ScopeCounts:
+        """Sum the failures and the attempts of the selected paths."""
+        bins, length = self._count_bins[rows].ravel(), BINS_PER_SCOPE * (self._scope_count + 1)
         width = self._count_bins.shape[1]
         tables = []
-        for counts in (self.f, self.n):
+        for counts in (self._failures, self._attempts):
             flat = np.bincount(bins, np.repeat(counts[rows], width), length).astype(np.float64, copy=False)
-            sums = flat.reshape(-1, 2, 2)[: self._scope_count]
+            sums = flat.reshape(-1, 2, 2)[: self._scope_count]  # by scope, (fresh, pooled) and (read, write)
+            # Put the sum of both connection types, and then that of both sides, at the index ``BOTH``.
             sums = np.concatenate([sums.sum(axis=1, keepdims=True), sums], axis=1)
             tables.append(np.concatenate([sums.sum(axis=2, keepdims=True), sums], axis=2))
-        return tables[0], tables[1]
+        return _ScopeCounts(*tables)
 
     def _compute_penalties(self) -> Floats:
         """Return the penalty of every possible explanation, as a ``[scope, connection, side]`` array.
@@ -368,7 +367,7 @@ class ScopeScan:
         infinite for a scope that must not be picked.
         """
         scopes_per_kind = np.bincount(
-            self._kind_ranks[(self._totals[1][:, 0, 0] > 0) & (self._kind_ranks >= 0)], minlength=len(KINDS)
+            self._kind_ranks[(self._totals.attempts[:, BOTH, BOTH] > 0) & (self._kind_ranks >= 0)], minlength=len(KINDS)
         )
         base = np.log(np.maximum(scopes_per_kind, 1))[np.maximum(self._kind_ranks, 0)] + log(len(KINDS) + 1)
         base[self._kind_ranks == RANK[OPERATION_KIND]] += OPERATION_PENALTY_NATS
@@ -382,23 +381,30 @@ class ScopeScan:
     ) -> Explanation | None:
         """Return the best explanation of the ``remaining`` paths, or None if no scope has a positive gain."""
         f, n = self._remaining_counts(remaining)
-        gains = _log_ratio(f, n, self.p0) - self._penalty
+        gains = _log_ratio(f, n, self._allowed) - self._penalty
         gains[(self._kind_ranks == RANK["path"])[:, None, None] & (f < MIN_PATH_FAILURES)] = -np.inf
-        score = _contrast(f, n, float(self.f[remaining].sum()), float(self.n[remaining].sum())) if contrast else gains
+        score = (
+            _contrast(f, n, float(self._failures[remaining].sum()), float(self._attempts[remaining].sum()))
+            if contrast
+            else gains
+        )
         score = np.where((gains > 0) & np.isfinite(gains), score, -np.inf)
         score[list(without)] = -np.inf
         if not np.isfinite(score).any():
             return None
-        # Break ties by the order of kinds, then unqualified before qualified, then the scope that was seen first.
+
+        def precedence(tie: list[int]) -> tuple[int, bool, bool, list[int]]:
+            """Prefer by the order of kinds, then unqualified to qualified, then the scope that was seen first."""
+            node, connection_index, side_index = tie
+            return self._kind_ranks[node], connection_index != BOTH, side_index != BOTH, tie
+
         ties = np.argwhere(score >= score.max() - 1e-6)
-        node, connection_index, side_index = min(
-            ties.tolist(), key=lambda i: (self._kind_ranks[i[0]], i[1] > 0, i[2] > 0, i)
-        )
+        node, connection_index, side_index = min(ties.tolist(), key=precedence)
         best = Explanation(
             node=node,
             kind=self.cube.nodes[node][0],
             connection=CONNECTIONS[connection_index],
-            side=OPERATIONS[side_index],
+            side=SIDE_CHOICES[side_index],
             failures=int(f[node, connection_index, side_index]),
             attempts=int(n[node, connection_index, side_index]),
             gain=float(gains[node, connection_index, side_index]),

@@ -1,7 +1,6 @@
 """The detector for probes of DynamoDB tables: it decides when to scan their failures, and whom to trust (pure).
 
-The scan is the search for the narrowest scope, such as a zone or a table, that explains recent failures. The cube is
-the index of all scopes, and a ``node`` is a scope's number in it. An episode is a run of failures without a long gap.
+A ``node`` is a scope's number in the cube. An *episode* here is a run of failed probes without a long pause.
 """
 
 from collections import Counter
@@ -116,7 +115,7 @@ class TableProbeDetector:
 
     def suspected_tables(self, at: float) -> set[str]:
         """Return the tables whose probes are failing in a blamed scope that has not paged."""
-        blamed = {node: each.case for node, each in self.alerts.candidates.items()}
+        blamed = {node: each.alert for node, each in self.alerts.candidates.items()}
         blamed |= {alert.node: alert for alert in self.alerts.open}
         return {
             self.statistics.cube.paths[place].table
@@ -231,8 +230,7 @@ class TableProbeDetector:
             if stable and self.observers.is_contradicted(
                 self.statistics.cube, recent_rows, explanation.node, explanation.failures, explanation.attempts
             ):
-                # A scope is a pair of kind and values, and an observer's only value is its host.
-                host = self.statistics.cube.nodes[explanation.node][1][0]
+                _kind, (host,) = self.statistics.cube.nodes[explanation.node]
                 self.observers.mark_untrusted(host, context.at)
                 self.retract_host(host)
                 distrusted = True
