@@ -1,8 +1,7 @@
 """Buffer the canary attempts of the last few minutes as rows of a NumPy array (pure).
 
 The canary detector reads these rows to locate a failure, to choose its severity and to decide that it is over. A row
-counts the attempts made at one time on one *path*, which is one combination of canary host, endpoint, operation, router
-and so on. Rows from untrusted hosts are kept too; readers filter them out. The columns are:
+counts the attempts made at one time on one path. Readers filter out those of untrusted hosts. The columns are:
 
 * ``sequence``: the row's number, in order of arrival.
 * ``at``: when the canary intended to send the request.

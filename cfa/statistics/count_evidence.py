@@ -100,7 +100,7 @@ class BulkSequentialTest:
     """The state of the sequential test for all rows, as arrays indexed by row.
 
     ``allowed`` lists the distinct allowed failure ratios (p0), and ``level[row]`` is the row's index into that list.
-    ``r[row]`` holds one state per alternative. ``good`` counts all of a row's successes, and ``weighed`` counts those
+    ``r[row]`` holds one state per alternative. ``good`` counts all of a row's successes, and ``applied`` counts those
     already applied to ``r``. ``failed`` is true if the row's last request failed.
     """
 
@@ -111,10 +111,10 @@ class BulkSequentialTest:
         self.r: NDArray[np.float32] = np.zeros((self.capacity, WIDTH), np.float32)
         self.failed: NDArray[np.bool_] = np.zeros(self.capacity, np.bool_)
         self.good: Counts = np.zeros(self.capacity, np.int64)
-        self.weighed: Counts = np.zeros(self.capacity, np.int64)
+        self.applied: Counts = np.zeros(self.capacity, np.int64)
         self._factors = likelihood_factors(self.allowed)
 
-    ARRAYS = ("level", "r", "failed", "good", "weighed")
+    ARRAYS = ("level", "r", "failed", "good", "applied")
 
     def reserve(self, rows: int) -> None:
         """Grow the arrays to hold at least ``rows`` rows."""
@@ -162,11 +162,11 @@ class BulkSequentialTest:
             levels = levels[:1]
         r = self.r[rows].astype(np.float64)
         last_failed = self.failed[rows]
-        r, last_failed = _apply_successes(r, last_failed, self.good[rows] - self.weighed[rows], factors, levels)
+        r, last_failed = _apply_successes(r, last_failed, self.good[rows] - self.applied[rows], factors, levels)
         r, last_failed = _apply_failures(r, last_failed, bad, factors, levels)
         r, last_failed = _apply_successes(r, last_failed, good, factors, levels)
         self.r[rows], self.failed[rows] = r, last_failed
-        self.weighed[rows] = self.good[rows] + good
+        self.applied[rows] = self.good[rows] + good
         return np.asarray(np.log(np.maximum(r.mean(axis=1), 1e-300)))
 
     def failures_needed(self, rows: Rows, log_a: Floats) -> Counts:
@@ -181,7 +181,7 @@ class BulkSequentialTest:
         """Clear the evidence of ``rows``. This is always safe, because it only lowers states."""
         self.r[rows] = 0
         self.failed[rows] = False
-        self.weighed[rows] = self.good[rows]
+        self.applied[rows] = self.good[rows]
 
 
 def log_threshold(updates_per_second: Floats, rows: int, false_pages_per_year: float) -> Floats:

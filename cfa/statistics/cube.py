@@ -1,8 +1,7 @@
 """Index every scope for which availability is tracked, and map each canary attempt to its scopes (pure).
 
-A *scope* is a part of the system, such as a zone or an endpoint. One attempt counts towards many scopes. A read sent to
-the endpoint fips through router r1 in zone az1 counts towards the region, az1, fips, "fips in az1", r1 and more. The
-index of all scopes is called the *cube*.
+One attempt counts towards many scopes. A read sent to the endpoint fips through router r1 in zone az1 counts towards
+the region, az1, fips, "fips in az1", r1 and more. The index of all scopes is called the *cube*.
 
 In the code a scope is a ``Node``: its kind and its values, such as ``("zone_endpoint", ("az1", "fips"))``. Only the
 kind ``"node"`` and the field ``AttemptPath.node`` mean a storage node.

@@ -1,6 +1,6 @@
 """Accumulate statistical evidence that canary probes fail more often than the objective allows (pure).
 
-Every *scope* (such as a zone or an endpoint) keeps one running score for reads and one for writes. A failure multiplies
+Every scope, such as a zone or an endpoint, keeps one running score for reads and one for writes. A failure multiplies
 the score, and a success shrinks it. Suppose that the objective allows 0.01 % of probes to fail, and we suspect that 10
 % do. A failure is 1,000 times likelier under the suspicion, so it multiplies the score by 1,000; a success multiplies
 it by about 0.9. An alarm needs the score to reach a threshold, which is chosen to give a set number of false pages per
@@ -47,6 +47,8 @@ outage began can therefore arrive after its first failures. The assumption appli
 
 RATE_SECONDS = 600.0
 """The time constant of the moving average of updates per second."""
+_BEGAN_AT, _FAILURES, _SUCCESSES = range(3)
+"""The last axis of ``SequentialTest._since``."""
 
 
 def alternatives(allowed: float) -> list[float]:
@@ -169,9 +171,12 @@ class SequentialTest:
 
         ``again`` means that the series' previous attempt failed too. ``at`` is a single time or one per scope.
         """
-        rows, failed = 2 * nodes + side, _by_row(self._failed)
-        flags, burst_factor = failed.take(rows, axis=0), self._burst_failure_factor.take(nodes, axis=0)
-        in_burst = np.asarray((flags.any(axis=1) if self.shared else flags[:, host]) | again)[:, None]
+        rows = 2 * nodes + side  # see ``_by_row``
+        failed = _by_row(self._failed)
+        failed_by_host = failed.take(rows, axis=0)
+        follows_failure = failed_by_host.any(axis=1) if self.shared else failed_by_host[:, host]
+        in_burst = np.asarray(follows_failure | again)[:, None]
+        burst_factor = self._burst_failure_factor.take(nodes, axis=0)
         factor = np.where(in_burst, burst_factor, self._failure_factor.take(nodes, axis=0))
         r = np.minimum((1 + _by_row(self._r).take(rows, axis=0)) * factor, CEILING)
         rise = np.log(factor)
@@ -196,16 +201,20 @@ class SequentialTest:
         (rows,) = flat.nonzero()
         if not len(rows):
             return
-        nodes, states, failed = rows // 2, _by_row(self._r), _by_row(self._failed)[:, host]
-        n, after_failure = flat.take(rows).astype(np.float64)[:, None], failed.take(rows)[:, None]
-        good, before = self._success_factor.take(nodes, axis=0), states.take(rows, axis=0)
+        nodes = rows // 2  # see ``_by_row``
+        states = _by_row(self._r)
+        before = states.take(rows, axis=0)
+        failed = _by_row(self._failed)[:, host]
+        after_failure = failed.take(rows)[:, None]
+        n = flat.take(rows).astype(np.float64)[:, None]
+        good = self._success_factor.take(nodes, axis=0)
         # The first success after a failure has a factor of its own. The ``left`` others have the usual one.
         if after_failure.any():
-            r, left = (
-                np.where(after_failure, (1 + before) * self._success_after_failure_factor.take(nodes, axis=0), before),
-                n - after_failure,
-            )
-            states[rows], failed[rows] = np.where(left > 0, _repeat_update(r, good, left), r), False
+            first_factor = self._success_after_failure_factor.take(nodes, axis=0)
+            after_first = np.where(after_failure, (1 + before) * first_factor, before)
+            left = n - after_failure
+            states[rows] = np.where(left > 0, _repeat_update(after_first, good, left), after_first)
+            failed[rows] = False
         else:
             states[rows] = _repeat_update(before, good, n)
         path = _by_row(self._path).take(rows, axis=0)
@@ -224,16 +233,16 @@ class SequentialTest:
 
         That holds if p_k ≥ c, the successes are few, and the failures began in or after the successes' second.
         """
-        began = np.floor(_by_row(self._since).take(rows, axis=0)[:, :, 0]) >= requested_at
+        began = np.floor(_by_row(self._since).take(rows, axis=0)[:, :, _BEGAN_AT]) >= requested_at
         return np.asarray(began & (path > 0) & (self._pk.take(rows // 2, axis=0) >= self.c) & (n <= MAX_LATE_SUCCESSES))
 
     def _update_cusum(self, rows: Any, rise: Floats, *, bad: int, good: Any, at: Any) -> None:
         """Advance the CUSUM paths. A path that falls to 0 restarts, because any change must be later than ``at``."""
         paths, dates = _by_row(self._path), _by_row(self._since)
         path, since = paths.take(rows, axis=0), dates.take(rows, axis=0)
-        np.copyto(since[:, :, 0], np.asarray(at, np.float64).reshape(-1, 1), where=path <= 0)
-        since[:, :, 1] += bad
-        since[:, :, 2] += good
+        np.copyto(since[:, :, _BEGAN_AT], np.asarray(at, np.float64).reshape(-1, 1), where=path <= 0)
+        since[:, :, _FAILURES] += bad
+        since[:, :, _SUCCESSES] += good
         path = np.maximum(path + rise, 0)
         since *= (path > 0)[:, :, None]
         paths[rows], dates[rows] = path, since

@@ -1,8 +1,7 @@
 """Decide whether a failure deserves a page, a ticket or only a record ("watch") (pure).
 
-The decision is made for one *scope*, such as a zone or an endpoint. A page needs both *evidence*, meaning that the
-failures are not chance, and *materiality*, meaning that a response cannot wait. Evidence alone gives a ticket.
-Materiality alone gives a watch, unless it rests only on the estimate described below.
+A page needs both evidence that a scope's failures are not chance, and materiality: a response cannot wait. Evidence
+alone gives a ticket. Materiality alone gives a watch, unless it rests only on the estimate described below.
 
 A failure is material in two cases. In the first, a high ratio of attempts keeps failing. In the second, the failure
 will have burned 2 % of the 30-day error budget (the SRE workbook's paging level) by the time the on-call engineer acts.
@@ -208,7 +207,8 @@ def _decide_by_gates(inputs: SeverityInputs) -> SeverityDecision:
     run = inputs.run
     # Two crashed storage nodes in one zone look like a zone failure. Their replication groups will still elect new
     # leaders, so wait as long as for a storage node.
-    gates, duration_kind = inputs.gates, KINDS["node"] if inputs.kind == "zone" and inputs.by_storage_nodes else kind
+    gates = inputs.gates
+    duration_kind = KINDS["node"] if inputs.kind == "zone" and inputs.by_storage_nodes else kind
     sustained = gates.sustained(duration_kind, inputs.allowed)
     sustained_failure = run is not None and not run.ended and run.fails_at_least(gates.share) and run.span >= sustained
     burned = inputs.burned >= gates.budget_share and inputs.span >= sustained

@@ -1,15 +1,13 @@
 """Update all of the alarm engine's canary statistics from incoming probe results (pure).
 
-The evaluator passes in each canary entry that it reads from the collector. An entry holds *readings*, each of which
-counts the outcomes of one probe in one second. They are added to four structures:
+The readings of each canary entry from the feed are added to four structures:
 
 * the rolling windows, which give availability over 5 minutes to 30 days;
 * the status matrix, which shows the last minute on the status page;
 * the sequential test, which accumulates *evidence* that failures exceed the objective;
 * the recent attempts, which are used to locate a failure.
 
-The windows and the test count per *scope*, such as a zone or an endpoint; ``node`` in the code is a scope's index. An
-attempt's *path* (its host, endpoint, router and so on) determines its scopes; see :mod:`cfa.statistics.cube`.
+The windows and the test count per scope. In the code, ``node`` is a scope's index in the cube, and ``place`` a path's.
 """
 
 from collections.abc import Iterable
@@ -143,13 +141,10 @@ class CanaryStatistics:
             if counts.get(failure.outcome, 0) > 0:
                 counts[failure.outcome] -= 1
                 path_index = self.cube.path_index(path_of(reading.series, failure))
+                good = int(failure.outcome is Outcome.SUCCESS)  # a success with a warning is reported individually too
                 bad, excluded = int(failure.outcome.is_bad), int(failure.outcome.is_excluded)
                 wrong = int(failure.outcome is Outcome.WRONG_ANSWER)
-                groups.append(
-                    AttemptGroup(
-                        path_index, failure.at, int(failure.outcome is Outcome.SUCCESS), bad, excluded, wrong, failure
-                    )
-                )
+                groups.append(AttemptGroup(path_index, failure.at, good, bad, excluded, wrong, failure))
         good, bad, excluded = sum_by_kind(counts)
         if good or bad or excluded:
             wrong = counts.get(Outcome.WRONG_ANSWER, 0)
@@ -225,9 +220,10 @@ class CanaryStatistics:
     def _sum_into_rows(self, groups: list[AttemptGroup], rows: NDArray[Any], size: int) -> Counts:
         """Add each group to its ``rows`` of a new array that is indexed by row, side and kind."""
         counts = np.zeros((size + 1, 2, KINDS), np.int64)
-        path_indices, *kinds = zip(*[(p.path_index, p.good, p.bad, p.excluded) for p in groups], strict=True)
+        path_indices, *by_kind = zip(*[(p.path_index, p.good, p.bad, p.excluded) for p in groups], strict=True)
+        # ``rows`` lists all scopes of each group. With rows and sides as one axis, row 3 has its reads at 6, writes at 7.
         flat_indices = (2 * rows + self.cube.side.take(path_indices)[:, None]).ravel()
-        for kind, values in enumerate(kinds):
+        for kind, values in enumerate(by_kind):
             if any(values):  # add.at is fast only in one dimension
                 np.add.at(counts.reshape(-1, KINDS)[:, kind], flat_indices, np.array(values).repeat(rows.shape[1]))
         return counts[:-1]  # the last row collected the NO_NODE padding
@@ -245,7 +241,7 @@ class CanaryStatistics:
         return self.matrix.cell_index((zone, endpoint or "", operation, str(connection or Connection.FRESH)))
 
     def _update_evidence(self, groups: list[AttemptGroup], host: str, at: float) -> None:
-        host_index, updates = self.evidence.host_index(host), 0
+        host_index = self.evidence.host_index(host)
         for group in (p for p in groups if p.bad):
             self._count_failure(group, host_index, at)
             self.last_bad_at = group.at if self.last_bad_at is None else max(self.last_bad_at, group.at)
@@ -272,8 +268,9 @@ class CanaryStatistics:
         """
         if not groups:
             return 0
-        for group in groups if self.evidence.failing else ():
-            self.evidence.mark_succeeded(self._series_key(group.path_index), group.at)
+        if self.evidence.failing:
+            for group in groups:
+                self.evidence.mark_succeeded(self._series_key(group.path_index), group.at)
         counts = self._counts_by_node(groups)[:, :, GOOD]
         self.evidence.add_successes(
             counts, host_index, at, requested_at=max(int(p.at) for p in groups) if dated else None

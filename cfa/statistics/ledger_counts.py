@@ -1,15 +1,14 @@
 """Put the ledger's counts into the rolling windows, in place of results that the engine has not seen (pure).
 
-The *ledger* is the collector's database, which returns five-minute sums as *totals*. The windows count by *scope*, such
-as a service or an endpoint. A probe's *path* (its zone, endpoint, table and so on) decides its scopes, and the ``cube``
-lists both. The windows keep their counts in three *rings* of buckets, which are 10 s, 5 min and 1 h long.
+The ledger returns five-minute sums as *totals*. The windows count by scope, in three *rings* of buckets that are 10 s,
+5 min and 1 h long.
 """
 
 from collections.abc import Iterable
 
 import numpy as np
 
-from cfa.statistics.cube import AttemptPath, path_of
+from cfa.statistics.cube import SIDES, AttemptPath, path_of
 from cfa.statistics.intake import CanaryStatistics
 from cfa.statistics.windows import EXCLUDED, KIND_OF, KINDS, RESOLUTIONS
 from fivenines_core.wire.counts import OUTCOMES
@@ -33,7 +32,7 @@ class LedgerCounts:
 
     def unknown_starts(self, totals: Totals) -> list[int]:
         """Return intervals whose series :meth:`add_paths` needs, because the engine has never seen their probes."""
-        is_unknown = np.array([_counts(key) and self._path_of(key) is None for key in totals.keys], np.bool_)
+        is_unknown = np.array([_is_usable(key) and self._path_of(key) is None for key in totals.keys], np.bool_)
         numbers, first_rows = np.unique(totals.key, return_index=True)
         return sorted(set(totals.start[first_rows[is_unknown[numbers]]].tolist()))
 
@@ -53,7 +52,7 @@ class LedgerCounts:
         is_excluded = np.array([key.excluded for key in totals.keys], np.bool_)[totals.key]
         # In a row that an operator has excluded, all counts move to the column EXCLUDED.
         by_kind[is_excluded] = by_kind[is_excluded].sum(axis=1, keepdims=True) * (np.arange(KINDS) == EXCLUDED)
-        paths = [self._path_of(key) if _counts(key) else None for key in totals.keys]
+        paths = [self._path_of(key) if _is_usable(key) else None for key in totals.keys]
         path_of_row = np.array([-1 if path is None else path for path in paths], np.intp)[totals.key]
         is_restorable = np.array([kind in SCOPES for kind, _ in cube.nodes] + [False])  # the last is for the padding
         # The first ring is skipped, because its buckets are shorter than the ledger's intervals.
@@ -65,9 +64,11 @@ class LedgerCounts:
                     continue
                 rows = np.flatnonzero((buckets == bucket) & (path_of_row >= 0))
                 members = cube.membership[path_of_row[rows]]
-                row, column = np.nonzero(is_restorable[members])
-                counts = np.zeros((len(cube.nodes), 2, KINDS), np.int64)
-                np.add.at(counts, (members[row, column], cube.side[path_of_row[rows[row]]]), by_kind[rows[row]])
+                # Each row of the totals is added to every restorable scope of its path.
+                index, column = np.nonzero(is_restorable[members])
+                nodes, rows_to_add = members[index, column], rows[index]
+                counts = np.zeros((len(cube.nodes), len(SIDES), KINDS), np.int64)
+                np.add.at(counts, (nodes, cube.side[path_of_row[rows_to_add]]), by_kind[rows_to_add])
                 self._statistics.windows.overwrite(ring, bucket, counts)
 
     def _path_of(self, key: TotalKey) -> int | None:
@@ -78,5 +79,5 @@ class LedgerCounts:
         return self._paths.get((key.zone, key.endpoint, key.operation.value, key.table))
 
 
-def _counts(key: TotalKey) -> bool:
+def _is_usable(key: TotalKey) -> bool:
     return key.vantage is Vantage.CANARY and key.level is Level.ATTEMPT and not key.recused

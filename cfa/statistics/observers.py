@@ -80,7 +80,7 @@ class ObserverTrust:
 
     def is_contradicted(self, cube: Cube, rows: Rows, node: int, failures: int, attempts: int) -> bool:
         """Return whether another trusted host in the same zone succeeded while the host of scope ``node`` failed."""
-        host = cube.nodes[node][1][0]
+        _kind, (host,) = cube.nodes[node]
         zone = self.zones.get(host)
         if failures < MIN_LONE_FAILURES:
             return False

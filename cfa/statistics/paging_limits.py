@@ -1,7 +1,6 @@
 """The limits at which the failed requests of a service, or of one of its parts, call for a page (pure).
 
-A *part* is a tenant or a route, and a *share* is the fraction of requests that fail. A service's limit is its
-:func:`serious_share`. A part has two limits: ``DOWN_SHARE``, and a *lower limit* that needs more failed requests.
+A service's limit is its :func:`serious_share`. A part has two: ``DOWN_SHARE``, and a *lower limit* with more failures.
 """
 
 from typing import NamedTuple

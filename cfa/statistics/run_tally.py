@@ -102,8 +102,10 @@ class RunTally(msgspec.Struct, kw_only=True):
         days, day, self.counted_at = self.days, self._day(at), at
         if not days or days[-1].first != day:
             # Before a new day begins, join the last two entries if they are adjacent and their counts are equal.
-            if len(days) > 1 and days[-2].stop == days[-1].first and days[-2][2:] == days[-1][2:]:
-                days[-2:] = [days[-2]._replace(stop=days[-1].stop)]
+            if len(days) > 1:
+                earlier, later = days[-2:]
+                if earlier.stop == later.first and (earlier.on_time, earlier.runs) == (later.on_time, later.runs):
+                    days[-2:] = [earlier._replace(stop=later.stop)]
             days.append(EqualDays(day, day + 1, 0, 0))
             del days[:-MAX_ENTRIES]
         days[-1] = EqualDays(day, day + 1, days[-1].on_time + on_time, days[-1].runs + 1)

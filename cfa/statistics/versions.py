@@ -10,6 +10,7 @@ from array import array
 from bisect import bisect_left
 from collections import defaultdict
 from collections.abc import Container
+from math import ceil
 from typing import Any, NamedTuple, TypedDict
 
 import numpy as np
@@ -98,7 +99,9 @@ class VersionHistory:
 
     def _count(self, reading: Reading, first_cell: int) -> None:
         series = reading.series
-        source = CANARIES if series.vantage is Vantage.CANARY else NODES if series.node else SERVERS
+        source = NODES if series.node else SERVERS
+        if series.vantage is Vantage.CANARY:
+            source = CANARIES
         observers = self.services.setdefault(service_of(series.table, series.operation), {})
         observer = VersionObserver(
             source, series.host, (series.software_version or UNNAMED).removeprefix(HEADER_VERSION_PREFIX)
@@ -148,7 +151,7 @@ class VersionHistory:
 
     def set_back(self, seconds: int) -> None:
         """Shift all counts earlier after the clock was set back by ``seconds``, rounded up to whole slots."""
-        shift = -(-seconds // SLOT_SECONDS) * COLUMNS << _COUNT_BITS
+        shift = (ceil(seconds / SLOT_SECONDS) * COLUMNS) << _COUNT_BITS
         for observers in self.services.values():
             for cells in observers.values():
                 np.frombuffer(cells, np.int64)[:] -= shift
@@ -171,13 +174,13 @@ class VersionHistory:
 
     def load(self, state: dict[str, Any]) -> None:
         """Restore from :meth:`state`. Stays empty if the snapshot predates the gate's history."""
-        if state:
-            joined, self.services, self._swept_at = unpack(state["cells"]).cumsum(), {}, state["swept_at"]
-            for service, *observer, length in state["witnesses"]:
-                self.services.setdefault(service, {})[VersionObserver(*observer)] = array(
-                    "q", joined[:length].tobytes()
-                )
-                joined = joined[length:]
+        if not state:
+            return
+        joined = unpack(state["cells"]).cumsum()
+        self.services, self._swept_at = {}, state["swept_at"]
+        for service, *observer, length in state["witnesses"]:
+            cells, joined = joined[:length], joined[length:]
+            self.services.setdefault(service, {})[VersionObserver(*observer)] = array("q", cells.tobytes())
 
 
 def _position(cells: "array[int]", slot: int) -> int:

@@ -18,6 +18,8 @@ which makes it up to six times smaller. All others share column 0, which stays z
 import datetime as dt
 from collections.abc import Mapping
 from dataclasses import dataclass
+from functools import cached_property
+from math import ceil
 from typing import Any
 
 import numpy as np
@@ -45,20 +47,27 @@ def sum_by_kind(counts: Mapping[Outcome, int]) -> tuple[int, int, int]:
     return kinds[GOOD], kinds[BAD], kinds[EXCLUDED]
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(frozen=True)
 class RingResolution:
     """One ring buffer's bucket width in seconds and the windows it serves (indices into ``WINDOWS``)."""
 
     seconds: int
     windows: tuple[int, ...]
 
-    @property
+    @cached_property
     def slots(self) -> int:
         """The number of buckets needed for the ring's longest window."""
-        return max(WINDOWS[w][1] for w in self.windows) // self.seconds
+        return max(map(self.buckets_in, self.windows))
+
+    def buckets_in(self, window: int) -> int:
+        """Return the number of buckets that make up a window."""
+        _name, seconds = WINDOWS[window]
+        return seconds // self.seconds
 
 
 RESOLUTIONS = (RingResolution(10, (0, 1, 2)), RingResolution(300, (3, 4)), RingResolution(3_600, (5, 6)))
+FINEST, HOURLY = 0, len(RESOLUTIONS) - 1
+"""The indexes of the first and the last ring."""
 BLOCK_SLOTS = 12
 """A snapshot stores each ring in blocks of this many buckets, and compresses only those that have changed."""
 
@@ -93,7 +102,7 @@ class RollingWindows:
             columns[missing] = np.arange(self._columns_used, self._columns_used + count)
             self._columns[nodes] = columns
             self._columns_used += count
-            width = self._rings[0].shape[1]
+            width = self._rings[FINEST].shape[1]
             if self._columns_used > width:
                 for i, ring in enumerate(self._rings):
                     self._rings[i] = np.pad(ring, ((0, 0), (0, max(self._columns_used - width, width // 4))))
@@ -129,7 +138,7 @@ class RollingWindows:
         """Shift all counts ``seconds`` earlier, rounded up to whole buckets, after the clock was set back."""
         self._packed_blocks.clear()
         for i, resolution in enumerate(RESOLUTIONS):
-            now, buckets = self._current_buckets[i], -(-seconds // resolution.seconds)
+            now, buckets = self._current_buckets[i], ceil(seconds / resolution.seconds)
             if now is not None:
                 self._current_buckets[i] = now - buckets
                 self._rings[i] = np.roll(self._rings[i], -buckets, axis=0)
@@ -138,7 +147,7 @@ class RollingWindows:
         """Subtract the buckets that now leave each window from its sum, and clear the new bucket of ring ``i``."""
         ring = self._rings[i]
         for w in resolution.windows:
-            leaving = bucket - WINDOWS[w][1] // resolution.seconds
+            leaving = bucket - resolution.buckets_in(w)
             self.sums[w] -= ring[leaving % resolution.slots].take(self._columns)
         self._bucket_to_change(i, bucket).fill(0)
 
@@ -165,7 +174,7 @@ class RollingWindows:
                 continue
             self._bucket_to_change(i, bucket)[columns] += counts.astype(np.int32)
             for w in resolution.windows:
-                if now - bucket < WINDOWS[w][1] // resolution.seconds:
+                if now - bucket < resolution.buckets_in(w):
                     self.sums[w, scopes] += counts
 
     def holds(self, ring: int, bucket: int) -> bool:
@@ -179,7 +188,7 @@ class RollingWindows:
         columns = self._columns_for(nodes, counts[nodes] != 0)
         held = self._bucket_to_change(ring, bucket)
         for w in resolution.windows:
-            if (self._current_buckets[ring] or 0) - bucket < WINDOWS[w][1] // resolution.seconds:
+            if (self._current_buckets[ring] or 0) - bucket < resolution.buckets_in(w):
                 self.sums[w, nodes] += counts[nodes] - held[columns]
         held[columns] = counts[nodes]
 
@@ -203,16 +212,15 @@ class RollingWindows:
             held = self._rings[i][slots, self._columns[nodes]].astype(np.int64)
             before = held.copy()
             for kind in (BAD, GOOD):
-                # The first term excludes where ``counts`` is positive, and the second undoes where it is negative.
-                moved = _apportion(held[..., kind], counts[..., kind]) - _apportion(
-                    held[..., EXCLUDED], -counts[..., kind]
-                )
+                excluded = _apportion(held[..., kind], counts[..., kind])  # where ``counts`` is positive
+                restored = _apportion(held[..., EXCLUDED], -counts[..., kind])  # where it is negative
+                moved = excluded - restored
                 held[..., kind] -= moved
                 held[..., EXCLUDED] += moved
             columns = self._columns_for(nodes, held.any(axis=0))
             self._rings[i][slots, columns] = held
             for w in resolution.windows:
-                within = buckets > now - WINDOWS[w][1] // resolution.seconds
+                within = buckets > now - resolution.buckets_in(w)
                 self.sums[w, nodes] += (held - before)[within].sum(axis=0)
 
     def counts_over(self, seconds: int) -> Counts:
@@ -224,26 +232,27 @@ class RollingWindows:
         for w, (_, width) in enumerate(WINDOWS):
             if width == seconds:
                 return np.asarray(self.sums[w])
-        i, resolution = next(
-            ((i, r) for i, r in enumerate(RESOLUTIONS) if seconds <= r.slots * r.seconds),
-            (len(RESOLUTIONS) - 1, RESOLUTIONS[-1]),
-        )
-        return self._sum_newest(i, -(-seconds // resolution.seconds))
+        i = next((i for i, ring in enumerate(RESOLUTIONS) if seconds <= ring.slots * ring.seconds), HOURLY)
+        resolution = RESOLUTIONS[i]
+        return self._sum_newest(i, ceil(seconds / resolution.seconds))
 
     def oldest_count_at(self, node: int) -> float | None:
         """Return the start of the oldest hour in which a scope has counts, or None if it has none."""
-        filled, hourly = np.flatnonzero(self._rings[-1][:, self._columns[node]].any(axis=(1, 2))), RESOLUTIONS[-1]
-        now = self._current_buckets[-1] or 0
-        return float((now - ((now - filled) % hourly.slots).max()) * hourly.seconds) if filled.size else None
+        filled_slots = np.flatnonzero(self._rings[HOURLY][:, self._columns[node]].any(axis=(1, 2)))
+        if not filled_slots.size:
+            return None
+        now, hourly = self._current_buckets[HOURLY] or 0, RESOLUTIONS[HOURLY]
+        hours_ago = (now - filled_slots) % hourly.slots
+        return float((now - hours_ago.max()) * hourly.seconds)
 
     def counts_by_step(self, nodes: list[int], starts: range) -> Counts:
         """Return the ``[step, kind]`` counts of these scopes together, reads plus writes; 0 beyond the last hour.
 
         The steps must be multiples of the finest ring's 10 s.
         """
-        finest, now = RESOLUTIONS[0], self._current_buckets[0] or 0
+        finest, now = RESOLUTIONS[FINEST], self._current_buckets[FINEST] or 0
         buckets = np.arange(starts.start // finest.seconds, starts.stop // finest.seconds)
-        counts = self._rings[0][:, self._columns[nodes]].sum(axis=(1, 2), dtype=np.int64)[buckets % finest.slots]
+        counts = self._rings[FINEST][:, self._columns[nodes]].sum(axis=(1, 2), dtype=np.int64)[buckets % finest.slots]
         counts[(buckets > now) | (buckets <= now - finest.slots)] = 0
         steps: Counts = np.maximum(counts.reshape(len(starts), -1, KINDS).sum(axis=1), 0)
         return steps
@@ -256,10 +265,10 @@ class RollingWindows:
         The search goes backwards from ``at``. It stops at a bucket with a timely attempt, at a bucket with only
         successes, or after a minute without results.
         """
-        width, slots, since = RESOLUTIONS[0].seconds, RESOLUTIONS[0].slots, at
+        width, slots, since = RESOLUTIONS[FINEST].seconds, RESOLUTIONS[FINEST].slots, at
         timely_buckets = set(np.unique(timely // width).tolist())
-        for bucket in range(int(at // width) - 1, (self._current_buckets[0] or 0) - slots, -1):
-            counts = self._rings[0][bucket % slots, self._columns[node]].sum(axis=0)
+        for bucket in range(int(at // width) - 1, (self._current_buckets[FINEST] or 0) - slots, -1):
+            counts = self._rings[FINEST][bucket % slots, self._columns[node]].sum(axis=0)
             if bucket in timely_buckets or (counts[GOOD] and not counts[BAD]) or since - (bucket + 1) * width > 60:
                 break
             if counts[BAD]:
@@ -287,7 +296,7 @@ class RollingWindows:
         moment = dt.datetime.fromtimestamp(at, tz=dt.UTC)
         month_start = moment.replace(day=1, hour=0, minute=0, second=0, microsecond=0).timestamp()
         hours = int(at // 3_600) - int(month_start // 3_600) + 1
-        return self._sum_newest(len(RESOLUTIONS) - 1, hours, nodes), hours <= RESOLUTIONS[-1].slots
+        return self._sum_newest(HOURLY, hours, nodes), hours <= RESOLUTIONS[HOURLY].slots
 
     def state(self) -> dict[str, Any]:
         """Return the state to store in a snapshot."""
