@@ -1,7 +1,6 @@
 """Follow which canary hosts and locations are still reporting (pure).
 
-A canary host runs probes from a location, and reports the results to the collector. A host or location is *living* if
-it has reported recently. Only living ones have a vote on whether a service is down.
+Only the *living* ones, which have reported recently, have a vote on whether a service is down.
 
 Times are those at which the collector received a report. While nothing at all arrives, the collector or the whole
 machine is away, and that time does not count as the silence of any host or location.

@@ -1,8 +1,4 @@
-"""Turn the reports of canaries into findings about services (pure).
-
-Canaries are the processes that probe. Each *entry* of the feed is one batch from one canary host, and each *reading* in
-it counts one second of results for one check.
-"""
+"""Turn the readings in each canary's batch into findings about services (pure)."""
 
 from collections.abc import Callable, Sequence
 

@@ -1,8 +1,6 @@
 """Measure the downtime of one alert, which may stay open through healthy times (pure).
 
-Downtime is a list of *stretches*, each with a start, an end and the *share* of the service that was down. A *target* is
-one check at one address, and the *quorum* is the number of locations that must see a failure. Downtime is measured in
-two ways:
+Downtime is a list of stretches, and is measured in two ways.
 
 A check that is *down* counts from the time at which a quorum of locations fail until its first good result. If one of
 its four addresses is down for 60 s, the share is 0.25 and the downtime is 15 s.

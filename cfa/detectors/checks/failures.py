@@ -1,8 +1,4 @@
-"""Turn the failed probes in a canary's reading into the failures that alerts count (pure).
-
-A canary is a process that probes. A *reading* holds one second of its results for one check: a count for each outcome,
-and an *observation* with the details of each failed probe.
-"""
+"""Turn the failed probes in a canary's reading into the failures that alerts count (pure)."""
 
 import msgspec
 

@@ -1,8 +1,8 @@
 """Remember a service's recent downtime and its short outages, which decide when it pages (pure).
 
-A service pages once its recent downtime reaches its ``page_after``. An outage that ends before that is a *blip*. Blips
-add up: with a ``page_after`` of 60 s, two outages of 40 s within ten minutes page during the second. A service that has
-had a short outage in the last 30 days may also get a longer ``page_after`` (:mod:`fivenines_core.model.page_after`).
+A service pages once its recent downtime reaches its ``page_after``. Blips add up: with a ``page_after`` of 60 s, two
+outages of 40 s within ten minutes page during the second. A service that has had a short outage in the last 30 days may
+also get a longer ``page_after`` (:mod:`fivenines_core.model.page_after`).
 """
 
 import msgspec

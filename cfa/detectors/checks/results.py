@@ -1,8 +1,5 @@
 """Keep the latest results of one service's checks, by check, address and location (pure).
 
-A *target* is one check at one address. Each location that probes a target has a *vote* on it, which holds that
-location's latest results. A *subject* names the check, address and location that a result is about.
-
 Results that name no address go to the target ``NO_ADDRESS``. For a check with one address, those are all of its
 results. For a check with several addresses, they are its failed DNS lookups.
 """

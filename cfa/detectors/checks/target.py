@@ -1,8 +1,7 @@
 """Decide from the locations' latest results whether one check at one address, a *target*, is down (pure).
 
-A location is a place from which canaries probe. Each has one vote, its latest result
-(:mod:`cfa.detectors.checks.vote`). A target goes down when a quorum of the locations, by default a majority, have
-failed twice in a row. It comes up again only through good results: silence changes nothing.
+Each location has one vote (:mod:`cfa.detectors.checks.vote`). A target goes down when a quorum of the locations, by
+default a majority, have failed twice in a row. It comes up again only through good results: silence changes nothing.
 """
 
 from collections.abc import Collection, Iterable, Mapping

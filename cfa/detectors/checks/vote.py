@@ -1,8 +1,7 @@
 """Keep one location's latest results for one check at one address, which are its *vote* (pure).
 
-A check at one address is called a target, and a location is a place from which one or more canary hosts probe it. The
-votes of all locations decide whether the target is down (:mod:`cfa.detectors.checks.target`). A vote holds until the
-next result. It lapses while the location is silent, and when the next result is overdue.
+The votes of all locations decide whether that target is down (:mod:`cfa.detectors.checks.target`). A vote holds until
+the next result. It lapses while the location is silent, and when the next result is overdue.
 
 Results are ordered by the time at which their probes started. Failures carry exact times, but successes only their
 whole second, so a second with both counts as neither up nor down. If the hosts of one location disagree, the one that

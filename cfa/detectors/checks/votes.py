@@ -1,8 +1,5 @@
 """Hold the evidence that all of a service's alerts share: its locations' votes, and its past outages (pure).
 
-A *target* is one check at one address. A *location* is a place from which canaries probe, and its *vote* is its latest
-result for a target. The votes are counted to decide whether the target is down.
-
 The rules of :mod:`cfa.alerts.per_service.monitor` read :class:`ServiceVotes` to open and end the service's alerts.
 """
 

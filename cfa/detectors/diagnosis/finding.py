@@ -78,9 +78,9 @@ def _classify_by_requests(failed: FailureBreakdown, servers: ServerAssessment) -
     if not_seen and not_seen > arrived and not_seen + not_sent >= MAJORITY * (not_seen + not_sent + arrived):
         return "never_arrived"
     # The servers themselves failed most of the requests, according to the canaries or to the routers.
-    if (with_phase and errors >= MAJORITY * with_phase) or failed.router_outcomes.get(
-        SEEN_AND_FAILED, 0
-    ) > MAJORITY * max(1, arrived + not_seen):
+    canaries_got_errors = with_phase and errors >= MAJORITY * with_phase
+    routers_saw_errors = failed.router_outcomes.get(SEEN_AND_FAILED, 0) > MAJORITY * max(1, arrived + not_seen)
+    if canaries_got_errors or routers_saw_errors:
         return "outage"
     return "gray_failure" if servers.verdict == "ok" else "unknown"
 

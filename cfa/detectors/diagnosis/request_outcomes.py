@@ -24,6 +24,7 @@ class RequestOutcomes:
     def __init__(self) -> None:
         self._outcomes: dict[tuple[str, float], str] = {}
         self._order: deque[tuple[float, str, float]] = deque()
+        """For each outcome, when it was received, and then its key. The oldest comes first."""
 
     def ingest(self, entry: FeedEntry) -> None:
         """Store a feed entry's outcomes, and drop those older than the retained attempts."""

@@ -100,7 +100,8 @@ class FleetDetector:
         events = self._end_problems(found, at)
         for key, problem in found.items():
             tracked = state.problems.setdefault(key, TrackedProblem(problem, problem.since))
-            tracked.problem, tracked.absent_since = msgspec.structs.replace(problem, since=tracked.problem.since), None
+            tracked.problem = msgspec.structs.replace(problem, since=tracked.problem.since)
+            tracked.absent_since = None
         return events + self._open_tickets(at)
 
     def _find_problems(self, at: float) -> dict[str, Problem]:
@@ -162,7 +163,8 @@ class FleetDetector:
         tracked.absent_since = (tracked.absent_since or at) if reason else None
         if reason == LOCATION_RECOVERED and (location := self.locations.get(tracked.problem.location)):
             steady_since = max(tracked.absent_since or at, location.resumed_at)
-            reason = reason if (location.seen_at or 0.0) - steady_since >= RECOVERY_SECONDS else None
+            if (location.seen_at or 0.0) - steady_since < RECOVERY_SECONDS:
+                reason = None
         tracked.end_reason = reason
         return reason is not None
 
@@ -173,8 +175,8 @@ class FleetDetector:
             detection = Detection(AlarmSignal.NEWS, "scope_changed", at, self._details(remaining, at))
         else:
             # A problem that ended because its location or check was removed gives the ticket its reason for closing.
-            unmeasured = [each for each in ticket.ended if each.end_reason != LOCATION_RECOVERED]
-            reason = (unmeasured and unmeasured[-1].end_reason) or LOCATION_RECOVERED
+            reasons = (each.end_reason for each in reversed(ticket.ended))
+            reason = next((each for each in reasons if each != LOCATION_RECOVERED), None) or LOCATION_RECOVERED
             subjects = [each for each in ticket.ended if each.end_reason == reason]
             detection = Detection(AlarmSignal.CLEAR, reason, at, self._details(subjects, at))
         _, events = apply_detection(incident, AlarmState.ALARM, detection)
@@ -204,7 +206,7 @@ class FleetDetector:
         """Take over each host's location and latest entry from an older snapshot."""
         for host, at in sorted(last_seen_at.items(), key=lambda item: item[1]):
             if zones[host] in self._config.inventory.locations:
-                self.locations[zones[host]] = Location(at, at, at, {host: CanaryHost(at)})
+                self.locations[zones[host]] = Location(at, seen_at=at, resumed_at=at, hosts={host: CanaryHost(at)})
 
     def state(self) -> FleetState:
         """Return the state to store in a snapshot."""

@@ -21,6 +21,7 @@ def ticket_details(problems: Sequence[Problem], region: str, assessment: FleetAs
     """
     problems = sorted(problems, key=lambda problem: (problem.location, problem.check))
     reason, since = problems[0].reason, min(problem.since for problem in problems)
+    # Each location's first problem is always shown. Further ones follow as far as there is room.
     by_location = {problem.location: problem for problem in reversed(problems)}
     others = [problem for problem in problems if problem is not by_location[problem.location]]
     shown = [*reversed(by_location.values()), *others][: max(MAX_EXAMPLES, len(by_location))]

@@ -3,7 +3,7 @@
 Pings are not part of the feed, and the times here are those of the engine's own clock. :mod:`cfa.engine.pings` says
 how this state is made durable.
 
-A *return* is a failure soon after an announced recovery. It reopens the job's last incident.
+A return, here a failure soon after an announced recovery, reopens the job's last incident.
 """
 
 from collections.abc import Mapping
@@ -124,11 +124,8 @@ class JobDetector:
             # ``recovery`` is set if the job has succeeded in between. This failure then begins a further return.
             since = failure.at if incident.recovery else returns.since
             returns = returns.after(since, at - since)
-        # There is nothing to do if the incident already describes this failure.
-        if (incident.examples[0].at, incident.job.since) == (
-            failure.at,
-            failure.since,
-        ) and returns == incident.job.returns:
+        is_same_failure = incident.examples[0].at == failure.at and incident.job.since == failure.since
+        if is_same_failure and returns == incident.job.returns:
             return []
         details = self._details(service, failure, returns)
         details["first_failure_at"] = incident.first_failure_at
@@ -149,11 +146,9 @@ class JobDetector:
         self.open[service] = replace(incident, recovery=recovery, faults=faults)
         if at - recovery.last_failure_at >= RETURN_RECOVERY_SECONDS:
             return [self._close(service, RECOVERED, at)]
-        return (
-            []
-            if incident.recovery
-            else [IncidentEvent(incident=self.open[service], event="updated", at=at, reason=FIGURES)]
-        )
+        if incident.recovery:  # the recovery has been recorded already
+            return []
+        return [IncidentEvent(incident=self.open[service], event="updated", at=at, reason=FIGURES)]
 
     def _is_return(self, service: str, at: float) -> bool:
         """Return whether people heard of the job's recovery a short while ago."""
@@ -214,7 +209,9 @@ class JobDetector:
     def _failing_needs(self, service: str) -> set[str]:
         """Return the services that ``service`` needs and that have an open page."""
         needed = self._inventory.dependencies_of(service)
-        pages = [each for each in self._triage.incidents.values() if needed and each.incident.severity == "page"]
+        if not needed:
+            return set()
+        pages = [each for each in self._triage.incidents.values() if each.incident.severity == "page"]
         return needed & {page.incident.service_of(a) for page in pages for a in page.alerts if a.phase == "firing"}
 
     def is_failing(self, incident: Incident, since: float) -> bool:

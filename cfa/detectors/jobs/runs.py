@@ -85,11 +85,15 @@ class RunsById(msgspec.Struct, kw_only=True):
     def end(self, ping: Ping, at: float) -> tuple[float | None, str]:
         """Close a run, and return its start, if that is known, and its output."""
         run_id = self.id_of(ping)
-        run, hung, logged = self.open.pop(run_id, None), self.hung.pop(run_id, None), self.logged.pop(run_id, "")
+        logged = self.logged.pop(run_id, "")
+        started_at, output = None, ""
+        if hung := self.hung.pop(run_id, None):
+            started_at, output = hung.since, hung.output
+        if run := self.open.pop(run_id, None):
+            started_at, output = run.started_at, run.output
         if run_id != NO_ID:
             _remember(self.ended_at, run_id, at)
             _remember(self.has_failed, run_id, ping.kind == "fail")
-        started_at, output = (run.started_at, run.output) if run else (hung.since, hung.output) if hung else (None, "")
         if started_at and run_id != NO_ID:
             _remember(self.started_at, run_id, started_at)
         if started_at and ping.kind == "fail":
@@ -119,8 +123,8 @@ class RunsById(msgspec.Struct, kw_only=True):
 
     def precedes_failure(self, ping: Ping, started_at: float | None) -> bool:
         """Return whether a run that has just ended is known to have started before one that failed."""
-        # An unknown start defaults to ``failed_start``, which makes the result False.
-        return (started_at or self.started_at.get(ping.run_id or NO_ID, self.failed_start)) < self.failed_start
+        known_start = started_at or self.started_at.get(ping.run_id or NO_ID)
+        return known_start is not None and known_start < self.failed_start
 
     def id_of(self, ping: Ping) -> str:
         """Return the id of a ping's run. A ping without an id gets that of the only possible run, or else ``NO_ID``."""

@@ -93,7 +93,8 @@ class Job:
     """The state machine of one job."""
 
     def __init__(self, schedule: JobSchedule, state: JobState, time_zone: str) -> None:
-        self.schedule, self.state, state.tally.zone = schedule, state, time_zone
+        self.schedule, self.state = schedule, state
+        state.tally.zone = time_zone
         self.due_at = schedule.next_due(state.counted_from)
 
     @property
@@ -114,7 +115,10 @@ class Job:
         job, it opens early only if the last run was early too.
         """
         grace, every = self.schedule.grace_seconds, self.schedule.every_seconds
-        early_seconds = min(grace, every) if every else EARLY_SECONDS if self._was_early else 0.0
+        if every:
+            early_seconds = min(grace, every)
+        else:
+            early_seconds = EARLY_SECONDS if self._was_early else 0.0
         return self.due_at - early_seconds, self.due_at + grace
 
     @property
@@ -142,7 +146,9 @@ class Job:
             self._end_run(ping, at)
 
     def _end_run(self, ping: Ping, at: float) -> None:
-        state, run_id, is_repeat = self.state, self.state.runs.id_of(ping), self._is_repeat(ping, at)
+        state = self.state
+        run_id = state.runs.id_of(ping)
+        is_repeat = self._is_repeat(ping, at)
         started_at, output = state.runs.end(ping, at)
         if started_at or not is_repeat:
             state.tally.end(run_id, started_at or at, at, has_succeeded=ping.kind != "fail")
@@ -153,14 +159,18 @@ class Job:
             # The success of an older run does not clear the failure of a newer one.
             state.last_success_at = at
         else:
-            state.failure, state.last_success_at, state.runs.failed_start = None, at, 0.0
+            state.failure = None
+            state.last_success_at = at
+            state.runs.failed_start = 0.0
             self._recover(at)
         # A run shortly before its cron time counts for that time, so no second ping is expected then.
         if at < self.due_at and self._is_early_run(started_at or at):
             self._count_from(self.due_at)
         elif not at < state.counted_from <= at + EARLY_SECONDS:  # a further ping does not undo an early run
             self._count_from(at)
-        state.last_end_at, state.is_reported, state.listened_periods = at, True, 0.0
+        state.last_end_at = at
+        state.is_reported = True
+        state.listened_periods = 0.0
 
     def _is_repeat(self, ping: Ping, at: float) -> bool:
         """Return whether an end without a start only repeats that of a run which has just ended."""
@@ -168,9 +178,12 @@ class Job:
         ended_at = state.runs.ended_at.get(ping.run_id) if ping.run_id else state.last_end_at
         if ended_at is None or at - ended_at > LATE_START_SECONDS:
             return False
+        if ping.run_id:
+            return True
         # Without an id, a repeat must have the last end's outcome, and lie nearer to that end than to the next beat.
-        has_same_outcome = (ping.kind == "fail") != (state.last_success_at == ended_at)
-        return bool(ping.run_id) or (has_same_outcome and at - state.tally.ended_at < self.due_at - at)
+        has_last_failed = state.last_success_at != ended_at
+        has_same_outcome = (ping.kind == "fail") == has_last_failed
+        return has_same_outcome and at - state.tally.ended_at < self.due_at - at
 
     def _is_early_run(self, at: float) -> bool:
         """Return whether a run that began ``at`` is the one that is due, and not a late or repeated previous one."""
@@ -192,18 +205,21 @@ class Job:
         if not state.runs.hung:
             # Extend the latest healthy stretch if it is unbroken, or else begin a new one.
             since = state.healthy.pop()[0] if state.is_confirmed else at
-            state.healthy, state.is_confirmed = [*state.healthy[1 - MAX_HEALTHY_SPANS :], (since, at)], True
+            state.healthy = [*state.healthy, (since, at)][-MAX_HEALTHY_SPANS:]
+            state.is_confirmed = True
 
     def record_downtime(self, start: float, end: float, held_seconds: float) -> None:
         """Record a time in which no ping could be received. None is lost if that is at most ``held_seconds``."""
-        state, (opens_at, closes_at) = self.state, self._window
+        state = self.state
+        opens_at, closes_at = self._window
         start = min(end, max(start, state.last_ping_at or start))
         if max(closes_at, state.catch_up_until) <= start:
             # The deadline lies before the downtime, so the schedule must have been shortened. It applies from now on.
             self._count_from(end)
         elif end - start > held_seconds:
             state.off_seconds += max(0.0, min(end, closes_at) - start)
-            state.off_until = end if end > opens_at and start < closes_at else state.off_until
+            if end > opens_at and start < closes_at:
+                state.off_until = end
             for run in state.runs.open.values():
                 run.note = END_MAY_BE_LOST
         caught_up_at = end + min(max(MIN_CATCH_UP_SECONDS, end - start), MAX_CATCH_UP_SECONDS)
@@ -246,7 +262,10 @@ class Job:
         state, runs, grace = self.state, self.state.runs, self.schedule.grace_seconds
         if max(state.counted_from, state.last_ping_at or at) > at + MAX_CLOCK_STEP_SECONDS:
             runs.set_back(at)
-            state.last_ping_at, state.last_end_at, state.catch_up_until = state.last_ping_at and at, None, 0.0
+            if state.last_ping_at:
+                state.last_ping_at = at
+            state.last_end_at = None
+            state.catch_up_until = 0.0
             self._count_from(at)
         is_catching_up = at < state.catch_up_until
         while not is_catching_up and runs.oldest_start is not None and at >= runs.oldest_start + grace:
@@ -274,9 +293,11 @@ class Job:
 
     def _excuse(self) -> bool:
         """Return whether the missed beat is excused, and count it against the limit."""
-        state, period_seconds = self.state, self._window[1] - self.state.counted_from
+        state = self.state
         if state.off_until is None:
             return False
+        _, closes_at = self._window
+        period_seconds = closes_at - state.counted_from
         state.listened_periods += max(0.0, 1.0 - state.off_seconds / period_seconds)
         state.is_confirmed = False
         return state.listened_periods < MAX_EXCUSED_PERIODS
@@ -296,8 +317,10 @@ class Job:
         self.state.failure, self.state.is_confirmed = failure, False
 
     def _count_from(self, at: float) -> None:
-        self.state.counted_from, self.state.off_seconds, self.state.off_until = at, 0.0, None
-        self.due_at, self.state.is_reported = self.schedule.next_due(at), False
+        self.state.counted_from = at
+        self.due_at = self.schedule.next_due(at)
+        self.state.off_seconds, self.state.off_until = 0.0, None
+        self.state.is_reported = False
         self.state.tally.is_beat_counted = False
 
     def healthy_spans(self, at: float) -> list[Span]:
@@ -330,4 +353,6 @@ class Job:
             return "failing"
         if not state.is_confirmed:
             return "waiting" if state.pings else "new"
-        return "running" if state.runs.open else "late" if at > self.due_at else "healthy"
+        if state.runs.open:
+            return "running"
+        return "late" if at > self.due_at else "healthy"

@@ -102,7 +102,8 @@ def _best_explanation(groups: Sequence[_RequestGroup], whole: GroupCounts) -> li
     explanations = []
     for first in _best_candidates(groups, whole.failed):
         rest = [group for group in groups if not _has(group, first.lead)]
-        explanations += [[first, second] for second in _best_candidates(rest, whole.failed)] or [[first]]
+        pairs = [[first, second] for second in _best_candidates(rest, whole.failed)]
+        explanations += pairs or [[first]]
     if not explanations:
         return []
     best = max(map(_evidence_of, explanations))

@@ -64,7 +64,10 @@ class RecentTallies:
     def leads(
         self, service: str, vantage: Vantage, time: Span, is_wanted: Callable[[str], bool], began_by: float = NEVER
     ) -> Leads | None:
-        """Compare the requests of the wanted parts that arrived in a time. Return None if too few have failed."""
+        """Compare the requests of the wanted parts that arrived in a time. Return None if too few have failed.
+
+        Tallies from before ``began_by`` may include healthy time, so leads that this could explain are left out.
+        """
         chosen = list(_latest(self._sources[service, vantage].received, time, is_wanted))
         if sum(map(_failures, chosen)) < LEAST_FAILURES:
             return None
@@ -85,6 +88,7 @@ def _may_come_from_timing(lead: Lead, tallies: Sequence[FieldTally]) -> bool:
 
 
 def _latest(received: Sequence[_Received], time: Span, is_wanted: Callable[[str], bool]) -> Iterator[_Received]:
+    """Yield the wanted rows of a time's tallies, newest first, until there are enough. A *round* is the longest tally."""
     since, until = time
     in_time = [each for each in received if since < each.at <= until]
     round_seconds = max((each.covered_seconds for each in in_time), default=0)

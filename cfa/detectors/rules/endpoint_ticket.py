@@ -79,7 +79,9 @@ class EndpointTicketDetector(Generic[T]):
     def _warn(self, endpoint: str, location: str, warning: T) -> None:
         by_location = self.warnings.setdefault(endpoint, {})
         # If the warning has changed its owner, the former owner's ticket must not close as a recovery.
-        self._lapsed |= {by_location.get(location, warning).owner} - {warning.owner}
+        former = by_location.get(location)
+        if former is not None and former.owner != warning.owner:
+            self._lapsed.add(former.owner)
         by_location[location] = warning
 
     def _drop_warning(self, endpoint: str, location: str) -> None:
@@ -105,6 +107,7 @@ class EndpointTicketDetector(Generic[T]):
         tickets = {key: each for key, each in incidents.items() if key.startswith(self.key)}
         # An owner stays with its open ticket, which may have its former name or come from an earlier release.
         keys = {owner: key for key, ticket in tickets.items() for owner in _owners(ticket)}
+        # The warnings that count, by ticket, endpoint and location.
         active: dict[str, dict[str, dict[str, T]]] = {key: {} for key in tickets}
         for endpoint, by_location in sorted(self.warnings.items()):
             for location, warning in sorted(by_location.items()):

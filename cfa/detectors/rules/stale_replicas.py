@@ -40,9 +40,12 @@ class StaleReplicaDetector(EndpointTicketDetector[StaleReplicaWarning]):
             for result in reading.failures:
                 if result.reason == self.reason:
                     previous = self._warning(result.table, entry.zone)
-                    since, sources = previous.since if previous else at, result.detail or "another region"
+                    since = previous.since if previous else at
+                    sources = result.detail or "another region"
                     self._warn(result.table, entry.zone, StaleReplicaWarning(since, at, sources))
-        for reading in entry.readings if self.warnings else ():
+        if not self.warnings:
+            return
+        for reading in entry.readings:
             previous = self._warning(reading.series.table, entry.zone)
             is_good = reading.series.level is Level.ATTEMPT and reading.counts.get(Outcome.SUCCESS)
             if previous and is_good and at - previous.at > FRESH_SECONDS:

@@ -8,7 +8,7 @@ Most troubles last, such as a full disk. An *event* happens once, such as the re
 
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
-from dataclasses import replace
+from dataclasses import dataclass, field, replace
 
 from cfa.incidents.incident import Incident, IncidentEvent
 from cfa.incidents.lifecycle import (
@@ -42,6 +42,14 @@ UNREPORTED_BACKUP_SECONDS = 8 * 86_400.0
 """The same wait for a failed backup, because the next one may be due only after a week."""
 
 
+@dataclass
+class _TroubleGroup:
+    """The current troubles that belong in one incident, and the incidents that they have had."""
+
+    troubles: list[Trouble] = field(default_factory=list)
+    incidents: list[Incident] = field(default_factory=list)
+
+
 def current(reports: Iterable[Trouble], now: float) -> list[Trouble]:
     """Return the troubles that last, and the recent events, oldest first."""
     lasting = (r for r in reports if not r.is_over and not (r.kind.is_event and now - r.since >= EVENT_SECONDS))
@@ -66,12 +74,12 @@ def evaluate(
     The ``idle`` ones had no requests when they became unreadable.
     """
     events: list[IncidentEvent] = []
-    for (kind, _), (reported, own) in _by_subject(current(reports, now), known).items():
-        incident = next((incident for incident in own if incident.state == "open"), None)
-        troubles = [trouble for trouble in reported if _is_due(trouble, incident, unchecked, now)]
+    for (kind, _service), group in _grouped(current(reports, now), known).items():
+        incident = next((incident for incident in group.incidents if incident.state == "open"), None)
+        troubles = [trouble for trouble in group.troubles if _is_due(trouble, incident, unchecked, now)]
         unexplained = [trouble for trouble in troubles if not _is_explained(trouble, known)]
         if incident is None:
-            if not all(_was_resolved(trouble, own) for trouble in unexplained):
+            if not all(_was_resolved(trouble, group.incidents) for trouble in unexplained):
                 signal = AlarmSignal.PAGE if kind in PAGING else AlarmSignal.TICKET
                 events += open_incident(Detection(signal, kind.value, now, _details(unexplained, unwatched, idle)))
         elif troubles:
@@ -81,22 +89,20 @@ def evaluate(
     return events
 
 
-def _by_subject(
+def _grouped(
     troubles: Iterable[Trouble], known: Iterable[Incident]
-) -> dict[tuple[TroubleKind, str | None], tuple[list[Trouble], list[Incident]]]:
+) -> dict[tuple[TroubleKind, str | None], _TroubleGroup]:
     """Sort troubles and their incidents by their kind and, if they have one, their service."""
-    subjects: dict[tuple[TroubleKind, str | None], tuple[list[Trouble], list[Incident]]] = defaultdict(lambda: ([], []))
+    groups: dict[tuple[TroubleKind, str | None], _TroubleGroup] = defaultdict(_TroubleGroup)
     for incident in known:
         if incident.trouble:
-            _, incidents = subjects[incident.trouble, incident.scope.get("service")]
-            incidents.append(incident)
+            groups[incident.trouble, incident.scope.get("service")].incidents.append(incident)
     for trouble in troubles:
         # Up to 0.4.0, all services shared one ticket. If that is still open, it keeps those that it names.
-        _, shared = subjects[trouble.kind, None]
+        shared = groups[trouble.kind, None].incidents
         is_shared = any(each.state == "open" and _is_named_in(trouble, each) for each in shared)
-        own, _ = subjects[trouble.kind, None if is_shared else _service_of(trouble)]
-        own.append(trouble)
-    return subjects
+        groups[trouble.kind, None if is_shared else _service_of(trouble)].troubles.append(trouble)
+    return groups
 
 
 def _service_of(trouble: Trouble) -> str | None:

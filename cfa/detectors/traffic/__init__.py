@@ -1,8 +1,7 @@
 """Find failures in the real requests of services.
 
-A *source* is a service's servers or its clients, and a *writer* is one server, file, shipper or replica of it. A *part*
-is a tenant or a route. A *count* holds one writer's requests of some time, which were made at unknown moments in it. A
-*share* is the fraction of requests that fail. The counts are judged once in each *tick* of ten seconds.
+A *count* holds one writer's requests of some time, which were made at unknown moments in it. The counts of a service's
+servers and of its clients are judged once in each tick of ten seconds.
 
 A *subject* is a part, or the service as a *whole*, as one source counts it. A failed request belongs to at most one
 subject's failure: a part that fails by itself is taken out of the whole, and a part that only fails like the others has

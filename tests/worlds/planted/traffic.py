@@ -73,7 +73,7 @@ SLOW_FAULTS = {
         "np.maximum(unusual, 0.0)",
     ): hours.a_broken_tenant_moves_to_the_ticket_and_pages_when_it_dies,
     Fault(
-        "cfa.detectors.traffic.failures.failure:Failure.follow_acknowledgement",
+        "cfa.detectors.traffic.failures.failure:OpenFailure.follow_acknowledgement",
         "is_acknowledged and self.acknowledged_at is None",
         "is_acknowledged",
     ): hours.a_broken_tenant_moves_to_the_ticket_and_pages_when_it_dies,

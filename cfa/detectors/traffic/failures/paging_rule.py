@@ -27,7 +27,7 @@ from cfa.statistics.shares import Numbers, evidence_against, share_of
 
 LEAST_FAILURES = SUSPECT_FRACTION * WINDOWS[SHORTEST].failures
 
-# Each field of ``Window`` becomes a column with a row for each window, which broadcasts over the subjects.
+# Each field of ``PagingWindow`` becomes a column with a row for each window, which broadcasts over the subjects.
 _SECONDS, _FAILURES, _LEAST_PART_SHARE = np.array(WINDOWS).T[:, :, None]
 _IS_HOUR = WINDOWS[HOUR].seconds == _SECONDS
 _OUT_OF_REACH = 2.0
@@ -90,6 +90,7 @@ class PagingRule:
         thirds = self._thirds(parts)
         unusual = UNUSUAL_FACTOR * np.nan_to_num(usual)
         # A part of which a third usually fails must still page when it dies.
+        # So its limit is capped at ``DEAD_SHARE``, unless half of it usually fails.
         capped = np.where(usual >= DOWN_SHARE, unusual, np.minimum(unusual, DEAD_SHARE))
         lower = np.maximum(self._serious_shares(usual), _LEAST_PART_SHARE)
         limits = [

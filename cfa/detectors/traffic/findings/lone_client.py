@@ -66,7 +66,7 @@ class LoneClient(msgspec.Struct):
             self._take_due_failures(clients)
         if clients is None or tick is None or not self.failures:
             return None
-        if not self.failures.keys() - {WHOLE} <= clients.subjects.history.columns.keys():
+        if any(part != WHOLE and part not in clients.subjects.history.columns for part in self.failures):
             # A new ``part`` setting no longer counts its parts. If it goes on failing, that is found anew.
             self.failures = {WHOLE: next(iter(self.failures.values()))}
             self.failures[WHOLE].is_out_of_sight = True

@@ -46,7 +46,9 @@ class Reporter(NamedTuple):
         failing = {name: tick for name, tick in ticks.items() if sources[name].has_failures}
         judged = {name: Judged(name, sources[name], tick, sources[name].failures) for name, tick in failing.items()}
         failures = [failure for each in judged.values() for failure in self._failures_of(each)]
-        lone = lone_tick and Judged("clients", sources["clients"], lone_tick, self.lone.failures, "lone client")
+        lone = None
+        if lone_tick:
+            lone = Judged("clients", sources["clients"], lone_tick, self.lone.failures, "lone client")
         tickets = list(self._failures_of(lone)) if lone else []
 
         stop = self.stops.paging

@@ -134,7 +134,8 @@ def _errors_of_day(
     is_new &= policy.is_beyond_chance(in_bursts, SECONDS_PER_YEAR / HOUR_SECONDS)
     # With the same limits for its end, a subject that is near them would open and close the ticket all day.
     may_stay = (sums.failed >= thresholds.STANDING_FAILURES / 2) & (shares > policy.allowed)
-    since = max(now - DAY_SECONDS, float(table.since[table.failed.any(axis=1).argmax()]))
+    first_failing_row = table.failed.any(axis=1).argmax()
+    since = max(now - DAY_SECONDS, float(table.since[first_failing_row]))
     for index in np.flatnonzero(may_stay).tolist():
         if names[index] != UNSPLIT and (is_new[index] or names[index] in known):
             yield _Errors(name, names[index], round(sums.failed[index]), float(shares[index]), since)
@@ -187,7 +188,10 @@ def moves_to_ticket(subject: str, failure: OpenFailure, subjects: Subjects, now:
     usual = subjects.usual.of(subject)
     # A subject that has always failed like this moves after an hour. If its usual share is unknown (NaN), it counts as
     # such unless it was once seen to do better.
-    is_as_ever = failure.worked_at == NEVER if isnan(usual) else not is_clearly_worse(failure.counted.share, usual)
+    if isnan(usual):
+        is_as_ever = failure.worked_at == NEVER
+    else:
+        is_as_ever = not is_clearly_worse(failure.counted.share, usual)
     if now - failure.acknowledged_at < (HOUR_SECONDS if is_as_ever else DAY_SECONDS):
         return False
     # The page stays open while a tenth of the whole service's requests fail, in the last minute or hour.

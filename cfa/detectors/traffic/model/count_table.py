@@ -60,8 +60,8 @@ class CountTable(NamedTuple):
     @classmethod
     def of_one_count(cls, span: Span, sums: RequestSums) -> "CountTable":
         """Return a single subject's table with just these requests."""
-        columns = np.array([*span, *sums, 0.0])[:, None]
-        return cls(*columns, origin=np.zeros(1, int), origins=(Origin(),))  # type: ignore[misc]
+        since, until, requests, failed, refused = (np.array([number], float) for number in (*span, *sums, 0.0))
+        return cls(since, until, requests, failed, refused, origin=np.zeros(1, int), origins=(Origin(),))
 
     def _with_numbers(self, change: Callable[[Array], Array]) -> "CountTable":
         numbers = change(self.requests), change(self.failed), change(self.refused)
@@ -74,6 +74,7 @@ class CountTable(NamedTuple):
     def together(self, is_included: Array | bool = True) -> "CountTable":
         """Return the table of some parts as a single subject."""
         weights = np.broadcast_to(is_included, self.requests.shape[1]).astype(self.requests.dtype)
+        # This sums each row (r) over the included parts (p).
         return self._with_numbers(lambda numbers: np.einsum("rp,p", numbers, weights).astype(float))
 
     def as_column(self) -> "CountTable":
@@ -116,6 +117,7 @@ class CountTable(NamedTuple):
         fractions = self.fractions(start, end)
         if self.requests.ndim == 1:  # this is the quickest form, and runs a dozen times for each failing part
             return RequestSums(float(fractions.dot(self.requests)), float(fractions.dot(self.failed)))
+        # Each row (r) is weighted by its fraction, and the rows are summed.
         # A matrix product would start a pool of threads, which costs more than it saves.
         return RequestSums(np.einsum("r,r...", fractions, self.requests), np.einsum("r,r...", fractions, self.failed))
 

@@ -1,6 +1,6 @@
 """Say from a source's volume whether requests are to be expected now (pure).
 
-An *interval* is five minutes, and a *rate* is in requests a second.
+Rates are in requests a second.
 """
 
 from itertools import takewhile

@@ -1,4 +1,4 @@
-"""Work out the volume of each source from the ledger, the collector's database of five-minute *intervals* (pure)."""
+"""Work out the volume of each source from the ledger's intervals (pure)."""
 
 from collections import Counter, defaultdict
 from collections.abc import Sequence
