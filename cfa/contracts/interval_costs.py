@@ -38,6 +38,8 @@ class Costs(NamedTuple):
 
 
 class _Source(NamedTuple):
+    """One source's requests in each row, the failed ones without an excuse, and what those cost as ``seconds``."""
+
     counts: RowCounts
     unexcused: Array
     seconds: Array
@@ -94,7 +96,7 @@ class IntervalCosts:
             failed_seconds=failed,
             seconds=seconds,
             estimated=(seconds - downtime_seconds(grid, measured, self._counting)).clip(0),
-            period_requests=sources[worst.max(initial=0)].period_requests,
+            period_requests=sources[worst.max(initial=0)].period_requests,  # a period has one worst source in all rows
         )
 
     def _sources(self, excuses: Sequence[Excuse]) -> list[_Source]:
@@ -137,8 +139,10 @@ class IntervalCosts:
 
     def _worst_of(self, seconds: Sequence[Array], ties: Sequence[Array]) -> Array:
         """Return for each row which of several sources has the most seconds in its interval, or else the most ``ties``."""
-        keys = np.array([seconds, ties])
+        keys = np.array([seconds, ties])  # indexed by [seconds or ties, source, row]
         if self._counting.interval == "period":
+            # All rows are one interval, so each is judged by the sums of the whole counted time.
             keys[:] = (keys * self.is_counted).sum(axis=2, keepdims=True)
-        first, second = keys
-        return np.asarray(np.where(first == first.max(axis=0), second, -1).argmax(axis=0))
+        seconds_by_source, ties_by_source = keys
+        has_most_seconds = seconds_by_source == seconds_by_source.max(axis=0)
+        return np.asarray(np.where(has_most_seconds, ties_by_source, -1).argmax(axis=0))

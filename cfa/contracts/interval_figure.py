@@ -17,6 +17,7 @@ from cfa.uptime.masks import masks_of
 from cfa.uptime.requests.downtime import Array, overlap_seconds
 from cfa.uptime.rows import Seconds
 from cfa.uptime.service_gaps import unexplained
+from cfa.uptime.stages import stages_of
 from cfa.uptime.timeline import ExclusionRow, Uptime, budget_remaining, verdict_of
 from cfa.uptime.whole_outages import WholeOutage
 from fivenines_core.model.contracts import Counting, allowed_seconds
@@ -44,11 +45,7 @@ class IntervalFigure:
         self.watched = intersect(union([*evidence.watched_time, *evidence.read_time]), time.spans)
         self._costs = IntervalCosts(evidence, counting, time, volumes, now)
         self._grid = self._costs.grid
-        self._work = [excuse for excuse in evidence.excuses if excuse.note is None]
-        has_exclusions = len(self._work) < len(evidence.excuses)
-        self._everything = self._costs.with_excuses([])
-        self._unplanned = self._costs.with_excuses(self._work) if self._work else self._everything
-        self._unexcused = self._costs.with_excuses(evidence.excuses) if has_exclusions else self._unplanned
+        self._stages = stages_of(evidence, self._costs.with_excuses)
 
     def uptime(self, start: float, end: float, target: float) -> Uptime:
         """Return the figures of the period, or of some of it."""
@@ -58,9 +55,9 @@ class IntervalFigure:
         if not watched:
             return Uptime(uptime_verdict="not_enough_watched", downtime_allowed_seconds=allowed)
         rows = slice(*self._grid.start.searchsorted([start, end]))
-        stages = (self._everything, self._unplanned, self._unexcused)
-        down, planned_down, excluded_down = Seconds.of((float(each.seconds[rows].sum()) for each in stages), digits=3)
-        estimated = round(float(self._unexcused.estimated[rows].sum()), 3)
+        by_stage = [float(stage.seconds[rows].sum()) for stage in self._stages]
+        down, planned_down, excluded_down = Seconds.of(by_stage, digits=3)
+        estimated = round(float(self._stages.unexcused.estimated[rows].sum()), 3)
         return Uptime(
             uptime=max(0.0, 1.0 - down / counted),
             uptime_verdict=verdict_of(down, allowed, watched / counted),
@@ -79,16 +76,16 @@ class IntervalFigure:
     @property
     def period_requests(self) -> int | None:
         """The requests by which the failed ones are divided, if the period is one interval."""
-        return self._unexcused.period_requests if self._counting.interval == "period" else None
+        return self._stages.unexcused.period_requests if self._counting.interval == "period" else None
 
     def _failed_in(self, rows: slice) -> int:
-        return round(float((self._unexcused.unexcused[rows] * self._costs.is_counted[rows]).sum()))
+        return round(float((self._stages.unexcused.unexcused[rows] * self._costs.is_counted[rows]).sum()))
 
     def unexplained(self, gaps: Sequence[Span]) -> list[Span]:
         """Return the pieces of some gaps that are neither downtime nor excused, and are long enough to count."""
         if not gaps:
             return []
-        is_down = self._everything.seconds >= self._grid.seconds
+        is_down = self._stages.everything.seconds >= self._grid.seconds
         down = zip(self._grid.start[is_down].tolist(), self._grid.end[is_down].tolist(), strict=True)
         pieces = unexplained(gaps, self._evidence, down)
         return [piece for piece in pieces if length([piece]) >= self._counting.min_outage_seconds]
@@ -106,9 +103,9 @@ class IntervalFigure:
 
     def outages(self) -> list[WholeOutage]:
         """Return the outages that count, in order."""
-        if not self._unexcused.seconds.any():
+        if not self._stages.unexcused.seconds.any():
             return []
-        outages = IntervalOutages(self._evidence, self._grid, self._unexcused, self._costs.is_counted)
+        outages = IntervalOutages(self._evidence, self._grid, self._stages.unexcused, self._costs.is_counted)
         return outages.among(failures_in(self._evidence, self._counting, self.time))
 
     def exclusions(self) -> list[ExclusionRow]:
@@ -117,14 +114,15 @@ class IntervalFigure:
 
     def _exclusions(self) -> Iterator[ExclusionRow]:
         evidence = self._evidence
-        applied = list(self._work)
-        after = self._unplanned
+        applied = evidence.planned_work
+        after = self._stages.unplanned
         for excuse in evidence.excuses:
             masked = union(
                 (mask.start, mask.end) for mask in masks_of(excuse, evidence.outages, evidence.failing_times)
             )
-            if excuse.note is None or "table" in excuse.scope or not overlap_seconds(masked, *self._grid).any():
+            if excuse.is_planned_work or excuse.names_parts or not overlap_seconds(masked, *self._grid).any():
                 continue
+            # The exclusions are applied one after another, and each is worth the difference that it makes.
             applied.append(excuse)
             before = after
             after = self._costs.with_excuses(applied)
@@ -132,24 +130,16 @@ class IntervalFigure:
             if (seconds := round(float(saved.sum()), 3)) > 0:
                 # What it leaves of a series may be too short to count. That adds to its seconds, but not to its times.
                 changed = (float(self._grid.start[saved > 0][0]), float(self._grid.end[saved > 0][-1]))
-                times = clip(masked, *changed) or masked
-                yield ExclusionRow(
-                    service=evidence.service,
-                    began_at=times[0][0],
-                    ended_at=times[-1][1],
-                    downtime_seconds=seconds,
-                    public_reason=excuse.note.public_reason,
-                    incident=excuse.incident,
-                    by=excuse.note.by,
-                    reason=excuse.note.reason,
-                )
+                yield ExclusionRow.of(evidence.service, excuse, clip(masked, *changed) or masked, seconds)
 
     def proof(self, about: ServiceOrPart) -> Proof:
         """Return the intervals with a failure, for the service or part that the figure is about."""
-        costs = self._unexcused
+        costs = self._stages.unexcused
         excuses = excuses_in(self._grid, self._evidence)
+        # The counts of a whole service would tell one customer how busy the others are.
         has_counts = isinstance(about, Part) and bool(self._evidence.requests)
-        has_failure = (costs.failed_seconds > 0) | ((self._everything.failed_seconds > 0) & (excuses != ""))
+        has_excused_failure = (self._stages.everything.failed_seconds > 0) & (excuses != "")
+        has_failure = (costs.failed_seconds > 0) | has_excused_failure
         if has_counts:
             has_failure |= (costs.failed > 0) | (costs.everybody_seconds > 0)
         rows = has_failure & self._may_matter()

@@ -13,11 +13,12 @@ import numpy as np
 from cfa.contracts.volumes import IntervalVolume
 from cfa.uptime.evidence import UptimeEvidence
 from cfa.uptime.excuses import Excuse
+from cfa.uptime.masks import times_masked_for_all
 from cfa.uptime.pieces import Piece
 from cfa.uptime.requests.counts import Requests, are_among, rows_of
 from cfa.uptime.requests.downtime import Array, Downtime, merged, slot_times
 from cfa.uptime.requests.rules import intervals_of
-from fivenines_core.model.spans import Span, Stretch, added_up, subtract, union
+from fivenines_core.model.spans import Span, Stretch, added_up, subtract
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 
 
@@ -67,8 +68,7 @@ def downtime_for_everybody(
     """Return what hits everybody in spite of these excuses. ``pieces`` are the recorded outages of checks."""
     masks = evidence.masks_of(excuses)
     recorded = [piece.stretch for piece in pieces if piece.excuse is None or piece.excuse not in excuses]
-    excused = union((mask.start, mask.end) for mask in masks if not (mask.scope or mask.part))
-    of_probes = evidence.estimated.outside(excused).stretches([(-inf, inf)])
+    of_probes = evidence.estimated.outside(times_masked_for_all(masks)).stretches([(-inf, inf)])
     of_checks = Downtime.of_stretches(added_up([*recorded, *of_probes]))
     inferred = []
     for source in evidence.requests:
@@ -87,6 +87,7 @@ def grid_of(sources: Sequence[Requests], down: Sequence[Downtime], seconds: int,
         starts = merged(failing - (failing - midnight) % seconds)
         return Grid(starts, starts + seconds)
 
+    # A contract by minutes: five minutes are divided if they have slots or downtime, and otherwise stay whole.
     divided = merged(of_downtime, *(each.slots.starts for each in sources))
     whole = failing[~are_among(failing, divided)]
     minutes = (divided[:, None] + np.arange(0, INTERVAL_SECONDS, seconds)).ravel()
@@ -109,6 +110,7 @@ def counts_in(
 ) -> RowCounts:
     """Sum one source's requests in each row. A row of over five minutes needs the ``volume`` of the healthy intervals."""
     minutes = grid.start[grid.seconds < INTERVAL_SECONDS]
+    # These are the starts of the five minutes that the grid divides. All their requests are needed by slot.
     divided = minutes[minutes % INTERVAL_SECONDS == 0]
     slots = requests.by_slot(divided, readable) if divided.size else requests.slots
     sums = rows_of(requests.sums, ~are_among(requests.sums.starts, divided))

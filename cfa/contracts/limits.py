@@ -28,8 +28,8 @@ def within_limits(evidence: UptimeEvidence, counting: Counting, time: CountedTim
 
 
 def _uses_allowance(excuse: Excuse) -> bool:
-    """Return whether it is planned work, unless that is on another customer's part, which ``table`` would name."""
-    return excuse.note is None and "table" not in excuse.scope
+    """Return whether it is planned work, unless that is on another customer's part."""
+    return excuse.is_planned_work and not excuse.names_parts
 
 
 def _used_up_at(allowed_seconds: float, excuses: Sequence[Excuse], time: CountedTime) -> float:

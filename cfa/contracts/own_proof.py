@@ -8,12 +8,13 @@ import numpy as np
 from cfa.contracts.counted_time import CountedTime
 from cfa.contracts.intervals import Grid, counts_in, downtime_for_everybody, grid_of
 from cfa.contracts.proof import Proof, ProofSlots, column, excuses_in, recorded_in, requests_column
+from cfa.uptime.charges import Charges
 from cfa.uptime.evidence import UptimeEvidence
 from cfa.uptime.ledger.interval_shares import are_inside
 from cfa.uptime.pieces import pieces_of
 from cfa.uptime.requests.counts import are_among
 from cfa.uptime.requests.downtime import Array, slot_times
-from cfa.uptime.rows import Stages
+from cfa.uptime.stages import Stages
 from fivenines_core.model.spans import union
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 from fivenines_core.wire.part import Part, ServiceOrPart
@@ -21,7 +22,7 @@ from fivenines_core.wire.slots import SLOT_SECONDS
 from fivenines_core.wire.traffic import TrafficSource
 
 
-def own_proof(about: ServiceOrPart, evidence: UptimeEvidence, stages: Stages, time: CountedTime) -> Proof:
+def own_proof(about: ServiceOrPart, evidence: UptimeEvidence, stages: Stages[Charges], time: CountedTime) -> Proof:
     """Return rows that each cost the seconds of their worst source."""
     pieces = pieces_of(evidence)
     of_checks = downtime_for_everybody(evidence, pieces, evidence.excuses).of_checks
@@ -54,7 +55,7 @@ def own_proof(about: ServiceOrPart, evidence: UptimeEvidence, stages: Stages, ti
     return proof
 
 
-def _seconds_by_source(grid: Grid, evidence: UptimeEvidence, stages: Stages, worst: Array) -> list[Array]:
+def _seconds_by_source(grid: Grid, evidence: UptimeEvidence, stages: Stages[Charges], worst: Array) -> list[Array]:
     # Sources are compared over all the time of a late count. There, the seconds stand where the figure has put them.
     is_late = are_inside(grid.start, union(span for each in evidence.requests for span in each.requests.late_time))
     by_source = [each.downtime.seconds_in(*grid) for each in stages.unexcused.by_source]
@@ -67,11 +68,15 @@ def _seconds_of(source: TrafficSource, evidence: UptimeEvidence, by_source: Sequ
     return column(np.max(own, axis=0)) if own else []
 
 
-def _with_counts(proof: Proof, grid: Grid, evidence: UptimeEvidence, stages: Stages, seconds: Sequence[Array]) -> Proof:
+def _with_counts(
+    proof: Proof, grid: Grid, evidence: UptimeEvidence, stages: Stages[Charges], seconds: Sequence[Array]
+) -> Proof:
     readable = evidence.requests[0].readable
     counts = [counts_in(grid, each.requests, readable) for each in stages.everything.by_source]
     unexcused = [counts_in(grid, each.requests, readable).failed for each in stages.unexcused.by_source]
-    worst = np.where(seconds == np.max(seconds, axis=0), [each.failed for each in counts], -1).argmax(axis=0)
+    # Each row shows the source with the most seconds. Among equals, it is the one with the most failed requests.
+    has_most_seconds = seconds == np.max(seconds, axis=0)
+    worst = np.where(has_most_seconds, [each.failed for each in counts], -1).argmax(axis=0)
     failed = np.choose(worst, [each.failed for each in counts])
     return replace(
         proof,
@@ -82,7 +87,7 @@ def _with_counts(proof: Proof, grid: Grid, evidence: UptimeEvidence, stages: Sta
     )
 
 
-def _slots(grid: Grid, evidence: UptimeEvidence, stages: Stages) -> Iterator[ProofSlots]:
+def _slots(grid: Grid, evidence: UptimeEvidence, stages: Stages[Charges]) -> Iterator[ProofSlots]:
     for source, charged in zip(evidence.requests, stages.unexcused.by_source, strict=True):
         intervals = grid.start[are_among(grid.start, charged.requests.slots.starts)]
         slots = charged.requests.by_slot(intervals, source.readable)

@@ -110,7 +110,7 @@ def excuses_in(grid: Grid, evidence: UptimeEvidence) -> Array:
     """Return the excuse that touches each row, in words for the customer, or an empty text."""
     texts = np.full(len(grid.start), "", object)
     for excuse in evidence.excuses:
-        if "table" in excuse.scope:  # it is about another customer's part
+        if excuse.names_parts:  # it is about another customer's part
             continue
         text = "Planned work"
         if note := excuse.note:

@@ -1,8 +1,7 @@
 """Work out what failures have cost: the downtime and the uptime of each service, and of each of its tenants or routes.
 
-Three *sources* see a service: its checks, its servers and its clients. A tenant or a route is a *part*. A ``Span`` is a
-start and an end. A ``Stretch`` is a span with the *share* that failed in it: 60 seconds with a share of 0.5 are 30
-``seconds`` of downtime. Uptime is 1 − downtime ÷ watched time.
+A *subject* is a service or one of its parts. A ``Span`` is a start and an end, and a ``Stretch`` adds the share that
+failed in it.
 
 A figure is made in three stages.
 

@@ -1,19 +1,19 @@
 """Bring the engine's record, the ledger's counts and planned work together as each service's timeline (pure).
 
-The alarm engine's *record* holds the outages of checks to the second, and is used for all times at which the engine was
-running. The collector's database, the *ledger*, has the counts of probes for the other times, and all real requests.
+The record holds the outages of checks to the second, and is used for all times at which the engine was running. The
+ledger has the counts of probes for the other times, and all real requests.
 
 For example, if the engine was off from 10:00 to 11:00, that hour's downtime is estimated from the share of probes that
 failed in each of its twelve intervals. The rest of the day comes from the record.
 
-An *excuse* is planned work or an exclusion, during which downtime does not count. A time was *read back* if its
-requests were read afterwards from a log or Prometheus.
+A time was *read back* if its requests were read afterwards from a log or Prometheus.
 """
 
 from collections.abc import Hashable, Iterable, Sequence
 from dataclasses import replace
 from functools import cached_property
 from math import ceil, inf
+from typing import NamedTuple
 
 import msgspec
 
@@ -47,8 +47,16 @@ If db is under maintenance and shop needs db, shop's downtime is planned only wh
 STALE_SECONDS = 120.0
 """The running engine reads the ledger now and then. Time later than this after a read is unknown, and not flawless."""
 
-KeptTraffic = dict[str, tuple[object, TrafficBook]]
-"""Each service's requests with their downtime so far, and what that was computed from."""
+
+class _KeptRequests(NamedTuple):
+    """A service's requests with their downtime so far. They are valid until their ``basis`` changes."""
+
+    basis: object
+    traffic: TrafficBook
+
+
+KeptTraffic = dict[str, _KeptRequests]
+"""By service, what one book can take over from the one before."""
 
 
 class UptimeRecord(msgspec.Struct, frozen=True, kw_only=True):
@@ -224,9 +232,10 @@ class UptimeBook:
         """Return a service's requests by all sources, whether they count for its uptime or not."""
         readable = self._traffic_times(service, ALL_SOURCES).readable
         readable = clip(readable, -inf, min(ceil(self.at), self.shares.read_at))
+        # Only older releases recorded outages of traffic.
         older = [outage for outage in self._outages(service) if outage.source != "checks"]
         basis = (self.shares, self.shares.revision, readable, len(older))
-        if service not in self._kept or self._kept[service][0] != basis:
+        if service not in self._kept or self._kept[service].basis != basis:
             settings = self.inventory.services.get(service)
             traffic = TrafficBook(
                 self.inventory.renames.all_names(service),
@@ -236,8 +245,8 @@ class UptimeBook:
                 older=older,
                 watched=self.record.watched,
             )
-            self._kept[service] = (basis, traffic)
-        return self._kept[service][1]
+            self._kept[service] = _KeptRequests(basis, traffic)
+        return self._kept[service].traffic
 
     def failing_times(self, service: str) -> list[FailingTime]:
         """Return when the engine saw a service's requests fail."""
@@ -300,7 +309,9 @@ class UptimeBook:
         awaited = subtract(announced, union([*loaded, *with_counts]))
         if not awaited:
             return times
-        with_their_silences = subtract([(awaited[0][0], awaited[-1][1])], union([*loaded, *with_counts]))
+        # A log's silences between those times are left out too.
+        first_to_last = (awaited[0][0], awaited[-1][1])
+        with_their_silences = subtract([first_to_last], union([*loaded, *with_counts]))
         return times._replace(watched=subtract(times.watched, with_their_silences))
 
     def _excuses_of(self, names: list[str]) -> list[Excuse]:

@@ -1,7 +1,6 @@
 """Work out a subject's downtime by all its sources, with any choice of its excuses (pure).
 
-An excuse is worth the difference that it makes. So the downtime is computed without any, with the planned work, and
-with the exclusions too.
+:mod:`cfa.uptime.stages` says which choices are needed.
 """
 
 from collections.abc import Sequence
@@ -11,6 +10,7 @@ from typing import NamedTuple
 from cfa.uptime.evidence import UptimeEvidence
 from cfa.uptime.excuses import Excuse
 from cfa.uptime.ledger.interval_shares import NO_SHARES, IntervalShares
+from cfa.uptime.masks import times_masked_for_all
 from cfa.uptime.pieces import Piece
 from cfa.uptime.requests.downtime import NO_DOWNTIME, Downtime
 from cfa.uptime.requests.worst import worst_source
@@ -45,7 +45,7 @@ def charge(evidence: UptimeEvidence, pieces: Sequence[Piece], excuses: Sequence[
 
     masks = evidence.masks_of(excuses)
     if of_probes.failures.size:
-        of_probes = of_probes.outside(union((mask.start, mask.end) for mask in masks if not (mask.scope or mask.part)))
+        of_probes = of_probes.outside(times_masked_for_all(masks))
     by_source = [source.charged(masks) for source in evidence.requests]
     downtimes = [each.downtime for each in by_source]
     if not any(downtimes):

@@ -1,7 +1,7 @@
 """Cut a subject's downtime into the outages that reports and pages list (pure).
 
-This is only a view: however the rows are cut, they have the same sum. Downtime from requests that lies in no outage is
-*scattered*.
+This is only a view: however the rows are cut, they have the same sum. An :class:`Episode` here is one such outage,
+whether or not it had an incident.
 """
 
 from collections.abc import Callable, Iterator, Sequence
@@ -25,6 +25,8 @@ MAX_PAUSE_SECONDS = 600
 STRAY_FRACTION = 0.1
 """Failures with less than this fraction of an outage's share are the usual errors, and no part of it."""
 MAX_STRAY_SECONDS = 60
+"""Failures at an outage's edge that cost this much belong to it, however large it is."""
+MINUTE_SECONDS = 60
 SIMILAR_FRACTION = 0.5
 """Failures next to an incident's times continue its fault if they have this fraction of its share."""
 
@@ -100,7 +102,9 @@ def _has_hit(time: FailingTime, requests: Downtime, failed_in: FailedIn) -> bool
     """Return whether the subject had more than its usual errors. A failure of the whole service may spare a tenant."""
     if time.lone_client is not None:
         return False
-    fraction = STRAY_FRACTION if failed_in(time.started_at, time.ended_at) > 1 else SIMILAR_FRACTION
+    # A single failure may be chance, so it must come closer to the incident's share than several must.
+    has_several_failures = failed_in(time.started_at, time.ended_at) > 1
+    fraction = STRAY_FRACTION if has_several_failures else SIMILAR_FRACTION
     return _share(requests, time.started_at, time.ended_at) > fraction * time.share
 
 
@@ -108,13 +112,13 @@ def _of_incidents(times: Sequence[FailingTime]) -> list[Episode]:
     episodes = []
     latest: dict[str | None, Episode] = {}
     for time in sorted(times, key=lambda each: each.started_at):
-        if time.incident not in latest or not latest[time.incident].is_near(
-            time.started_at, time.ended_at, SLOT_SECONDS
-        ):
-            latest[time.incident] = Episode(time.started_at, time.ended_at, time.incident)
-            episodes.append(latest[time.incident])
-        latest[time.incident].of_requests.append(time)
-        latest[time.incident].widen(time.started_at, time.ended_at)
+        episode = latest.get(time.incident)
+        if episode is None or not episode.is_near(time.started_at, time.ended_at, SLOT_SECONDS):
+            episode = Episode(time.started_at, time.ended_at, time.incident)
+            episodes.append(episode)
+            latest[time.incident] = episode
+        episode.of_requests.append(time)
+        episode.widen(time.started_at, time.ended_at)
     return episodes
 
 
@@ -148,10 +152,11 @@ def _join_bad_times(requests: Downtime, recorded: Sequence[Episode], failed_in: 
     faults: list[Span] = []
     bad_times = subtract(bad_times_of(requests), taken)
     for start, end in bad_times:
-        is_after_another = faults and clip(taken, faults[-1][1], start)
-        insert(faults, start, end, max_gap=0 if is_after_another else MAX_PAUSE_SECONDS)
-
-    for start, end in (_without_strays(clip(bad_times, *fault), requests) for fault in faults):
+        # Bad times are not joined across a recorded episode.
+        is_after_episode = faults and clip(taken, faults[-1][1], start)
+        insert(faults, start, end, max_gap=0 if is_after_episode else MAX_PAUSE_SECONDS)
+    for fault in faults:
+        start, end = _without_strays(clip(bad_times, *fault), requests)
         same = next((each for each in recorded if _continues(each, start, end, requests)), None)
         if same:
             same.widen(start, end)
@@ -169,10 +174,10 @@ def _without_strays(bad_times: Sequence[Span], requests: Downtime) -> Span:
     starts, ends = np.array(spells).T
     seconds = requests.between(starts[0], ends[-1]).seconds_in(starts, ends)
     # They are summed from each end, because many small ones together are a milder phase of the fault.
-    is_inner = np.minimum(seconds.cumsum(), seconds[::-1].cumsum()[::-1]) >= min(
-        MAX_STRAY_SECONDS, STRAY_FRACTION * seconds.max()
-    )
-    kept = np.flatnonzero(is_inner)
+    from_the_start = seconds.cumsum()
+    from_the_end = seconds[::-1].cumsum()[::-1]
+    stray_seconds = min(MAX_STRAY_SECONDS, STRAY_FRACTION * seconds.max())
+    kept = np.flatnonzero((from_the_start >= stray_seconds) & (from_the_end >= stray_seconds))
     return float(starts[kept[0]]), float(ends[kept[-1]])
 
 
@@ -191,7 +196,8 @@ def bad_times_of(requests: Downtime) -> list[Span]:
     """Return the stretches in and next to minutes with 5 % of downtime, without the usual errors around an outage."""
     least_share = BAD_MINUTE_PERCENT / 100
     bad = requests.take(requests.shares >= least_share)
-    before = requests.seconds_in(bad.end - 60, bad.end)
-    after = requests.seconds_in(bad.start, bad.start + 60)
-    around = np.maximum(before, after) / 60
-    return bad.take((around >= least_share) & (bad.shares > STRAY_FRACTION * around)).spans()
+    # Each stretch is compared with the worse of two minutes: the one that ends with it, and the one that begins with it.
+    before = requests.seconds_in(bad.end - MINUTE_SECONDS, bad.end)
+    after = requests.seconds_in(bad.start, bad.start + MINUTE_SECONDS)
+    minute_shares = np.maximum(before, after) / MINUTE_SECONDS
+    return bad.take((minute_shares >= least_share) & (bad.shares > STRAY_FRACTION * minute_shares)).spans()

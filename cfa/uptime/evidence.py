@@ -67,9 +67,9 @@ class UptimeEvidence:
     def common(self) -> "UptimeEvidence | None":
         """Return a copy without the excuses of single parts, or None if there are no such excuses.
 
-        One customer must not learn of work on another. A scope names a part under the key ``table``.
+        One customer must not learn of work on another.
         """
-        common = [excuse for excuse in self.excuses if "table" not in excuse.scope]
+        common = [excuse for excuse in self.excuses if not excuse.names_parts]
         return replace(self, excuses=common) if len(common) < len(self.excuses) else None
 
     @property
@@ -94,15 +94,17 @@ class UptimeEvidence:
 
     @property
     def planned_work(self) -> list[Excuse]:
-        """The excuses that are no exclusions. Only an exclusion has a note."""
-        return [excuse for excuse in self.excuses if excuse.note is None]
+        """The excuses that are no exclusions."""
+        return [excuse for excuse in self.excuses if excuse.is_planned_work]
 
     @property
     def planned_time(self) -> list[Span]:
         """The times of planned work on the whole service."""
-        return union((work.start, work.end) for work in self.excuses if work.is_for_everything and not work.note)
+        return union((work.start, work.end) for work in self.excuses if work.is_for_everything and work.is_planned_work)
 
 
 def _joined(spans: Sequence[Span], others: Sequence[Span]) -> Sequence[Span]:
     """Return the times that are in either. Most services have only one of the two, and need no merge."""
-    return union([*spans, *others]) if spans and others else spans or others
+    if spans and others:
+        return union([*spans, *others])
+    return spans or others

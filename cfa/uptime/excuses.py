@@ -1,8 +1,8 @@
-"""List the *excuses*: the reasons for which some downtime does not count against an uptime (pure).
+"""List the excuses: the reasons for which some downtime does not count against an uptime (pure).
 
-*Planned work* is a maintenance window that an operator added with ``--exclude``. An *exclusion* is made afterwards: of
-an incident, or of a time in the ledger, the collector's database of counts. A window usually has a copy among the
-ledger's exclusions, and the two must not be listed twice.
+Planned work is a maintenance window that an operator added with ``--exclude``. An exclusion is made afterwards: of an
+incident, or of a time in the ledger. A window usually has a copy among the ledger's exclusions, and the two must not be
+listed twice.
 """
 
 import glob
@@ -56,6 +56,16 @@ class Excuse(msgspec.Struct, frozen=True):
     def is_for_everything(self) -> bool:
         """True if it covers every failure of its time."""
         return not self.scope and self.incident is None
+
+    @property
+    def is_planned_work(self) -> bool:
+        """False for an exclusion."""
+        return self.note is None
+
+    @property
+    def names_parts(self) -> bool:
+        """True if it is limited to some tenants or routes, which a scope names under the key ``table``."""
+        return "table" in self.scope
 
 
 def excluded_windows(windows: Iterable[MaintenanceWindow], region: str) -> list[Excuse]:

@@ -1,4 +1,4 @@
-"""Find a service's *gaps*: the silences at whose time it usually has requests (pure).
+"""Find a service's gaps: the silences at whose time it usually has requests (pure).
 
 A dead proxy, a missing file and an idle night all log nothing, and only the usual traffic tells them apart. So a silence
 is compared with the same local time in other weeks, or on other days if there are too few weeks. A gap changes no figure.
@@ -82,6 +82,8 @@ class _OtherTimes:
     def __init__(self, traffic: Traffic, offsets: Array, step: int) -> None:
         self._distances = step * STEPS[:, None]
         last = len(offsets) - 1
+        # These are the intervals that each one is compared with. If the clocks were changed in between, the same local
+        # time lies an hour nearer or further.
         numbers = np.arange(len(offsets)) + self._distances
         numbers += offsets - offsets[numbers.clip(0, last)]
         is_known = (numbers >= 0) & (numbers <= last) & traffic.known[numbers.clip(0, last)]
@@ -90,13 +92,15 @@ class _OtherTimes:
         self._active = _running_sums(traffic.requests[numbers] > 0)
         self._requests = _running_sums(traffic.requests[numbers])
         self.compared = is_known.sum(axis=0)
-        self.is_usually_in_use = 2 * (_is_in_use(traffic.requests)[numbers] & is_known).sum(axis=0) >= self.compared
+        times_in_use = (_is_in_use(traffic.requests)[numbers] & is_known).sum(axis=0)
+        self.is_usually_in_use = times_in_use >= self.compared / 2
 
     def votes(self, firsts: Array, stops: Array) -> _Votes:
         lengths = stops - firsts
         known, active, requests = (
             sums[:, stops] - sums[:, firsts] for sums in (self._known, self._active, self._requests)
         )
+        # The other time must be wholly known, and must not overlap the silence itself.
         can_be_compared = (known == lengths) & (np.abs(self._distances) >= lengths)
         has_traffic = (active >= ACTIVE_INTERVALS) | ((active == lengths) & (requests >= BUSY_REQUESTS))
         return _Votes(can_be_compared.sum(axis=0), (can_be_compared & has_traffic).sum(axis=0))
@@ -125,8 +129,11 @@ class _Clock:
         for number in np.flatnonzero(is_unusual | has_idle_hours).tolist():
             first, stop = int(firsts[number]), int(stops[number])
             pieces = self._unusual_pieces(first, stop)
-            # A quiet service may have no usual hours, although it never has a day without requests.
-            gaps += pieces or ([(first, stop)] if is_unusual[number] else [])
+            if pieces:
+                gaps += pieces
+            elif is_unusual[number]:
+                # A quiet service may have no usual hours, although it never has a day without requests.
+                gaps.append((first, stop))
         return gaps
 
     def _unusual_pieces(self, first: int, stop: int) -> Sequence[Span]:
@@ -143,7 +150,8 @@ class _Clock:
         days = self._days.votes(firsts, stops)
         # With nothing to compare it with, only a very long silence is remarkable.
         can_be_judged = (weeks.compared + days.compared > 0) | (stops - firsts > WEEK)
-        return np.asarray(can_be_judged & weeks.agree & (days.agree | (weeks.compared >= ENOUGH_WEEKS)))
+        has_enough_weeks = weeks.compared >= ENOUGH_WEEKS  # otherwise the days must agree too
+        return np.asarray(can_be_judged & weeks.agree & (has_enough_weeks | days.agree))
 
 
 def _runs_of(flags: Array) -> tuple[Array, Array]:
@@ -158,6 +166,7 @@ def _running_sums(values: Array) -> Array:
 
 
 def _is_in_use(requests: Array) -> Array:
+    """Return for each interval whether the ``previous`` and the ``following`` one with requests are close together."""
     numbers = np.arange(len(requests))
     previous = np.maximum.accumulate(np.where(requests > 0, numbers, -np.inf))
     following = np.minimum.accumulate(np.where(requests > 0, numbers, np.inf)[::-1])[::-1]

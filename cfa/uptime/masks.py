@@ -6,6 +6,7 @@ from typing import NamedTuple
 
 from cfa.uptime.excuses import Excuse
 from cfa.uptime.record import FailingTime, RecordedOutage
+from fivenines_core.model.spans import Span, union
 from fivenines_core.wire.traffic import VANTAGE_OF
 
 
@@ -47,6 +48,11 @@ def masks_of(excuse: Excuse, outages: Iterable[RecordedOutage], failing_times: I
         else:
             masks.append(Mask(time.started_at, time.ended_at, scope))
     return [mask.until(excuse.end) for mask in masks if mask.start < min(mask.end, excuse.end)]
+
+
+def times_masked_for_all(masks: Iterable[Mask]) -> list[Span]:
+    """Return the times of the masks that are limited to no part, zone, host or source."""
+    return union((mask.start, mask.end) for mask in masks if not (mask.scope or mask.part))
 
 
 UNNAMED_CLIENT = ""

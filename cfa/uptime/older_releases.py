@@ -117,11 +117,9 @@ class RecordedTraffic:
         slots, real_failures = _made_up_slots(_outages_of(records, measured), counted, readable)
         fractions = divided(real_failures, slots.failed.sum(axis=1)).clip(NEXT_TO_NOTHING)
         # Expired counts do not show that nothing succeeded, neither in an outage nor between two.
-        expired = (
-            [(slots.starts[0], min(self._counted_from, slots.starts[-1] + INTERVAL_SECONDS))]
-            if slots.starts.size
-            else []
-        )
+        expired = []
+        if slots.starts.size:
+            expired.append((slots.starts[0], min(self._counted_from, slots.starts[-1] + INTERVAL_SECONDS)))
         return replace(
             counted.replaced_by(Requests(slots=slots)),
             worked=union([*counted.worked, *expired]),
@@ -159,7 +157,11 @@ def _outages_of(records: Sequence[_Record], measured: Sequence[Span]) -> _Outage
 
 
 def _made_up_slots(outages: _Outages, counted: Requests, readable: Sequence[Span]) -> tuple[Slots, Array]:
-    """Return slots that cost the recorded downtime, and how many of each interval's failures really happened."""
+    """Return slots that cost the recorded downtime, and how many of each interval's failures really happened.
+
+    Arrays are indexed by ``[interval, slot]``, or by interval alone. An interval's failures are the outages' ``own``,
+    for which the recorded shares stand, and ``others``, which raise those shares.
+    """
     intervals = outages.intervals(counted)
     times = slot_times(intervals)
     lengths = overlap_seconds(readable, times, times + SLOT_SECONDS)
@@ -168,7 +170,8 @@ def _made_up_slots(outages: _Outages, counted: Requests, readable: Sequence[Span
 
     # In the interval of the upgrade, real slots follow the recorded time.
     real = Requests(slots=counted.slots).by_slot(intervals, readable)
-    is_older = (lengths > 0) & ((np.cumsum(real.good + real.failed, axis=1) == 0) | (shares > 0))
+    is_before_real_slots = np.cumsum(real.good + real.failed, axis=1) == 0
+    is_older = (lengths > 0) & (is_before_real_slots | (shares > 0))
 
     undated = Requests(sums=counted.sums).by_slot(intervals, readable)
     good = undated.good.sum(axis=1)
@@ -178,7 +181,9 @@ def _made_up_slots(outages: _Outages, counted: Requests, readable: Sequence[Span
     requests = _steady_requests(good, own, shares, lengths * is_older)
 
     # A record is some seconds behind the counts. Where the release stopped, the other failures thus came after it.
-    has_stopped = ~is_older[:, -1:] | np.isin(intervals + INTERVAL_SECONDS, counted.slots.starts)[:, None]
+    ends_after_release = ~is_older[:, -1]
+    precedes_real_slots = np.isin(intervals + INTERVAL_SECONDS, counted.slots.starts)
+    has_stopped = (ends_after_release | precedes_real_slots)[:, None]
     evenly = others / np.maximum(good + others, MIN_REQUESTS)
     shares += (1 - shares) * np.where(has_stopped, _after_record(others, requests, shares), evenly[:, None])
 

@@ -87,10 +87,10 @@ class PartBook:
         self._traffic = book.traffic(service)
         evidence = book.evidence(service, self._sources)
 
-        since = period[0] - SURROUNDING_SECONDS
-        until = period[1] + SURROUNDING_SECONDS
-        readable_until = min(period[1] + REACH_SECONDS, counts.read_at)
-        self._readable = clip(self._traffic.readable, period[0] - REACH_SECONDS, readable_until)
+        start, end = period
+        since = start - SURROUNDING_SECONDS
+        until = end + SURROUNDING_SECONDS
+        self._readable = clip(self._traffic.readable, start - REACH_SECONDS, min(end + REACH_SECONDS, counts.read_at))
         excluded = {excuse.incident for excuse in evidence.excuses if excuse.incident}
 
         def matters(failure: RecordedOutage | FailingTime) -> bool:
@@ -108,7 +108,9 @@ class PartBook:
         # While a failure goes on, the balancer may be ahead of the source that knows the parts.
         counted_until = (book.record.parts_counted_until | book.shares.parts_counted_until).get(service, inf)
         self._of_everybody: dict[int, Shared] = {}
+        """By the number of a source, the downtime that counts for every part."""
         self._hosts: dict[tuple[int, str], dict[PartAtHost, Requests]] = defaultdict(dict)
+        """By source and part, the failures at single hosts, which an excuse may name."""
         for number in filter(self._traffic.knows_parts, self._traffic.sources):
             lost = self._traffic.lost_for(number, self._sources, evidence.masks_of([]), counted_until)
             self._of_everybody[number] = Shared(

@@ -34,18 +34,21 @@ class Pauses:
         unbroken = [(outage.started_at, outage.ended_at) for outage in self._evidence.outages]
         bridges = union([*unbroken, *self._without_recovery(union(of_requests))])
         since, until = _pauses_between(failing)
-        is_bridged = until - since - overlap_seconds(bridges, since, until) <= MAX_PAUSE_SECONDS
+        unbridged_seconds = until - since - overlap_seconds(bridges, since, until)
+        is_bridged = unbridged_seconds <= MAX_PAUSE_SECONDS
         return union([*failing, *_spans(since[is_bridged], until[is_bridged])])
 
     def without_strays(self, times: Sequence[Span], is_lone: Callable[[Span], bool]) -> Span:
         """Return an outage's time, without a lone background error that happened to precede or follow it closely."""
-        if len(times) > 1 and self._is_short_and_healthy(times[0][1], times[1][0]) and is_lone(times[0]):
+        if len(times) > 1 and self._has_short_healthy_pause(times[0], times[1]) and is_lone(times[0]):
             times = times[1:]
-        if len(times) > 1 and self._is_short_and_healthy(times[-2][1], times[-1][0]) and is_lone(times[-1]):
+        if len(times) > 1 and self._has_short_healthy_pause(times[-2], times[-1]) and is_lone(times[-1]):
             times = times[:-1]
         return times[0][0], times[-1][1]
 
-    def _is_short_and_healthy(self, since: float, until: float) -> bool:
+    def _has_short_healthy_pause(self, earlier: Span, later: Span) -> bool:
+        _, since = earlier
+        until, _ = later
         return until - since <= MAX_PAUSE_SECONDS and bool(clip(self._worked, since, until))
 
     def _without_recovery(self, failing: Sequence[Span]) -> list[Span]:

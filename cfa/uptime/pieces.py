@@ -1,8 +1,4 @@
-"""Cut the recorded outages of checks into pieces that are excused or unexcused, and count no moment twice (pure).
-
-A *stretch* is a time with the *share* of the service that failed in it. It is *excused* if planned work or an exclusion
-covers it.
-"""
+"""Cut the recorded outages of checks into pieces that are excused or unexcused, and count no moment twice (pure)."""
 
 from collections import deque
 from collections.abc import Iterable, Iterator, Sequence
@@ -65,8 +61,7 @@ def pieces_of_each(several: Iterable[UptimeEvidence]) -> Iterator[list[Piece]]:
 
 def _split_at_excuses(evidence: UptimeEvidence) -> list[Piece]:
     """Return all outages as pieces. Where an exclusion overlaps planned work, the time is planned work."""
-    # Planned work has no note, so it comes first.
-    excuses = sorted(evidence.excuses, key=lambda excuse: excuse.note is not None)
+    excuses = sorted(evidence.excuses, key=lambda excuse: not excuse.is_planned_work)  # planned work comes first
     probed_time = evidence.probed_time
     pieces = []
     for outage in evidence.outages:

@@ -1,8 +1,4 @@
-"""Define the *record* that uptime is computed from: when each service was watched, and its outages (pure).
-
-A service is *watched* while canaries, the processes that probe, deliver results for it. A *span* is a start and an end.
-A *stretch* is a span of downtime, with the *share* of the service that was down in it.
-"""
+"""Define the record that uptime is computed from: when each service was watched, and its outages (pure)."""
 
 from collections.abc import Sequence
 from math import inf

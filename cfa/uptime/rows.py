@@ -14,6 +14,7 @@ from cfa.uptime.evidence import UptimeEvidence
 from cfa.uptime.pieces import Piece
 from cfa.uptime.requests.downtime import Downtime, spans_of
 from cfa.uptime.requests.worst import worst_source
+from cfa.uptime.stages import Stages
 from fivenines_core.model.formatting import failed_percent
 from fivenines_core.model.spans import Span, clip, length, subtract, union
 from fivenines_core.wire.recorded_times import RecordedTime
@@ -58,20 +59,6 @@ class DowntimeRow:
         return replace(self, kind="recorded", summary=summary, public_reason=record.public_reason, seen_by=())
 
 
-class Stages(NamedTuple):
-    """The charges without any excuse, with the planned work excused, and with the exclusions too."""
-
-    everything: Charges
-    unplanned: Charges
-    unexcused: Charges
-
-    def seconds_in(self, start: float, end: float) -> list[float]:
-        """Return each stage's downtime in a period."""
-        if self.everything is self.unexcused:  # there are no excuses
-            return [self.everything.seconds_in(start, end)] * len(self)
-        return [stage.seconds_in(start, end) for stage in self]
-
-
 class Seconds(NamedTuple):
     """Seconds of downtime."""
 
@@ -88,7 +75,7 @@ class Seconds(NamedTuple):
         for piece in pieces:
             if piece.excuse is None:
                 unexcused += piece.stretch.seconds
-            elif piece.excuse.note is None:
+            elif piece.excuse.is_planned_work:
                 planned += piece.stretch.seconds
             else:
                 excluded += piece.stretch.seconds
@@ -98,7 +85,7 @@ class Seconds(NamedTuple):
 class Rows:
     """The rows of one service or part. ``outage_times`` are the times in which failed requests are not scattered."""
 
-    def __init__(self, evidence: UptimeEvidence, stages: Stages) -> None:
+    def __init__(self, evidence: UptimeEvidence, stages: Stages[Charges]) -> None:
         self._evidence = evidence
         self._stages = stages
         requests = worst_source([each.downtime for each in stages.everything.by_source])
@@ -130,12 +117,15 @@ class Rows:
         spans = clip(spans_of(intervals), start, end)
         if not spans:
             return
-        sums = [downtime.seconds_in(*np.array(spans).T).tolist() for downtime in by_stage]
-        for span, *of_span in zip(spans, *sums, strict=True):
-            own = by_stage[-1].between(*span)
-            dated = own or by_stage[0].between(*span) or by_stage[1].between(*span)
+        everything, unplanned, unexcused = by_stage
+        starts, ends = np.array(spans).T
+        sums = [downtime.seconds_in(starts, ends).tolist() for downtime in by_stage]
+        for span, *seconds_by_stage in zip(spans, *sums, strict=True):
+            own = unexcused.between(*span)
+            # The row is dated by the downtime that counts, or else by the excused downtime.
+            dated = own or everything.between(*span) or unplanned.between(*span)
             failed = sum(self._stages.unexcused.failed_in(*time) for time in clip(times, *span))
-            yield self._row("counted", dated.span, Seconds.of(of_span), own.estimated_seconds, failed)
+            yield self._row("counted", dated.span, Seconds.of(seconds_by_stage), own.estimated_seconds, failed)
 
     def _row(
         self, kind: RowKind, span: Span, seconds: Seconds, estimated_seconds: float, failed: int = 0
@@ -188,13 +178,16 @@ def _kind(episode: Episode, requests: Downtime) -> RowKind:
     if episode.is_blip:
         return "blip"
     is_recorded = episode.of_checks or episode.of_requests
-    return "outage" if is_recorded or 2 * requests.estimated_seconds <= requests.total_seconds else "estimated"
+    is_mostly_measured = requests.estimated_seconds <= requests.total_seconds / 2
+    return "outage" if is_recorded or is_mostly_measured else "estimated"
 
 
 def _summary_of_checks(episode: Episode, beyond_checks: Downtime) -> str:
     """Return how the checks failed, if they saw at least half of an outage."""
+    # Blips that have joined a real outage do not describe it.
     outages = [outage for outage in episode.of_checks if outage.is_blip == episode.is_blip]
-    if not outages or (not episode.is_blip and sum(each.seconds for each in outages) < beyond_checks.total_seconds):
+    has_seen_half = sum(each.seconds for each in outages) >= beyond_checks.total_seconds
+    if not outages or not (episode.is_blip or has_seen_half):
         return ""
     return max(outages, key=lambda outage: outage.seconds).summary
 

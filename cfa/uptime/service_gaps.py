@@ -9,6 +9,7 @@ from cfa.uptime.book import DOWN_SHARE, UptimeBook
 from cfa.uptime.evidence import UptimeEvidence
 from cfa.uptime.gaps import Traffic, find_gaps
 from cfa.uptime.ledger.interval_shares import are_inside
+from cfa.uptime.masks import times_masked_for_all
 from cfa.uptime.requests.runs import DAY_SECONDS, REACH_SECONDS, SURROUNDING_SECONDS
 from cfa.uptime.timeline import Timeline, Uptime
 from fivenines_core.model.spans import Span, clip, length, subtract, union
@@ -24,7 +25,9 @@ def compared_time(period: Span, now: float) -> tuple[int, int]:
     """
     start, end = period
     today = now // DAY_SECONDS * DAY_SECONDS
-    until = max(min(end + SURROUNDING_SECONDS, now), min(end + REACH_SECONDS, today))
+    least_until = min(end + SURROUNDING_SECONDS, now)
+    wanted_until = min(end + REACH_SECONDS, today)
+    until = max(least_until, wanted_until)
     return interval_of(start - REACH_SECONDS), interval_of(until)
 
 
@@ -47,7 +50,8 @@ def gaps_of(
     requests = np.max([counts.activity.between(start, end) for counts in counted], axis=0)
     is_known = are_inside(np.arange(start, end, INTERVAL_SECONDS), union(whole_intervals(*span) for span in known))
     # The silence since the latest request may be an outage that still lasts, and must not make an earlier one seem usual.
-    is_known[np.flatnonzero(requests).max(initial=-1) + 1 :] = False
+    last_with_requests = np.flatnonzero(requests).max(initial=-1)
+    is_known[last_with_requests + 1 :] = False
     gaps = find_gaps(Traffic(start, requests, is_known), period, {zone, book.inventory.time_zone, "UTC"})
     idle = ((each.start, each.end) for each in book.recorded_times(WholeService(service), "idle"))
     return _without(gaps, idle)
@@ -55,8 +59,7 @@ def gaps_of(
 
 def unexplained(gaps: Sequence[Span], evidence: UptimeEvidence, down: Iterable[Span]) -> list[Span]:
     """Return the gaps without a subject's planned work, exclusions and outages, and the times that are ``down`` for it."""
-    masks = evidence.masks_of(evidence.excuses)
-    excused = [(mask.start, mask.end) for mask in masks if not (mask.scope or mask.part)]
+    excused = times_masked_for_all(evidence.masks_of(evidence.excuses))
     stretches = [stretch for outage in evidence.outages for stretch in outage.stretches]
     stretches += evidence.estimated.stretches([(-inf, inf)])
     return _without(gaps, [*excused, *(each.span for each in stretches if each.share >= DOWN_SHARE), *down])

@@ -100,7 +100,7 @@ class SourceRequests:
 
     def masked_times(self, masks: Sequence[Mask]) -> list[Span]:
         """Return the slots in which the masks cover all of its requests."""
-        return self._times([mask for mask in masks if mask.part is None], [{}])
+        return self._times([mask for mask in masks if mask.part is None], scopes=[{}])  # an empty scope is the whole
 
     def unexcused(self, masks: Sequence[Mask]) -> Requests:
         """Return the requests, with the failures that the masks cover turned into successes."""

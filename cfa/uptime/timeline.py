@@ -17,8 +17,9 @@ from cfa.uptime.masks import masks_of
 from cfa.uptime.pieces import Piece, pieces_of, pieces_of_each
 from cfa.uptime.requests.downtime import Downtime
 from cfa.uptime.requests.runs import LASTING_FAILURES
-from cfa.uptime.rows import DowntimeRow, Rows, Seconds, Stages
+from cfa.uptime.rows import DowntimeRow, Rows, Seconds
 from cfa.uptime.source_requests import SourceRequests
+from cfa.uptime.stages import stages_of
 from fivenines_core.model.contracts import allowed_seconds
 from fivenines_core.model.late_counts import LATE_SECONDS
 from fivenines_core.model.spans import Span, Stretch, clip, intersect, length, subtract, union
@@ -82,6 +83,21 @@ class ExclusionRow:
     by: str = ""
     reason: str = ""
 
+    @classmethod
+    def of(cls, service: str, exclusion: Excuse, times: Sequence[Span], seconds: float) -> "ExclusionRow":
+        """Return the row of an exclusion that takes so many ``seconds`` out of these ``times``."""
+        assert exclusion.note is not None
+        return cls(
+            service=service,
+            began_at=times[0][0],
+            ended_at=times[-1][1],
+            downtime_seconds=seconds,
+            public_reason=exclusion.note.public_reason,
+            incident=exclusion.incident,
+            by=exclusion.note.by,
+            reason=exclusion.note.reason,
+        )
+
 
 class Timeline:
     """The watched time and the downtime of one service, or of one of its parts. Its ``pieces`` may be known already."""
@@ -91,15 +107,11 @@ class Timeline:
         self.planned = evidence.planned_time
         self.evidence = evidence
         self._pieces = pieces_of(evidence) if pieces is None else pieces
-        self._work = evidence.planned_work
-        everything = self._charge([])
-        unplanned = self._charge(self._work) if self._work else everything
-        unexcused = self._charge(evidence.excuses) if len(self._work) < len(evidence.excuses) else unplanned
-        self.stages = Stages(everything, unplanned, unexcused)
+        self.stages = stages_of(evidence, self._charge)
 
         self.watched = evidence.watched_time
         # A pushed log's silence is not watched, unless it is downtime.
-        for source in everything.by_source:
+        for source in self.stages.everything.by_source:
             if source.downtime.estimated_seconds:
                 self.watched = union([*self.watched, *source.downtime.spans()])
 
@@ -123,7 +135,7 @@ class Timeline:
         allowed = allowed_seconds(objective, length(spans))
         if not watched:
             return Uptime(uptime_verdict="not_enough_watched", downtime_allowed_seconds=allowed)
-        by_span = [self.stages.seconds_in(*span) for span in spans]
+        by_span = [self._seconds_by_stage(*span) for span in spans]
         by_stage = [sum(seconds) for seconds in zip(*by_span, strict=True)]
         pieces = (piece for span in spans for piece in self._between(*span))
         down, planned_down, excluded_down = Seconds.of(by_stage, pieces, digits=3)
@@ -145,6 +157,11 @@ class Timeline:
             failed_requests=failed,
             has_only_failures=has_only_failures,
         )
+
+    def _seconds_by_stage(self, start: float, end: float) -> list[float]:
+        if self.stages.everything is self.stages.unexcused:  # there are no excuses
+            return [self.stages.everything.seconds_in(start, end)] * len(self.stages)
+        return [stage.seconds_in(start, end) for stage in self.stages]
 
     def _lacks_any_success(self, start: float, end: float) -> bool:
         if end - start < SHORTEST_DAY_SECONDS:
@@ -175,18 +192,19 @@ class Timeline:
         Counts lag behind the checks, so a lack of downtime after this time is no recovery.
         """
         now = self.watched[-1][1] if self.watched else inf
-        ends = [time.ended_at for time in self.evidence.failing_times if time.is_ongoing]
+        ongoing = [time for time in self.evidence.failing_times if time.is_ongoing]
         read_until = [each.readable[-1][1] for each in self.evidence.requests if each.readable]
         # The counts may show a failure earlier and for longer than the detector has recorded it.
         for until in sorted(read_until):
             if now - until <= OLDEST_COUNTS_SECONDS and self._was_failing_at(until):
                 return until
+        last_failed_at = max((time.ended_at for time in ongoing), default=None)
         # A failure that has not grown for so long is not waited for.
-        if not ends or now - max(ends) > 2 * LATE_SECONDS:
+        if last_failed_at is None or now - last_failed_at > 2 * LATE_SECONDS:
             return inf
-        if not read_until:
-            return min(time.started_at for time in self.evidence.failing_times if time.is_ongoing)
-        return min(max(ends), *read_until)
+        if not read_until:  # none of its requests has been counted yet
+            return min(time.started_at for time in ongoing)
+        return min(last_failed_at, *read_until)
 
     def _was_failing_at(self, at: float) -> bool:
         last_second = self.stages.unexcused.of_requests.between(at - 1, at)
@@ -232,13 +250,13 @@ class Timeline:
     def exclusions(self, start: float, end: float) -> list[ExclusionRow]:
         """Return the exclusions that take downtime out of a period. One for a part is listed only for that part."""
         rows = []
-        applied = list(self._work)
+        applied = self.evidence.planned_work
         after = self.stages.unplanned
         for excuse in self.evidence.excuses:
             masks = masks_of(excuse, self.evidence.outages, self.evidence.failing_times)
-            # The key ``table`` limits an excuse to a part.
-            if excuse.note is None or "table" in excuse.scope or not masks:
+            if excuse.is_planned_work or excuse.names_parts or not masks:
                 continue
+            # The exclusions are applied one after another, and each is worth the difference that it makes.
             applied.append(excuse)
             before = after
             after = self._charge(applied)
@@ -250,19 +268,10 @@ class Timeline:
                 continue
             masked = union((mask.start, mask.end) for mask in masks)
             times = _excluded_times(masked, before.of_requests.between(start, end), after.of_requests)
-            times = union([*times, *(each.span for each in recorded)]) or clip(masked, start, end) or masked
-            rows.append(
-                ExclusionRow(
-                    service=self.service,
-                    began_at=times[0][0],
-                    ended_at=times[-1][1],
-                    downtime_seconds=round(seconds, 3),
-                    public_reason=excuse.note.public_reason,
-                    incident=excuse.incident,
-                    by=excuse.note.by,
-                    reason=excuse.note.reason,
-                )
-            )
+            times = union([*times, *(each.span for each in recorded)])
+            if not times:  # as when it takes out only an estimate from probes; it is then listed with its own times
+                times = clip(masked, start, end) or masked
+            rows.append(ExclusionRow.of(self.service, excuse, times, round(seconds, 3)))
         return sorted(rows, key=lambda row: row.began_at)
 
 
@@ -279,7 +288,9 @@ def timelines_of(several: Sequence[UptimeEvidence]) -> Iterator[Timeline]:
 
 def _excluded_times(masked: Sequence[Span], before: Downtime, after: Downtime) -> list[Span]:
     """Return the times whose downtime an exclusion has taken. If it ends a run, they reach beyond its own."""
-    vanished = before.take((before.shares == 1) & (after.seconds_in(before.start, before.end) == 0))
+    was_wholly_down = before.shares == 1
+    is_up_now = after.seconds_in(before.start, before.end) == 0
+    vanished = before.take(was_wholly_down & is_up_now)
     return union([*before.within(masked).spans(), *vanished.spans()])
 
 

@@ -71,7 +71,9 @@ class TrafficBook:
             own for other, own in self.sources.items() if own.source in counting and not self.knows_parts(other)
         ]
         # The servers may have counted only some of their last slot.
-        compared = clip(self.readable, -inf, until if until == inf else until - until % SLOT_SECONDS)
+        if until != inf:
+            until -= until % SLOT_SECONDS
+        compared = clip(self.readable, -inf, until)
         return worst_source([lost_downtime(own.charged(masks).requests, servers, compared) for own in balancers])
 
     def _places(self, number: int) -> dict[PartAtHost, Requests]:
@@ -79,6 +81,7 @@ class TrafficBook:
         label = self._labels.get(TRAFFIC_SOURCES[number])
         others = [other for other in sorted(self._counted) if self._labels.get(TRAFFIC_SOURCES[other]) != label]
         places = {place: requests for place, requests in self._counted[number].places.items() if place.host is not None}
+        # Each part is taken from the first source that knows it. One whose counts have expired has only older records.
         for source in (number, *others):
             counts = self._counted[source]
             first_counted_at = counts.watched[0][0] if counts.watched else inf

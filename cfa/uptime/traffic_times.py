@@ -33,7 +33,7 @@ def traffic_times(record: WatchedTime, names: Sequence[str], intervals_with_coun
     logged_until = max(record.logged_until.get(name, -inf) for name in names)
     # An interval with counts of which the record knows nothing is watched as a whole: they came late, or under an older
     # release. Except in a log, a single second is the trace of a pushed count that did not say what time it covers.
-    exact = (span for span in recorded if span[1] - span[0] > 1 or span[0] < logged_until)
+    exact = ((start, end) for start, end in recorded if end - start > 1 or start < logged_until)
     unrecorded = subtract(intervals_with_counts, union(whole_intervals(*span) for span in exact))
     counted = union([*recorded, *unrecorded])
     if not counted or logged_until == -inf:

@@ -60,6 +60,7 @@ class EdgeWalk:
     def __init__(self, inside: Iterable[Summed], line_count: int, seconds_for_idle_lines: float) -> None:
         failures = np.zeros(line_count)
         has_success = np.zeros(line_count, bool)
+        # Sum each line's failures from the edge inwards, up to and including the first time that has a success.
         for _, good, failed in inside:
             known = slice(len(good))
             failures[known] += failed * ~has_success[known]

@@ -1,8 +1,8 @@
 """Derive from five-minute counts when each service was watched, and what share of each interval failed (pure).
 
-The counts are ``Totals`` from the ledger, the collector's database. Each row of totals has a *key* that says what was
+The counts are ``Totals`` from the ledger. Each row of totals has a *key* that says what was
 counted and by whom. ``totals.keys`` lists the distinct keys, and the array ``totals.key`` holds each row's index into
-that list. A *share* is the fraction of an interval's probes or requests that failed.
+that list.
 
 Servers' and clients' requests are kept for :mod:`cfa.uptime.requests`. The outages of checks are recorded to the second
 by the alarm engine, so their shares are only an estimate for the *unrecorded* times, such as when the engine was not

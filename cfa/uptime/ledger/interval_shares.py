@@ -1,8 +1,6 @@
 """Hold a service's downtime where it is known only as the failed share of each five-minute interval (pure).
 
-A *share* is the fraction of an interval's probes or requests that failed. The failures are taken to be spread evenly
-over the interval, so a share of 0.1 is 30 seconds of downtime. A ``Span`` is a start and an end time, and a ``Stretch``
-is a span with a share.
+The failures are taken to be spread evenly over the interval, so a share of 0.1 is 30 seconds of downtime.
 """
 
 from collections.abc import Iterable, Sequence

@@ -60,8 +60,9 @@ class PartCounts:
         """A row each for the good, the bad and the excluded requests."""
         self._first_counted_at = np.zeros(0)
         self._failing: list[bytearray] = []
+        """Each line's failing intervals that have no slots, as ``_PACKED_SUMS``. Arrays would take far more memory."""
         self._slots: list[list[bytes]] = []
-        """The intervals without slots, and compressed chunks of the others. Arrays would take far more memory."""
+        """Each line's intervals with slots, as compressed chunks of ``_PACKED_SLOTS``."""
         self._slots_without_success = np.zeros(0)
         self.successes = PartSuccesses()
 
@@ -72,8 +73,9 @@ class PartCounts:
 
     def copy(self) -> "PartCounts":
         """Return a copy, to which further chunks can be added."""
-        # The keys never change, and there may be tens of thousands.
-        return deepcopy(self, {id(self._line_of_key): copy(self._line_of_key), id(self._renames): self._renames})
+        # The keys never change, and there may be tens of thousands. So deepcopy is told that these are copied already.
+        copied = {id(self._line_of_key): copy(self._line_of_key), id(self._renames): self._renames}
+        return deepcopy(self, copied)
 
     def includes(self, part: Part) -> bool:
         """Return whether the counts of a part are kept."""
@@ -124,7 +126,8 @@ class PartCounts:
 
     def parts_in_a_silence(self, service: str, period: Span) -> Iterator[str]:
         """Yield the parts without any request in a period that lies within one of their lasting runs."""
-        may_be_down = set(self.lines_with_many_failures()).intersection(np.flatnonzero(~self._sums.any(axis=0)))
+        idle_lines = np.flatnonzero(~self._sums.any(axis=0))
+        may_be_down = set(self.lines_with_many_failures()).intersection(idle_lines)
         for part, lines in self._lines[service].items():
             if any(clip(self.lasting_runs(line), *period) for line in may_be_down.intersection(lines.values())):
                 yield part
@@ -166,6 +169,7 @@ class PartCounts:
 
     def add_failing(self, counted: Counted, only: Collection[int] | None = None) -> None:
         """Add counts that hold at least the intervals in which each part has failed, for all lines or ``only`` some."""
+        # These two calls give each new key its line.
         self._lines_of(counted.totals)
         self._lines_of(counted.slots)
         line_of = self._line_of_key
@@ -181,11 +185,12 @@ class PartCounts:
 
         has_only_failures = (rows.slots.failed > 0) & (rows.slots.good == 0)
         np.add.at(self._slots_without_success, rows.line_of_slots, has_only_failures.sum(axis=1))
+        # If an interval without slots has no success, then none of its slots has one.
         np.add.at(self._slots_without_success, rows.line_of_sums[rows.sums.good == 0], SLOTS_PER_INTERVAL)
 
     def add_intervals(self, span: Span, totals: Totals, unknown: Mapping[int, Sequence[Span]]) -> None:
         """Note which of the lines' ``unknown`` times had no success, given all counts of a ``span``."""
-        self._lines_of(totals)
+        self._lines_of(totals)  # gives each new key its line
         successes = successful_intervals(totals, self._line_of_key)
         for line, own in unknown.items():
             if inside := clip(own, *span):

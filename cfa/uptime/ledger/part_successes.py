@@ -78,7 +78,7 @@ class PartSuccesses:
         failed = failed_slots(slots, worked, ALWAYS)
         if not failed.lasting():
             return []
-        runs = [run for own in _without_a_whole(self._with_a_success(line), failed) for run in own.lasting()]
+        runs = [run for own in _between_successes(self._with_a_success(line), failed) for run in own.lasting()]
         return _unknown(runs, requests)
 
     def unknown_in_open_run(self, line: int, requests: Requests, now: float) -> list[Span]:
@@ -86,8 +86,10 @@ class PartSuccesses:
         run = open_run(*_with_known_successes(requests), ALWAYS, now)
         if run is None:
             return []
+        run_start, _ = run
+        # The run can only have begun after the latest success, wherever in its time that was.
         latest_success_from = max((start for start, _ in self._with_a_success(line)), default=0.0)
-        failed_at = requests.intervals[requests.intervals >= max(run[0] - INTERVAL_SECONDS, latest_success_from)]
+        failed_at = requests.intervals[requests.intervals >= max(run_start - INTERVAL_SECONDS, latest_success_from)]
         return _unknown([(float(failed_at[0]), now)], requests) if failed_at.size else []
 
     def unknown_in_pauses(self, line: int, requests: Requests) -> list[Span]:
@@ -96,9 +98,11 @@ class PartSuccesses:
         failed = slots.failed.sum(axis=1)
         is_severe = failed >= SEVERE_SHARE * (failed + slots.good.sum(axis=1))
         starts = slots.starts[is_severe]
-        series = np.cumsum(np.diff(starts, prepend=-np.inf) > MAX_IDLE_SECONDS + INTERVAL_SECONDS)
-        is_outage = np.bincount(series, failed[is_severe]).round() >= LASTING_FAILURES
-        outages = (starts[series == number] for number in np.flatnonzero(is_outage))
+        # The severe intervals are grouped at their long pauses. A group with enough failures is an outage.
+        follows_long_pause = np.diff(starts, prepend=-np.inf) > MAX_IDLE_SECONDS + INTERVAL_SECONDS
+        groups = np.cumsum(follows_long_pause)
+        is_outage = np.bincount(groups, failed[is_severe]).round() >= LASTING_FAILURES
+        outages = (starts[groups == number] for number in np.flatnonzero(is_outage))
         unknown = _unknown([(float(own[0]), float(own[-1])) for own in outages], requests)
         return subtract(unknown, self._exact[line])
 
@@ -108,6 +112,7 @@ class PartSuccesses:
         has_success = overlap_seconds(self._never[line], starts, ends) < ends - starts
         known = [*zip(starts[has_success].tolist(), ends[has_success].tolist(), strict=True), *self._somewhere[line]]
         shortest: list[Span] = []
+        # They are sorted by their ends, and the shortest first among those that end together.
         for start, end in sorted(known, key=lambda span: (span[1], -span[0])):
             if not shortest or start > shortest[-1][0]:  # otherwise it contains the one before
                 shortest.append((start, end))
@@ -120,7 +125,7 @@ def _with_known_successes(requests: Requests) -> tuple[Slots, list[Span]]:
     return slots, spans_of(requests.sums.starts[requests.sums.good > 0])
 
 
-def _without_a_whole(with_success: Sequence[Span], failed: FailedSlots) -> Iterator[FailedSlots]:
+def _between_successes(with_success: Sequence[Span], failed: FailedSlots) -> Iterator[FailedSlots]:
     """Yield the slots that can form a run. It may reach from one time with a success into the next, but no further."""
     ((earliest, latest),) = ALWAYS
     for (start, _), (_, end) in pairwise([(earliest, earliest), *with_success, (latest, latest)]):

@@ -1,6 +1,7 @@
 """Join the ledger's five-minute counts of requests with their slots (pure).
 
-The caller numbers the subjects and sources that it wants. Such a number is a *line*.
+The caller gives a number, a *line*, to each pair of a service or part and a source that it wants. A *cell* is one
+interval of one line. The ledger's totals count every request, and its slots repeat some of them more finely.
 """
 
 from collections.abc import Iterator, Mapping
@@ -81,13 +82,16 @@ def request_rows(counted: Counted, line_of: LineOf, line_of_slots: LineOf) -> Re
     stored = _sums_by_cell(counted.totals, cell_of_totals, len(cells))
     real = stored.copy() if counted.real is counted.totals else _sums_by_cell(counted.real, cell_of_totals, len(cells))
 
+    # ``slotted`` are the cells that have slots, and ``columns`` is indexed by [kind of count, slotted cell].
     is_wanted = of_slots >= 0
     slotted, row_of_slots = np.unique(cell_of_slots[is_wanted], return_inverse=True)
     columns = np.array([np.bincount(row_of_slots, each[is_wanted]) for each in counted.slots.counts]) / ONE_REQUEST
 
-    # The slots are read last, so they may have more than the totals. Below zero, the slots hold our own probes.
+    # What the slots hold is taken off the totals. The slots are read last, so they may have more than was stored.
+    in_slots = np.minimum(stored[:, slotted], columns[[BOOKED_GOOD, BOOKED_FAILED]].round())
     undated = real
-    undated[:, slotted] -= np.minimum(stored[:, slotted], columns[[BOOKED_GOOD, BOOKED_FAILED]].round())
+    undated[:, slotted] -= in_slots
+    # The slots include our own probes, and ``real`` does not. So whatever is now below zero is probes.
     good_probes, failed_probes = (-undated[:, slotted]).clip(0)
     good, failed = undated.clip(0)
 
@@ -119,6 +123,7 @@ def _less_evenly(by_slot: Array, probes: Array) -> Array:
     """Take each interval's probes off its slots: the same number off each, or all that it has."""
     if not probes.any():
         return by_slot.copy()
+    # For example, 7 probes are taken off slots of 1, 5 and 9 requests by taking up to 3 off each, which leaves 0, 2 and 6.
     # If the k smallest slots are emptied, the others share the remaining probes. The right k gives the highest level.
     ascending = np.sort(by_slot, axis=1)
     remaining = probes[:, None] - (ascending.cumsum(axis=1) - ascending)

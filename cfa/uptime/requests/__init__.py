@@ -1,7 +1,6 @@
 """Turn counted requests into downtime, by the rules in ``docs/reference/downtime.md``.
 
-Nothing here knows of detectors, pages or incidents, or of when the counts were read. A *subject* is a service or one of
-its parts, an *interval* is five minutes, and a *slot* is ten seconds.
+Nothing here knows of detectors, pages or incidents, or of when the counts were read.
 
 ``counts`` holds one subject's requests at one source. ``rules`` turns them into ``downtime``, with the help of ``runs``.
 Before that, ``masking`` takes off excused failures. ``everybody`` finds what counts for every tenant, and ``worst``

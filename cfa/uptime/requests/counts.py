@@ -1,4 +1,4 @@
-"""Hold one subject's requests as one source has counted them (pure)."""
+"""Hold the requests of one service or part as one source has counted them (pure)."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
@@ -35,7 +35,7 @@ class Slots(NamedTuple):
     good: Array
     failed: Array
     is_late: Array
-    """True if some of most failures come from a sample of over 70 seconds."""
+    """True if failures from a late count, one sample of over 70 seconds, were spread over the interval."""
 
 
 _Table = TypeVar("_Table", IntervalSums, Slots)
@@ -88,6 +88,7 @@ class Requests:
         if not since.size:
             return cls()
         starts = np.arange(since.min() // INTERVAL_SECONDS * INTERVAL_SECONDS, until.max(), INTERVAL_SECONDS)
+        # ``fractions`` is indexed by [interval, slot, sample], and says how much of each sample lies in each slot.
         times = slot_times(starts)[:, :, None]
         fractions = (np.minimum(until, times + SLOT_SECONDS) - np.maximum(since, times)).clip(0) / (until - since)
         good_by_slot = (fractions * good).sum(axis=2)
@@ -163,7 +164,8 @@ class Requests:
             seconds = overlap_seconds(readable, times, times + SLOT_SECONDS)
             fractions = divided(seconds, seconds.sum(axis=1, keepdims=True))
             successes = self.sums.good[own, None] * fractions
-            # Beside slots, they stay whole. A fraction of another collector's success in every slot would end any run.
+            # An interval may have slots from one collector and sums from another. Its successes then stay whole numbers,
+            # because a fraction of a success in every slot would end any run of failures.
             whole = np.diff(successes.cumsum(axis=1).round(), prepend=0)
             good[rows] += np.where(are_among(intervals[rows], self.slots.starts)[:, None], whole, successes)
             failed[rows] += self.sums.failed[own, None] * fractions

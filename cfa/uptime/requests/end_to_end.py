@@ -55,7 +55,7 @@ class _Row:
     def __init__(self, count: int, since: float, until: float) -> None:
         self._since = (since // DAY_SECONDS - 1) * DAY_SECONDS
         self._until = (ceil(until / DAY_SECONDS) + 1) * DAY_SECONDS
-        # They move into the past, because a smaller number has room for all digits of a larger one.
+        # They move into the past: a smaller float keeps every fraction of a second, and a larger one might lose some.
         self._shifts = np.arange(1 - count, 1) * (self._until - self._since + DAY_SECONDS)
 
     def spans(self, by_subject: Iterable[Sequence[Span]]) -> list[Span]:

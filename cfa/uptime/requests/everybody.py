@@ -76,15 +76,18 @@ def lost_downtime(balancer: Requests, servers: Requests, readable: Sequence[Span
     lengths = overlap_seconds(readable, starts, ends)
     failure_of_slots = np.searchsorted([end for _, end in failures], starts, "right")
 
+    # First, by numbers: which fraction of the balancer's excess in each slot do the servers lack for good?
     more = balancer.by_slot(intervals, readable).failed - servers.by_slot(intervals, readable).failed
     more = more[is_compared] * (lengths > 0)
     by_failure = np.split(more, np.flatnonzero(np.diff(failure_of_slots)) + 1)
     confirmed = divided(np.concatenate([_never_made_up(each) for each in by_failure]), more)
 
+    # Then, by time: of the seconds in which the servers were up, which share does the balancer see as down?
     explained = downtime_of(servers, readable).seconds_in(starts, ends)
     shares = divided((seen.seconds_in(starts, ends) - explained).clip(0), (lengths - explained).round(6))
     seconds = shares * confirmed * lengths
-    is_clear = np.bincount(failure_of_slots, seconds)[failure_of_slots] >= MIN_LOST_SECONDS
+    seconds_of_failures = np.bincount(failure_of_slots, seconds)
+    is_clear = seconds_of_failures[failure_of_slots] >= MIN_LOST_SECONDS
     return Downtime(starts, ends, seconds, estimated=seconds).take(is_clear & (seconds > 0))
 
 
@@ -92,6 +95,7 @@ def _never_made_up(more: Array) -> Array:
     """Return how much of the balancer's excess in each slot of a failure the servers count neither earlier nor later."""
     if round(more.sum()) <= 1:  # a single request may have been counted just outside
         return np.zeros(len(more))
+    # An excess of 3, 2, -3 is a lead of 3, 5, 2. The servers never catch up with 2 of it, so the result is 2, 0, 0.
     lead = more.cumsum()
     lasting_lead = np.minimum.accumulate(lead[::-1])[::-1].clip(0)
     return np.diff(lasting_lead, prepend=0).round(6)

@@ -67,8 +67,10 @@ def _nearest_failures(failed: Array, wanted: Array) -> Array:
     A balancer dates a tenant's requests differently, so what it lacks at one end of a failure, it has at the other.
     """
     exact = np.minimum(failed, wanted)
+    # Slots near a wanted failure that follow each other are one failure, and get the same number.
     is_near = np.convolve(wanted.ravel() > 0, np.ones(2 * MAX_SLOTS_APART + 1), "same") > 0
     failure_of_slots = np.cumsum(~is_near)
+    # What each failure still lacks is taken from the rest of its failed requests, the same fraction in each slot.
     missing = np.bincount(failure_of_slots, (wanted - exact).ravel())
     left = (failed - exact).ravel() * is_near
     fractions = divided(missing, np.bincount(failure_of_slots, left)).clip(max=1)

@@ -1,6 +1,7 @@
 """Compute one subject's downtime from its requests at one source (pure). Every figure of requests comes from here.
 
-Unless they say otherwise, the arrays are indexed by ``[interval, slot]``.
+The rules are numbered as in ``docs/reference/downtime.md``. Unless they say otherwise, the arrays are indexed by
+``[interval, slot]``. Downtime that is not ``measured`` counts as an estimate.
 """
 
 from collections.abc import Iterable, Sequence
@@ -105,6 +106,7 @@ def _slot_by_slot(
     # Rule 3: lost requests can have hit only those that did not fail anyway.
     seconds += (lengths - seconds) * divided(shared.lost.seconds_in(starts, ends), lengths).clip(max=1)
 
+    # Of a late count, and of a bad interval without slots, it is not known when the requests failed.
     measured[slots.is_late | (is_bad & ~has_slots)] = 0.0
     is_down = seconds > 0
     by_slot = Downtime(starts[is_down], ends[is_down], seconds[is_down], (seconds - measured)[is_down])
@@ -116,9 +118,10 @@ def _until_next_request(slots: Slots) -> Array:
     requests = slots.good + slots.failed
     if requests.min(initial=1) >= 1:  # a busy subject has no such slot
         return divided(slots.failed, requests)
+    # ``reach`` is the number of slots that a share stands for: a minute, unless it is the interval's only failing slot.
     # A slot with a fraction of a request is a piece of a longer sample, and counts only as that fraction.
-    is_lone = np.minimum(slots.failed, 1).sum(axis=1, keepdims=True).round() <= 1
-    reach = np.where(is_lone, 1, SLOTS_PER_MINUTE) * np.minimum(requests, 1)
+    failing_slots = np.minimum(slots.failed, 1).sum(axis=1, keepdims=True).round()
+    reach = np.where(failing_slots <= 1, 1, SLOTS_PER_MINUTE) * np.minimum(requests, 1)
     carried = divided(slots.failed, requests)
     shares: Array = carried * np.minimum(reach, 1)
     for distance in range(1, int(np.ceil(reach.max(initial=0)))):
@@ -158,9 +161,13 @@ def _with_sharp_edges(by_slot: Downtime) -> Downtime:
         return by_slot
     shares = by_slot.shares
     touches_next = by_slot.end[:-1] == by_slot.start[1:]
-    before = np.append(0, shares[:-1] * touches_next)
-    after = np.append(shares[1:] * touches_next, 0)
-    lengths = np.ceil(divided(by_slot.seconds, np.maximum(before, after)).round(6)).clip(1, by_slot.end - by_slot.start)
-    start = np.where((before < EDGE_FRACTION * shares) & (shares < after), by_slot.end - lengths, by_slot.start)
-    end = np.where((after < EDGE_FRACTION * shares) & (shares < before), by_slot.start + lengths, by_slot.end)
+    share_before = np.append(0, shares[:-1] * touches_next)
+    share_after = np.append(shares[1:] * touches_next, 0)
+    is_first = (share_before < EDGE_FRACTION * shares) & (shares < share_after)
+    is_last = (share_after < EDGE_FRACTION * shares) & (shares < share_before)
+    # An edge is taken to have failed like its inner neighbour. With 3 s of downtime next to a share of 0.5, it lasted 6 s.
+    lengths = np.ceil(divided(by_slot.seconds, np.maximum(share_before, share_after)).round(6))
+    lengths = lengths.clip(1, by_slot.end - by_slot.start)
+    start = np.where(is_first, by_slot.end - lengths, by_slot.start)
+    end = np.where(is_last, by_slot.start + lengths, by_slot.end)
     return Downtime(start, end, by_slot.seconds, by_slot.estimated)

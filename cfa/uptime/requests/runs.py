@@ -1,4 +1,4 @@
-"""Find a subject's *runs*: slots with only failures, with no success between them, and no long silence (pure).
+"""Find the runs of failures of a service or part: failed slots with no success and no long silence between them (pure).
 
 How long a silence may be depends on the *scale*. A host that has failed on five different days was dead between its
 visitors, even if they came days apart. Five failures within a few minutes say nothing about the next day.

@@ -51,13 +51,17 @@ def _worst_in_each_period(sources: Sequence[Downtime], late: Sequence[Span]) -> 
 def _beyond(requests: Downtime, checks: Downtime, late: Sequence[Span]) -> Downtime:
     """Return each period's excess over the checks, placed where the requests were worse than the checks."""
     starts, ends = _periods(requests, late)
+    # Only the stretches in a period in which the checks failed too can change.
     rows = np.flatnonzero(checks.end.searchsorted(starts, "right") < checks.start.searchsorted(ends))
     if not rows.size:
         return requests
     near = requests.take(rows)
+    # The arrays below have an entry for each of those stretches. ``periods`` numbers their periods, and ``excess`` is
+    # that of the whole period. Each stretch gets a portion of it, by how much ``worse`` it was than the checks.
     periods = merged(starts[rows]).searchsorted(starts[rows])
     excess = np.bincount(periods, near.seconds)[periods] - checks.seconds_in(starts[rows], ends[rows])
     worse = (near.seconds - checks.seconds_in(near.start, near.end)).clip(0)
+    portions = divided(worse, np.bincount(periods, worse)[periods])
     factors = np.ones(len(starts))
-    factors[rows] = excess.round(6).clip(0) * divided(worse, np.bincount(periods, worse)[periods]) / near.seconds
+    factors[rows] = excess.round(6).clip(0) * portions / near.seconds
     return requests.scaled(factors).take(factors > 0)
