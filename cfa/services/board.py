@@ -11,9 +11,6 @@ service, the "store".
 A service has up to three error budgets. The budget *in time* is the downtime that its objective allows in 30 days. The
 other two are *in probes* (see :mod:`cfa.services.budget`): the *full* budget is the failures allowed among 30 days of
 scheduled probes, and the *earned* budget is the failures allowed among the attempts made so far.
-
-Uptime comes from the *book*. It combines the engine's *record* of outages with the *ledger*, the collector's database
-of five-minute counts, which fills the gaps in the record.
 """
 
 import re
@@ -181,7 +178,7 @@ class ServiceBoard:
         for number in [*missing, *spent][:MAX_RANKED]:
             spent.pop(number, None)  # so that it moves to the end, and is the last to be computed again
             figures = self.uptime(number)
-            left = -inf if figures.has_only_failures else figures.downtime_budget_remaining
+            left = -inf if figures.has_only_failures else figures.downtime_budget_remaining  # -inf sorts it first
             spent[number] = 0.0 if left is None else 1.0 - left
 
     # --- Searching ---

@@ -122,7 +122,8 @@ def uptime_by_step(timeline: Timeline, starts: range, stopped: Sequence[Span] = 
             if counted.uptime is not None:
                 step = dataclasses.replace(step, uptime=min(step.uptime, counted.uptime))
         measured_until = min(end, watched_until)
-        has_stopped = 2 * length(clip(stopped, start, measured_until)) >= measured_until - start > 0
+        measured_seconds = measured_until - start
+        has_stopped = measured_seconds > 0 and length(clip(stopped, start, measured_until)) >= measured_seconds / 2
         is_unknown = (start >= awaits_counts_from or has_stopped) and not step.downtime_seconds
         steps.append(Uptime() if is_unknown else step)
     return steps

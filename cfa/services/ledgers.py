@@ -1,7 +1,4 @@
-"""Define how uptime and reports read a ledger, and combine several ledgers into one (shell).
-
-A *ledger* is a collector's database of probe and request counts, summed in five-minute intervals.
-"""
+"""Define how uptime and reports read a ledger, and combine several ledgers into one (shell)."""
 
 import asyncio
 from collections.abc import Sequence
@@ -125,6 +122,7 @@ def _is_among(rows: Totals, others: Totals) -> NDArray[np.bool_]:
     def codes(totals: Totals) -> Ints:
         parts = [(key.table, key.vantage, key.level, key.operation, key.at_node) for key in totals.keys]
         of_key = np.array([numbers.setdefault(part, len(numbers)) for part in parts], np.int64)
+        # The interval and the part are packed into one number. There are no more parts than keys, so no two collide.
         return totals.start * (len(rows.keys) + len(others.keys)) + of_key[totals.key]
 
     return np.isin(codes(rows), codes(others))

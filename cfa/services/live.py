@@ -1,9 +1,7 @@
 """Keep the data behind the running engine's uptime figures up to date, whenever they are asked for (shell).
 
-The figures come from an ``UptimeBook``, which combines three things. The *record* is the outages that the engine has
-recorded to the second. Maintenance windows come from the *journal*, the stored list of operators' actions. The
-*ledgers* are the collectors' databases of five-minute counts, and also hold *exclusions*, the times that operators took
-out of the figures. From the counts come the *shares*: the fraction that failed in each five minutes.
+The figures come from an ``UptimeBook``, which combines the engine's record, the maintenance windows in the journal of
+operators' actions, and the ledgers' counts and exclusions.
 """
 
 import logging
@@ -202,6 +200,18 @@ class LiveUptime:
         times = (each for by_id in book.record.failing_times.values() for each in by_id.values())
         return any(each.ended_at > self._book_read_at - COUNTS_REFRESH_SECONDS for each in times)
 
+    def _still_valid(self, book: UptimeBook, end: float, masked_from: float, *, looks_back: bool) -> list[Span]:
+        """Return the times that have been read and need no further read, if the ``_ReadingBasis`` is the same."""
+        start = book.record.since
+        valid = clip(self._read, start, end - LOOK_BACK_SECONDS) if looks_back else self._read
+        # A late count changes intervals that had seemed final.
+        read_until = max((until for _, until in valid), default=start)
+        for spans in book.record.watched.late.values():
+            for since, until in spans:
+                if until > read_until:
+                    valid = clip(valid, start, max(interval_of(since), end - LOOK_BACK_SECONDS))
+        return clip(valid, start, min(masked_from, self.counts_valid_until(self._book_read_at)))
+
     async def _read_counts(self, ledgers: CombinedLedgers) -> None:
         """Read the ledger's intervals that are new or may have changed.
 
@@ -227,20 +237,11 @@ class LiveUptime:
         is_recent = time.monotonic() - self._read_ended_at < COUNTS_REFRESH_SECONDS
         if is_unchanged and is_recent and masked_from == inf and not self._have_requests_failed(book):
             return
-        already_read = self._read if basis == self._basis else []
 
         start = book.record.since
         end = interval_of(book.at) + INTERVAL_SECONDS
         looks_back = basis.has_counted_services and time.monotonic() - self._looked_back_at >= LOOK_BACK_EVERY_SECONDS
-        if looks_back:
-            already_read = clip(already_read, start, end - LOOK_BACK_SECONDS)
-        # A late count changes intervals that had seemed final.
-        read_until = max((until for _, until in already_read), default=start)
-        for spans in book.record.watched.late.values():
-            for since, until in spans:
-                if until > read_until:
-                    already_read = clip(already_read, start, max(interval_of(since), end - LOOK_BACK_SECONDS))
-        already_read = clip(already_read, start, min(masked_from, self.counts_valid_until(self._book_read_at)))
+        already_read = self._still_valid(book, end, masked_from, looks_back=looks_back) if basis == self._basis else []
         needed: list[Span] = []
         if basis.has_counted_services:
             needed = [(start, end)]

@@ -2,7 +2,7 @@
 
 A ``row`` is one service as the API lists it, and its ``number`` is its index on the board of all services. The *full*
 error budget is the failures allowed among 30 days of scheduled probes, and the *earned* budget is those allowed among
-the attempts made so far. A *blip* is an outage that ended too soon to page.
+the attempts made so far.
 """
 
 from collections.abc import Iterator, Mapping

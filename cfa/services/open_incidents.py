@@ -10,7 +10,7 @@ from cfa.incidents.incident import Incident
 from cfa.incidents.source import DetectorKind
 from cfa.services.catalogue import ServiceCatalogue
 from fivenines_core.model.stops import is_mere_stop, is_of_whole_service
-from fivenines_core.wire.incident import SEVERITY_ORDER
+from fivenines_core.wire.incident import SEVERITY_ORDER, AffectedService
 
 
 class OpenIncident(NamedTuple):
@@ -62,19 +62,21 @@ def is_note(incident: Incident) -> bool:
         return True
     if incident.source is not DetectorKind.CHECKS:
         return False
-    for affected in incident.affected:
-        if affected.traffic and affected.traffic.has_stopped and not is_of_whole_service(affected.traffic):
-            continue
-        if affected.traffic and not affected.traffic.lone_client:
+    return all(_works_despite(incident, affected) for affected in incident.affected)
+
+
+def _works_despite(incident: Incident, affected: AffectedService) -> bool:
+    if traffic := affected.traffic:
+        if traffic.has_stopped and not is_of_whole_service(traffic):
+            return True
+        if not traffic.lone_client:
             return False
-        if affected.traffic and not affected.checks:
-            continue
-        is_of_one_location = "observer_zone" in affected.scope
-        # A ticket for occasional failures has no downtime if too few locations see them.
-        is_below_quorum = incident.severity == "ticket" and affected.downtime_seconds == 0
-        if not is_of_one_location and not is_below_quorum:
-            return False
-    return True
+        if not affected.checks:
+            return True
+    is_of_one_location = "observer_zone" in affected.scope
+    # A ticket for occasional failures has no downtime if too few locations see them.
+    is_below_quorum = incident.severity == "ticket" and affected.downtime_seconds == 0
+    return is_of_one_location or is_below_quorum
 
 
 def recovered_at(incident: Incident, jobs: Mapping[str, Job]) -> float | None:

@@ -1,8 +1,7 @@
 """Read the counts of services' parts from a ledger (shell).
 
-A *part* is a tenant or a route, and the *ledger* is the collector's database of counts. Reading every interval of every
-part would be too much. So only each part's sum is read, and the intervals in which it had failures. Its healthy
-intervals are looked up where a rule depends on them (:mod:`cfa.services.run_reading`).
+Reading every interval of every part would be too much. So only each part's sum is read, and the intervals in which it had
+failures. Its healthy intervals are looked up where a rule depends on them (:mod:`cfa.services.run_reading`).
 """
 
 import asyncio
@@ -83,16 +82,17 @@ async def add_volumes(volumes: Volumes, ledger: LedgerSource, book: UptimeBook, 
 async def _find_total_outages(
     counts: PartCounts, ledger: LedgerSource, book: UptimeBook, service: str, period: Span
 ) -> None:
+    """Note the runs in which enough tenants failed that had worked before. Those count for every tenant."""
     start, end = period
     traffic = book.traffic(service)
     for source, own in traffic.sources.items():
         runs = possible_total_outages(own.requests, traffic.readable) if traffic.knows_parts(source) else []
         runs = [(since, until) for since, until in runs if since < end and start < until]
+        counted_by = (service, source)
         for _, together in groupby(runs, key=lambda run: run[0] // RUNS_TOGETHER_SECONDS):
-            for run, failing in (await _failing_tenants(ledger, book, (service, source), list(together))).items():
-                if len(failing) >= WITNESSES and await _had_enough_worked(
-                    ledger, book, (service, source), run, failing
-                ):
+            failing_by_run = await _failing_tenants(ledger, book, counted_by, list(together))
+            for run, failing in failing_by_run.items():
+                if len(failing) >= WITNESSES and await _had_enough_worked(ledger, book, counted_by, run, failing):
                     insert(counts.total_outages.setdefault((service, source), []), *run)
 
 

@@ -32,7 +32,8 @@ class OverBudgetReader:
 
     async def poll(self, now: float) -> None:
         """Read the figures that are due at this monotonic time."""
-        alerts, known = self._evaluator.alerts, self._evaluator.recorder.parts_over_budget
+        alerts = self._evaluator.alerts
+        known = self._evaluator.recorder.parts_over_budget
         for service, read_at in self._read_at.items():
             if now - read_at < RENEW_SECONDS:
                 continue

@@ -1,10 +1,7 @@
 """Read what uptime needs from a collector's ledger and from an alarm engine's SQLite database (shell).
 
-The *ledger* holds counts in five-minute intervals, and returns them as *totals*. Totals of the kind ``tables`` are
-summed by service, and the larger ones of the kind ``checks`` by check and location. They are added to the *book*, from
-which uptime is computed, as *shares*: the fraction of each interval that failed.
-
-The engine's database holds the *record*: the outages to the second, the watched times, maintenance and job runs.
+The ledger returns its counts as ``Totals``, which are added to the book. Those of the kind ``tables`` are summed by
+service, and the larger ones of the kind ``checks`` by check and location. The engine's database holds the record.
 """
 
 import contextlib
@@ -98,8 +95,9 @@ async def read_surroundings(
 
     # Whether a run is a total outage depends on the hour before it, however long ago that was.
     while any(_has_run_through(book, service, since + MINUTES.max_silence_seconds, start) for service in services):
-        await read_intervals(book, ledger, 2 * since - start, since)
-        since = 2 * since - start
+        twice_as_far = since - (start - since)
+        await read_intervals(book, ledger, twice_as_far, since)
+        since = twice_as_far
 
 
 def _has_always_worked(book: UptimeBook, service: str, span: Span) -> bool:
@@ -110,7 +108,9 @@ def _has_always_worked(book: UptimeBook, service: str, span: Span) -> bool:
         return True
     finished = clip([span], watched[0][0], interval_of(watched[-1][1]))
     by_source = [source.requests.worked for source in traffic.sources.values()]
-    return not any(subtract(finished, worked) for worked in by_source or [[]])
+    if not by_source:
+        return not finished
+    return not any(subtract(finished, worked) for worked in by_source)
 
 
 def _may_have_open_run(book: UptimeBook, service: str, after: Span) -> bool:
@@ -124,6 +124,7 @@ def _may_have_open_run(book: UptimeBook, service: str, after: Span) -> bool:
 
 
 def _has_run_through(book: UptimeBook, service: str, start: float, end: float) -> bool:
+    """Return whether a run that may be a total outage lasts all the way from ``start`` to ``end``."""
     for source in book.traffic(service).sources.values():
         requests = source.requests.between(start - MINUTES.max_silence_seconds, end + MINUTES.max_silence_seconds)
         if any(since <= start and end <= until for since, until in possible_total_outages(requests, source.readable)):

@@ -61,9 +61,9 @@ class RunReader:
         """Go outwards through these times. The failing intervals of the ``margin`` have been read for all lines."""
         counts = self._counts
         # A run ends with a failure, so none can bridge a period that reaches to the present.
-        seconds_for_idle_lines = (
-            DAYS.max_silence_seconds - (self._end - self._start) if self._end < self._book.at else 0
-        )
+        seconds_for_idle_lines: float = 0
+        if self._end < self._book.at:
+            seconds_for_idle_lines = DAYS.max_silence_seconds - (self._end - self._start)
         walk = EdgeWalk(inside, counts.line_count, seconds_for_idle_lines)
         for span in (*margin, *further):
             if walk.is_finished:

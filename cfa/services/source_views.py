@@ -1,7 +1,6 @@
 """Describe a service's sources for the API: each one's figures and graph, and whether it can be read now (pure).
 
-A *source* is a service's checks, its servers or its clients. A *target* is a metrics page, a Prometheus query or a log
-from which the request counts of servers or clients are read.
+A *target* is a metrics page, a Prometheus query or a log from which the request counts of servers or clients are read.
 """
 
 from math import ceil, inf
