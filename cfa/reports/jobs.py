@@ -73,7 +73,10 @@ def save_edition(
     settings: ReportConfig, report: Report, folder: Path, link: str = "", *, logo_file: Path | None = None
 ) -> Edition:
     """Write an edition (one finished report) to ``folder``: its files, its mail bodies and finally their index."""
-    formats = ["html", *(settings.formats or ["xlsx", "csv", "json", *["pdf"] * has_pdf()])]
+    default_formats = ["xlsx", "csv", "json"]
+    if not settings.formats and has_pdf():
+        default_formats.append("pdf")
+    formats = ["html", *(settings.formats or default_formats)]
     files = save_files(report, settings.key, formats, folder, logo_file=logo_file)
     edition = Edition(
         period=report.period,
@@ -106,8 +109,8 @@ def copy(source: Path, files: list[str], to: Receiver) -> None:
     if to.bucket is not None:
         bucket = connect_to_bucket(to.bucket, to.endpoint_url, to.region)
         for name in files:
-            path, metadata = f"{to.bucket.removeprefix('s3://').rstrip('/')}/{name}", {"Content-Type": media_type(name)}
-            with bucket.open_output_stream(path, metadata=metadata) as stream:
+            path = f"{to.bucket.removeprefix('s3://').rstrip('/')}/{name}"
+            with bucket.open_output_stream(path, metadata={"Content-Type": media_type(name)}) as stream:
                 stream.write((source / name).read_bytes())
 
 

@@ -54,7 +54,10 @@ class ReportsApi:
     def __init__(
         self, config: CfaConfig, database: EngineDatabase, uptime: LiveUptime, clock: Callable[[], float]
     ) -> None:
-        self._config, self._database, self._uptime, self._clock = config, database, uptime, clock
+        self._config = config
+        self._database = database
+        self._uptime = uptime
+        self._clock = clock
         self._computing = asyncio.Semaphore(1)
         self._listing = asyncio.Semaphore(MAX_LISTINGS)
         self._waiting = asyncio.Semaphore(MAX_WAITING)
@@ -213,7 +216,9 @@ class ReportsApi:
 
     async def get_file(self, request: web.Request) -> web.FileResponse:
         """Serve one file of an edition."""
-        period, name, root = request.match_info["period"], request.match_info["file"], self._config.reports_dir
+        period = request.match_info["period"]
+        name = request.match_info["file"]
+        root = self._config.reports_dir
         for edition in await asyncio.to_thread(list_editions, root):
             if edition.period == period and name in edition.files:
                 path = root / edition_name(period, edition.key) / name

@@ -1,8 +1,4 @@
-"""Judge a customer's lines by their contract, and put the result into a report (pure).
-
-A *line* is one service, or one part of a service such as ``api/acme``, with its own uptime, verdict and credit.
-*Scattered failures* are failed requests that belong to no outage.
-"""
+"""Judge a customer's lines by their contract, and put the result into a report (pure)."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import asdict, replace

@@ -52,8 +52,10 @@ def period_at(customer: Customer, history: TermsHistory, at: float, zone: str) -
     period = _calendar_period(customer, history, at, zone)
     # A period that finished under an earlier unit must not earn its credit twice.
     previous_end = period.start
-    while (earlier := _calendar_period(customer, history, previous_end, zone)).end <= at:
+    earlier = _calendar_period(customer, history, previous_end, zone)
+    while earlier.end <= at:
         previous_end = earlier.end
+        earlier = _calendar_period(customer, history, previous_end, zone)
     return ContractPeriod(history.customer_at(customer, period.end), period, previous_end)
 
 

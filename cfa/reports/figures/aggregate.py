@@ -6,13 +6,14 @@ The extra probes that confirm a failure (``Level.CONFIRM``) count in no scope, b
 
 The input comes from the ledger, the collector's database, in any order and in any number of chunks. The ledger groups
 the same requests in two ways: by table, and by "cell", which is a zone and an endpoint. Each interval has a version,
-which is 0 until its counts are final. An exclusion is an operator's order to leave certain counts out of reports.
+which is 0 until its counts are final.
 """
 
 import hashlib
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from functools import lru_cache, partial, reduce
+from typing import NamedTuple
 
 import msgspec
 import numpy as np
@@ -27,13 +28,19 @@ from fivenines_core.wire.counts import OUTCOMES
 from fivenines_core.wire.observation import BAD, Level, Outcome, Vantage
 from fivenines_core.wire.totals import Ints, TotalKey, Totals, sort_order, sum_groups
 
-ScopeKey = tuple[str, str, str, str]
-"""A tuple of vantage, scope kind, scope and level. The level is single attempts, or calls with their retries.
 
-The general kinds are ``region``, ``side`` (read or write) and ``zone``. A data store adds ``table``, ``endpoint``
-and ``store``, which is all tables of no service together.
-Services add ``service``, ``check`` and ``part`` (all counts under one name, such as ``shop/orders``).
-"""
+class ScopeKey(NamedTuple):
+    """What was counted, and by whom.
+
+    The general kinds are ``region``, ``side`` (read or write) and ``zone``. A data store adds ``table``, ``endpoint``
+    and ``store``, which is all tables of no service together.
+    Services add ``service``, ``check`` and ``part`` (all counts under one name, such as ``shop/orders``).
+    """
+
+    vantage: str
+    kind: str
+    scope: str
+    level: str
 
 
 class IntervalAggregator:
@@ -88,7 +95,8 @@ class IntervalAggregator:
         intervals = self._indexes_of(cells.start)
         counted: dict[ScopeKey, list[Ints]] = defaultdict(list)
         for number, rows in _rows_by_number(cells.key):
-            key, counts = cells.keys[number], cells.counts[:, rows]
+            key = cells.keys[number]
+            counts = cells.counts[:, rows]
             self._digest += _sum_of_hashes(key, cells.start[rows], cells.version[rows], counts)
             for scope in self._add_cell(key, intervals[rows], cells.version[rows], counts):
                 counted[scope].append(rows)
@@ -123,7 +131,7 @@ class IntervalAggregator:
         if key.recused or key.at_node:
             return []
         self._record_coverage(key, intervals, counts)
-        scopes = [(vantage, kind, scope, key.level.value) for kind, scope in _scopes_of(key)]
+        scopes = [ScopeKey(vantage, kind, scope, key.level.value) for kind, scope in _scopes_of(key)]
         if key.excluded:
             for scope in scopes:
                 self.exclusion_starts[scope][intervals] = True
@@ -139,9 +147,9 @@ class IntervalAggregator:
             self.left_out[kind] = max(0, name_count - limit)
             for (vantage, level, name), starts, counts in sums.rows(keys):
                 if level != Level.CONFIRM.value:
-                    self.scopes[vantage, kind, name, level].add(self._indexes_of(starts), counts)
+                    self.scopes[ScopeKey(vantage, kind, name, level)].add(self._indexes_of(starts), counts)
             for (vantage, level, name), starts, _ in self._excluded_sums[kind].rows(keys):
-                self.exclusion_starts[vantage, kind, name, level][self._indexes_of(starts)] = True
+                self.exclusion_starts[ScopeKey(vantage, kind, name, level)][self._indexes_of(starts)] = True
 
     def versions(self, vantage: str) -> Ints:
         """Return the ledger's version of each interval, which is 0 until all of the vantage's counts are final."""
@@ -149,8 +157,8 @@ class IntervalAggregator:
 
     def excluded_intervals(self) -> Mask:
         """Return the intervals in which exclusions removed all of the region's counts."""
-        removed = self.any_of(mask for key, mask in self.exclusion_starts.items() if key[1] == "region")
-        counted = self.any_of(counts.has_data for key, counts in self.scopes.items() if key[1] == "region")
+        removed = self.any_of(mask for key, mask in self.exclusion_starts.items() if key.kind == "region")
+        counted = self.any_of(counts.has_data for key, counts in self.scopes.items() if key.kind == "region")
         return self.excluded | (removed & ~counted)
 
     def excluded_intervals_of(self, key: ScopeKey) -> Mask:
@@ -293,7 +301,7 @@ class NamedSums:
         # in some chunk and so lack intervals. None of that service's parts is therefore shown.
         complete = [name for name in by_name if small_parts_of(name) not in by_name]
         shown = set(sorted(complete, key=lambda name: (-by_name[name], name))[:limit])
-        return [key for key in self._indexes if key[2] in shown], len(by_name)
+        return [(vantage, level, name) for vantage, level, name in self._indexes if name in shown], len(by_name)
 
     def rows(self, keys: list[NameKey]) -> Iterator[tuple[NameKey, Ints, NDArray[np.integer]]]:
         """Yield those of the keys that have rows, with the rows' interval starts and counts by outcome."""

@@ -1,7 +1,6 @@
 """Take a period's uptime and downtime from the book, and join them with their incidents and causes (pure).
 
-The *book* has each service's timeline, which lists its downtime as *rows*. Those that name no incident are matched to a
-page by their time. A *needed* service is one that the failing service depends on.
+Each service's timeline lists its downtime as rows. Those that name no incident are matched to a page by their time.
 """
 
 from collections import defaultdict
@@ -40,7 +39,8 @@ def add_uptime(
     for row in rows:
         if row.is_recorded:
             recorded[row.incident, row.service].append(row)
-    incidents, names = [], set(services)
+    incidents = []
+    names = set(services)
     for incident in report.incidents:
         outages = list[Outage]()
         for name in dict.fromkeys(outage.service for outage in incident.outages):
@@ -50,9 +50,8 @@ def add_uptime(
                 own = [_with_budget(outage, charged, objective_of(name)) for outage in charged]
             outages += own
         incidents.append(replace(incident, outages=tuple(outages)))
-    titles = report.titles | {
-        name: title for row in rows for name in row.caused_by if (title := book.inventory.title_of(name)) != name
-    }
+    causes = {name: book.inventory.title_of(name) for row in rows for name in row.caused_by}
+    titles = report.titles | {name: title for name, title in causes.items() if title != name}
     sources = tuple(each for line in lines for each in source_histories(book, line.service, report.start, report.end))
     exclusions = tuple(row for line in lines for row in join.exclusions(line.service))
     return replace(
@@ -70,6 +69,7 @@ def _with_budget(outage: Outage, of_service: Sequence[Outage], objective: float)
     """Complete an outage's cost. ``of_service`` are all of its service's outages in the incident."""
     if outage.cost is None:
         return outage
+    # An outage with a title of its own is listed by itself. Any other stands for its whole episode.
     seconds = outage.recorded_seconds if outage.title else outage.cost.seconds
     if seconds is None:
         seconds = sum(each.recorded_seconds for each in of_service if each.episode == outage.episode)
@@ -104,7 +104,9 @@ class _Join:
     """Matches the book's downtime with the report's incidents, within the report's period."""
 
     def __init__(self, report: Report, book: UptimeBook) -> None:
-        self._book, self._timeline, self._span = book, cache(book.timeline), (report.start, report.end)
+        self._book = book
+        self._timeline = cache(book.timeline)
+        self._span = (report.start, report.end)
         self._zone = report.time_zone
         self._incidents = {incident.id: incident for incident in report.incidents}
         self._failures: dict[str, list[Outage]] = defaultdict(list)
@@ -190,21 +192,14 @@ class _Join:
 
     def charge(self, outages: Sequence[Outage], rows: Sequence[ReportedDowntime]) -> Iterator[Outage]:
         """Divide a service's downtime in one incident among its outages."""
-        inside = sorted(
-            (n for n, one in enumerate(outages) if one.overlaps(*self._span)), key=lambda n: outages[n].began_at
-        )
-        pieces: dict[int, Sequence[DowntimeRow]] = dict.fromkeys(inside, rows)
+        oldest_first = sorted(enumerate(outages), key=lambda item: item[1].began_at)
+        inside = {number: outage for number, outage in oldest_first if outage.overlaps(*self._span)}
         if rows and len(inside) > 1:
-            start, end = self._span
-            turns = _turns({number: outages[number] for number in inside})
-            edges = (start, *(min(end, max(start, at)) for at, _ in turns[1:]), end)
-            incident, timeline = self._incident_of(rows[0]), self._timeline(rows[0].service)
-            pieces = dict.fromkeys(inside, ())
-            for (_, number), span in zip(turns, pairwise(edges), strict=True):
-                of_incident = [row for row in timeline.rows(*span) if self._incident_of(row) is incident]
-                pieces[number] = [*pieces[number], *of_incident]
+            rows_by_number = self._rows_by_turn(inside, rows[0])
+        else:
+            rows_by_number = {number: list(rows) for number in inside}
         for number, outage in enumerate(outages):
-            own = pieces.get(number, ())
+            own = rows_by_number.get(number, [])
             yield replace(
                 outage,
                 downtime_seconds=sum((row.downtime_seconds for row in own), 0.0),
@@ -213,3 +208,16 @@ class _Join:
                 estimated_downtime_seconds=sum((row.estimated_downtime_seconds for row in own), 0.0),
                 failed_requests=sum(row.failed_requests for row in own),
             )
+
+    def _rows_by_turn(self, outages: dict[int, Outage], any_row: DowntimeRow) -> dict[int, list[DowntimeRow]]:
+        """Cut the period at the outages' turns, and give each outage the rows of its incident in its own times."""
+        start, end = self._span
+        turns = _turns(outages)
+        # The first turn begins with the period, so that no downtime is left out.
+        edges = (start, *(min(end, max(start, at)) for at, _ in turns[1:]), end)
+        incident = self._incident_of(any_row)
+        timeline = self._timeline(any_row.service)
+        rows: dict[int, list[DowntimeRow]] = defaultdict(list)
+        for (_, number), span in zip(turns, pairwise(edges), strict=True):
+            rows[number] += [row for row in timeline.rows(*span) if self._incident_of(row) is incident]
+        return rows

@@ -23,7 +23,9 @@ def latency_lines(sums: Mapping[TotalKey, Ints], objectives: Mapping[str, SlowOb
             if scope in (key.table, service_of_key(key)):
                 source = key.vantage.value, key.level.value
                 by_source[source] = by_source.get(source, np.int64(0)) + buckets
-        for (vantage, level), buckets in sorted(by_source.items()) or [(("canary", "attempt"), np.zeros(1, np.int64))]:
+        if not by_source:  # a scope without any response still gets its line
+            by_source["canary", "attempt"] = np.zeros(1, np.int64)
+        for (vantage, level), buckets in sorted(by_source.items()):
             fast = int(buckets[: buckets_within(slow_objective.limit_ms)].sum())
             measured = request_availability(fast, int(buckets.sum()) - fast)
             yield LatencyLine(

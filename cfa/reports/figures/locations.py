@@ -35,13 +35,16 @@ class LocationSums:
         order = order[(is_inside & counts[:2].any(axis=0))[order]]
         firsts = np.flatnonzero(np.diff(totals.key[order], prepend=-1))
         intervals = np.split((totals.start[order] - self._starts.start) // INTERVAL_SECONDS, firsts)[1:]
-        for key, sums, own in zip(
-            totals.key[order[firsts]], sum_groups(counts, order, firsts).T, intervals, strict=True
-        ):
-            if (line := service_and_location(totals.keys[key])) and line[0] != STORE:
-                for service in (line[0], ALL_SERVICES):
-                    self._counts[service][line[1]] += sums
-                    self._has_results[service, line[1]][own] = True
+        keys = totals.key[order[firsts]]
+        for key, sums, own in zip(keys, sum_groups(counts, order, firsts).T, intervals, strict=True):
+            place = service_and_location(totals.keys[key])
+            if place is None:
+                continue
+            service, location = place
+            if service != STORE:
+                for name in (service, ALL_SERVICES):
+                    self._counts[name][location] += sums
+                    self._has_results[name, location][own] = True
 
     def lines(
         self, inventory: Inventory, slow: Mapping[str, SlowObjective], due: Callable[[Mask], Mask]

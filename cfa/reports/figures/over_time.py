@@ -43,9 +43,10 @@ def daily_lines(aggregator: IntervalAggregator, period: Period) -> Iterable[DayL
 
 def interval_lines(aggregator: IntervalAggregator) -> Iterable[IntervalLine]:
     """Yield the region's counts for each interval and source."""
-    for key in sorted(key for key in aggregator.scopes if key[1] == "region"):
+    for key in sorted(key for key in aggregator.scopes if key.kind == "region"):
         vantage, _, _, level = key
-        counts, versions = aggregator.scopes[key].by_interval(), aggregator.versions(vantage)
+        counts = aggregator.scopes[key].by_interval()
+        versions = aggregator.versions(vantage)
         for index in np.flatnonzero(counts.has_data).tolist():
             good, bad, excluded = int(counts.good[index]), int(counts.bad[index]), int(counts.excluded[index])
             yield IntervalLine(

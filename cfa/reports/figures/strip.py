@@ -24,8 +24,11 @@ SHADES = {
     "excluded": ("#8fa9d6", "excluded"),
 }
 """The colour and legend text of each shade. Colours are SVG attributes, as the PDF renderer ignores page CSS in SVG."""
-# Sizes in SVG units: the width of an hour, the heights of a row and of its bar, and three margins.
-_HOUR, _ROW, _BAR, _LEFT, _TOP, _RIGHT = 30, 20, 16, 84, 18, 76
+# These sizes are in SVG units.
+_HOUR = 30  # the width of an hour
+_ROW = 20  # the height of a row
+_BAR = 16  # the height of the bar in a row
+_LEFT, _TOP, _RIGHT = 84, 18, 76  # the margins
 _DAY = 25  # the width of a day in a month's row
 _BY_PRECEDENCE = ("none", "excluded", "good", "faint", "light", "strong", "dark")
 """A day's cell takes the last of these shades that any of its intervals has."""
@@ -42,12 +45,13 @@ def shade(good: int, bad: int) -> str:
 def merge_runs(starts: range, good: Ints, bad: Ints, is_excluded: Mask | None = None) -> tuple[IntervalRun, ...]:
     """Merge consecutive intervals of the same shade into runs. The arrays have an entry for each of ``starts``."""
     # Start with "good" wherever there is a success. Only the few intervals with failures need a call of ``shade``.
-    names = np.array(["none", "good"], dtype=object)[np.sign(good)]
+    names = np.where(good != 0, "good", "none").astype(object)
     for index in np.flatnonzero(bad).tolist():
         names[index] = shade(int(good[index]), int(bad[index]))
     if is_excluded is not None:
         names[is_excluded] = "excluded"
-    edges = [0, *(np.flatnonzero(names[1:] != names[:-1]) + 1).tolist(), len(starts)] if starts else []
+    changes = (np.flatnonzero(names[1:] != names[:-1]) + 1).tolist()
+    edges = [0, *changes, len(starts)] if starts else []
     bad_before = np.append(0, bad.cumsum())[edges].tolist()
     good_before = np.append(0, good.cumsum())[edges].tolist()
     runs = []
@@ -67,12 +71,14 @@ def strip(all_runs: Sequence[IntervalRun], period: Period, day_labels: Sequence[
     """Return the period's SVG, with one of ``day_labels`` at the end of each day's row. The future stays blank."""
     if period.is_long:
         return _strip_of_months(all_runs, period)
-    days, width = period.days(), _LEFT + 24 * _HOUR + _RIGHT
+    days = period.days()
+    width = _LEFT + 24 * _HOUR + _RIGHT
     elements = [svg_text(_LEFT + hour * _HOUR, 12, f"{hour:02d}:00") for hour in range(0, 24, 3)]
     for number, day in enumerate(days):
         y = _TOP + number * _ROW
         elements += [svg_text(0, y + 12, f"{day.local(day.start):%a %d %b}"), *_svg_bars(all_runs, day, y)]
-        elements += [svg_text(width, y + 12, figure, "end") for figure in day_labels[number : number + 1]]
+        if number < len(day_labels):
+            elements.append(svg_text(width, y + 12, day_labels[number], "end"))
     return _svg(elements, width, len(days), "Availability by five-minute interval")
 
 

@@ -1,8 +1,7 @@
 """Compute the report's longer-range statistics: totals per name, recent weeks, error budget, slowest hour (pure).
 
 These need coarser sums over a longer time than the five-minute counts of :mod:`cfa.reports.figures.aggregate`. The input is
-read in chunks from the ledger, the collector's database of request counts. The sums are kept per ``ScopeKey``, a tuple
-of (who counted, kind of scope, name of the service or table, attempts or calls).
+read in chunks from the ledger, and the sums are kept per ``ScopeKey``.
 """
 
 from collections.abc import Callable, Iterable, Iterator, Mapping
@@ -42,7 +41,8 @@ class TimeBins:
     """Request counts summed into time bins, whose boundaries are ``edges``. Only the given scope ``kinds`` are kept."""
 
     def __init__(self, edges: Iterable[int], *kinds: str) -> None:
-        self.edges, self._kinds = sorted(set(edges)), kinds
+        self.edges = sorted(set(edges))
+        self._kinds = kinds
         self.sums: dict[ScopeKey, Ints] = {}
 
     def add(self, totals: Totals, *, stands_alone: bool = False) -> None:
@@ -67,7 +67,8 @@ class TimeBins:
         first = bin_indexes[rows].min()
         stop = bin_indexes[rows].max() + 1
         sums = np.zeros((len(totals.counts), len(numbers), stop - first), dtype=np.int64)
-        flat_indexes = positions[totals.key[rows]] * sums.shape[2] + bin_indexes[rows] - first
+        # ``add.at`` is fast only in one dimension, so each row's position and bin are combined into one index.
+        flat_indexes = positions[totals.key[rows]] * (stop - first) + bin_indexes[rows] - first
         for column, counts in zip(sums, totals.counts, strict=True):
             if counts.any():
                 np.add.at(column.reshape(-1), flat_indexes, counts[rows])
@@ -92,7 +93,7 @@ class TimeBins:
                 names["part" if service else "table"] = key.table
             for kind in self._kinds:
                 if (name := names.get(kind)) is not None:
-                    yield number, (key.vantage.value, kind, name, key.level.value)
+                    yield number, ScopeKey(key.vantage.value, kind, name, key.level.value)
 
     def good_and_bad(self, key: ScopeKey, start: int, end: int) -> tuple[int, int]:
         """Return the good and bad counts between two edges."""
@@ -100,7 +101,7 @@ class TimeBins:
             return 0, 0
         between = self.sums[key][self.edges.index(start) : self.edges.index(end)]
         counts = dict(zip(OUTCOMES, between.sum(axis=0).tolist(), strict=True))
-        return counts[Outcome.SUCCESS], sum(counts[outcome] for outcome in bad_outcomes(key[0]))
+        return counts[Outcome.SUCCESS], sum(counts[outcome] for outcome in bad_outcomes(key.vantage))
 
 
 class ReportBins:
@@ -112,7 +113,8 @@ class ReportBins:
     """
 
     def __init__(self, period: Period, until: int) -> None:
-        self.period, self.until = period, until
+        self.period = period
+        self.until = until
         self.weeks = Period.week_of(max(period.start, until - 1), period.zone).weeks(WEEKS)
         self.since = until - BUDGET_SECONDS
         self.period_totals = TimeBins((period.start, until), "service", "part", "table")
@@ -124,8 +126,11 @@ class ReportBins:
     def add(self, *chunks: Totals) -> None:
         """Add ledger sums of any kind to the bins that use them."""
         for chunk in chunks:
-            for bins in (self.hours,) if chunk.kind == "latency" else (self.period_totals, self.recent):
-                bins.add(chunk)
+            if chunk.kind == "latency":
+                self.hours.add(chunk)
+            else:
+                self.period_totals.add(chunk)
+                self.recent.add(chunk)
             if chunk.kind == "tables":
                 self.trends.add(chunk)
 
@@ -137,7 +142,7 @@ class ReportBins:
     @property
     def has_services(self) -> bool:
         """True if counts of any service have been added."""
-        return any(key[1] == "service" for key in self.period_totals.sums)
+        return any(key.kind == "service" for key in self.period_totals.sums)
 
 
 def worst_first(line: AvailabilityFigure | TotalLine) -> tuple[int, float, str]:
@@ -148,17 +153,18 @@ def worst_first(line: AvailabilityFigure | TotalLine) -> tuple[int, float, str]:
 
 def total_lines(bins: ReportBins, objective_of: ObjectiveOf, services: Iterable[str]) -> tuple[TotalLine, ...]:
     """Return a line for each name and source, worst first. Each of ``services`` gets one even without requests."""
-    unseen = set(services) - {key[2] for key in bins.period_totals.sums if key[1] == "service"}
+    unseen = set(services) - {key.scope for key in bins.period_totals.sums if key.kind == "service"}
+    without_counts = [ScopeKey("canary", "service", name, "attempt") for name in unseen]
     lines = []
-    for key in (*sorted(bins.period_totals.sums), *(("canary", "service", name, "attempt") for name in unseen)):
+    for key in (*sorted(bins.period_totals.sums), *without_counts):
         good, bad = bins.period_totals.good_and_bad(key, bins.period.start, bins.until)
-        objective = objective_of(key[1], key[2])
+        objective = objective_of(key.kind, key.scope)
         lines.append(
             TotalLine(
-                vantage=key[0],
-                level=key[3],
-                scope_kind=key[1],
-                scope=key[2],
+                vantage=key.vantage,
+                level=key.level,
+                scope_kind=key.kind,
+                scope=key.scope,
                 n=good + bad,
                 bad=bad,
                 ratio=good / (good + bad) if good + bad else None,
@@ -180,24 +186,26 @@ def build_summaries(
 
     ``budgets`` holds the failed probes that the store and each service are allowed in 30 days.
     """
-    keys = [key for key in aggregator.scopes if key[1] in SUMMARISED_KINDS]
+    keys = [key for key in aggregator.scopes if key.kind in SUMMARISED_KINDS]
     # The preferred source is sorted last, so that it replaces the others in the dictionary below.
-    keys.sort(key=lambda key: -source_rank(source_name(key[0], key[3])))
-    for (kind, scope), key in sorted({key[1:3]: key for key in keys}.items()):
+    keys.sort(key=lambda key: -source_rank(source_name(key.vantage, key.level)))
+    preferred = {(key.kind, key.scope): key for key in keys}
+    for (kind, scope), key in sorted(preferred.items()):
         weeks = {week.name: bins.recent.good_and_bad(key, week.start, min(week.end, bins.until)) for week in bins.weeks}
-        month, allowed = bins.recent.good_and_bad(key, bins.since, bins.until), 1 - objective_of(kind, scope)
+        month_good, month_bad = bins.recent.good_and_bad(key, bins.since, bins.until)
+        allowed = 1 - objective_of(kind, scope)
         hours = bins.hours.sums.get(key, np.zeros((1, len(_BOUNDS_MS)), dtype=np.int64))
         # The slowest hour has the highest mean latency. Each response counts with the upper bound of its bucket.
         slowest = int(np.argmax(hours @ _BOUNDS_MS / np.maximum(hours.sum(axis=1), 1)))
-        budget = budgets.get(scope) if (key[0], key[3]) == ("canary", "attempt") else None
+        budget = budgets.get(scope) if (key.vantage, key.level) == ("canary", "attempt") else None
         bounds = latency_bounds(slow[scope].limit_ms if scope in slow else None)
         yield ScopeSummary(
-            vantage=key[0],
-            level=key[3],
+            vantage=key.vantage,
+            level=key.level,
             scope_kind=kind,
             scope=scope,
-            budget_left=budget_remaining(*month, allowed) if allowed else None,
-            full_budget_left=full_budget_remaining(month[1], budget) if budget else None,
+            budget_left=budget_remaining(month_good, month_bad, allowed) if allowed else None,
+            full_budget_left=full_budget_remaining(month_bad, budget) if budget else None,
             weeks={name: good / (good + bad) if good + bad else None for name, (good, bad) in weeks.items()},
             runs=_runs(aggregator, key),
             slowest_hour=bins.hours.edges[slowest] if hours.any() else None,
@@ -216,4 +224,4 @@ def _runs(aggregator: IntervalAggregator, key: ScopeKey) -> tuple[IntervalRun, .
 def _p99_ms(buckets: Ints, bounds: tuple[float, ...]) -> float | None:
     """Return the upper bound of the 99th percentile's bucket; None without data, or if it lies above all bounds."""
     index = int(np.searchsorted(buckets.cumsum() * 100, buckets.sum() * 99))
-    return (*bounds, None)[index] if buckets.any() else None
+    return bounds[index] if buckets.any() and index < len(bounds) else None

@@ -27,7 +27,8 @@ class OutageTrends:
     """The outages that began before ``until``, by service. Response times count those from ``start`` on."""
 
     def __init__(self, incidents: Iterable[ReportedIncident], start: float, until: float) -> None:
-        self._start, self._month_start = start, until - BUDGET_SECONDS
+        self._start = start
+        self._month_start = until - BUDGET_SECONDS
         self.blips: dict[str, list[Outage]] = defaultdict(list)
         self.paged: dict[str, list[Outage]] = defaultdict(list)
         self._all_paged: list[Outage] = []
@@ -36,8 +37,10 @@ class OutageTrends:
             if incident.folded_into or not (incident.blip or incident.severity == "page"):
                 continue
             for outage in (outage for outage in incident.outages if outage.began_at < until):
-                if incident.blip or outage.paged_at is not None:
-                    (self.blips if incident.blip else self.paged)[outage.service].append(outage)
+                if incident.blip:
+                    self.blips[outage.service].append(outage)
+                elif outage.paged_at is not None:
+                    self.paged[outage.service].append(outage)
                 if incident.category == "availability" and outage.overlaps(self._month_start, until):
                     downtime[outage.service].append(outage)
             if not incident.blip:
@@ -114,11 +117,13 @@ def _pages_with_downtime(outages: Iterable[Outage]) -> Iterator[tuple[Outage, fl
 
 def _peak_downtime(run: Sequence[Outage]) -> float:
     """Return the most downtime in any ten minutes of consecutive outages, which have all ended."""
-    peak, window = 0.0, list[tuple[float, float]]()
+    peak = 0.0
+    window: list[tuple[float, float]] = []  # the start and the end of each outage in the last ten minutes
     for outage in run:
-        began, ended = outage.began_at, outage.ended_at or outage.began_at
+        began = outage.began_at
+        ended = outage.ended_at or outage.began_at
         if window and began - window[-1][1] < SAME_OUTAGE_SECONDS:
-            began = window.pop()[0]
+            began, _ = window.pop()  # it continues the outage before
         oldest = ended - DOWNTIME_WINDOW_SECONDS
         window = [(max(start, oldest), end) for start, end in (*window, (began, ended)) if end > oldest]
         peak = max(peak, sum(end - start for start, end in window))

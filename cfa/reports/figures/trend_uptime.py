@@ -31,17 +31,23 @@ _WEEK_FIELDS = (*_FIELDS, "uptime_verdict", "downtime_allowed_seconds", "downtim
 
 def with_uptime(trend: ServiceTrend, book: UptimeBook, weeks: Sequence[Period], until: int) -> ServiceTrend:
     """Add the figures in time. They run up to now, unless ``until`` is the end of a period that is over."""
-    timeline, objective = book.timeline(trend.service), trend.objective
+    timeline = book.timeline(trend.service)
+    objective = trend.objective
     # In a running period, ``until`` is an edge of the current interval. A past midnight is taken as a period's end.
-    is_current = until > book.at or (until == interval_of(book.at) and weeks[0].local(until).time() != dt.time())
-    end, now = (weeks[-1].end, ceil(book.at)) if is_current else (until, until)
+    is_midnight = weeks[0].local(until).time() == dt.time()
+    is_current = until > book.at or (until == interval_of(book.at) and not is_midnight)
+    end = weeks[-1].end if is_current else until
+    now = ceil(book.at) if is_current else until
     month = timeline.uptime(now - BUDGET_SECONDS, now, objective)
     starts = np.arange(now - BUDGET_SECONDS, now, DAY_SECONDS).tolist()
     days = [timeline.uptime(start, start + DAY_SECONDS, objective) for start in starts]
     watched, down = np.array([(day.watched_seconds, day.downtime_seconds or 0.0) for day in days]).T
     budget = forecast_budget(np.array([watched - down, down]), objective, 1.0, now)
     blips = [row.downtime_seconds for row in timeline.outage_rows(starts[0], now) if row.kind == "blip"]
-    burned = sum(blips) / month.downtime_allowed_seconds if month.downtime_allowed_seconds else float(any(blips))
+    if month.downtime_allowed_seconds:
+        burned = sum(blips) / month.downtime_allowed_seconds
+    else:  # under an objective of 100 %, any blip spends the whole budget
+        burned = 1.0 if any(blips) else 0.0
     by_week = []
     for own, week in zip(trend.weeks, weeks, strict=True):
         figures = timeline.uptime(week.start, min(week.end, end), own.former_objective or objective)

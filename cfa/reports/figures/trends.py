@@ -97,11 +97,8 @@ def _rank(trend: ServiceTrend) -> tuple[bool, float, str]:
 
 def _build_weeks(service: str, counts: TrendCounts, row: int, outages: OutageTrends | None) -> tuple[WeekTrend, ...]:
     starts = [week.start for week in counts.weeks]
-    pages, blips = (
-        (_count_by_week(outages.paged[service], starts), _count_by_week(outages.blips[service], starts))
-        if outages
-        else (None, None)
-    )
+    pages = _count_by_week(outages.paged[service], starts) if outages else None
+    blips = _count_by_week(outages.blips[service], starts) if outages else None
     return tuple(
         WeekTrend(
             service=service,

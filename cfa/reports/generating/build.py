@@ -1,8 +1,7 @@
 """Build the availability :class:`Report` from the request counts in the ledger, the collector's database (pure).
 
 Availability is computed per scope (the region, a service, a table, a zone …) and per vantage (who counted: canaries,
-customers or servers). Each is computed with several formulas, or "views"; see :data:`cfa.reports.model.report.View`. A
-``ScopeKey`` is the tuple (vantage, scope kind, scope, level), where the level is attempts or calls.
+customers or servers). Each is computed with several formulas, or "views"; see :data:`cfa.reports.model.report.View`.
 :mod:`cfa.reports.generating.compute` reads the ledger and calls this module.
 """
 
@@ -194,10 +193,10 @@ def _find_off_spans(aggregator: IntervalAggregator, inventory: Inventory, until:
     watched = list(compress(aggregator.starts, has_data))
     intervals = [check.interval_seconds for service in inventory.services.values() for check in service.checks.values()]
     min_seconds = max(MIN_OFF_SECONDS, 3 * min(intervals, default=0.0))
-    # The outer edges catch gaps at the period's start and end. If only jobs are monitored, no results are expected.
-    edges = (
-        (aggregator.starts.start - INTERVAL_SECONDS, *watched, until) if watched and inventory.expects_results else ()
-    )
+    if not watched or not inventory.expects_results:  # if only jobs are monitored, no results are expected
+        return ()
+    # The outer edges catch gaps at the period's start and end.
+    edges = (aggregator.starts.start - INTERVAL_SECONDS, *watched, until)
     gaps = ((before + INTERVAL_SECONDS, after) for before, after in pairwise(edges))
     return tuple((start, end) for start, end in gaps if end - start >= min_seconds)
 
@@ -208,20 +207,21 @@ def _availability_figures(terms: ReportTerms, aggregator: IntervalAggregator) ->
     The main view comes first: the SLA view if an agreement is configured, otherwise the customer view.
     """
     for key in sorted(aggregator.scopes, key=_figure_order):
-        objective = terms.objective_of(key[1], key[2])
+        objective = terms.objective_of(key.kind, key.scope)
         figures = [
             _sla_figure(key, aggregator, objective, terms.sla),
             _count_based_figure(key, aggregator, objective, "requests"),
         ]
         # The customer view includes unanswered requests, which servers cannot count.
-        if key[0] != "server":
+        if key.vantage != "server":
             figures.append(_count_based_figure(key, aggregator, objective, "customer"))
-        yield from figures if terms.sla and key[1] not in SERVICE_KINDS else reversed(figures)
+        is_sla_first = terms.sla and key.kind not in SERVICE_KINDS
+        yield from figures if is_sla_first else reversed(figures)
 
 
 def _figure_order(key: ScopeKey) -> tuple[int, str, str, str]:
     kinds = ("service", "region", "store", "side", "part", "table", "check", "endpoint", "zone")
-    return kinds.index(key[1]), key[2], key[0], key[3]
+    return kinds.index(key.kind), key.scope, key.vantage, key.level
 
 
 def _sla_figure(key: ScopeKey, aggregator: IntervalAggregator, objective: float, sla: str | None) -> AvailabilityFigure:
@@ -231,12 +231,14 @@ def _sla_figure(key: ScopeKey, aggregator: IntervalAggregator, objective: float,
     # By way of text, 0.9999 becomes exactly 9999/10000. Credits apply only if that is the objective of an agreement.
     target = Fraction(str(objective))
     agreement = next((name for name, bound in OBJECTIVES.items() if sla and bound == target), None)
-    sla_verdict: Verdict = "unobserved" if not measured.requests else "ok" if measured.ratio >= target else "breach"
+    sla_verdict: Verdict = "unobserved"
+    if measured.requests:
+        sla_verdict = "ok" if measured.ratio >= target else "breach"
     return AvailabilityFigure(
-        vantage=key[0],
-        level=key[3],
-        scope_kind=SERVICE_KINDS.get(key[1], key[1]),
-        scope=key[2],
+        vantage=key.vantage,
+        level=key.level,
+        scope_kind=SERVICE_KINDS.get(key.kind, key.kind),
+        scope=key.scope,
         view="sla",
         n=measured.requests,
         bad=measured.errors,
@@ -248,16 +250,18 @@ def _sla_figure(key: ScopeKey, aggregator: IntervalAggregator, objective: float,
         empty_intervals=measured.empty,
         failing_intervals=measured.failing,
         lost_seconds=measured.lost_seconds,
-        credit_percent=credit_percent(measured.ratio, agreement) if agreement and key[1] == "region" else None,
-        note=_sla_note(measured.empty, sla_requested=bool(sla) and key[1] not in SERVICE_KINDS),
+        credit_percent=credit_percent(measured.ratio, agreement) if agreement and key.kind == "region" else None,
+        note=_sla_note(measured.empty, sla_requested=bool(sla) and key.kind not in SERVICE_KINDS),
         coverage=_fraction(measured.intervals - measured.empty, measured.intervals),
-        of_service=key[1] in SERVICE_KINDS,
+        of_service=key.kind in SERVICE_KINDS,
     )
 
 
 def _sla_note(empty: int, *, sla_requested: bool) -> str:
     notes = [] if sla_requested else ["as DynamoDB's SLA defines it, although that SLA is not configured"]
-    return "; ".join([*notes, f"{empty} intervals without requests count as 100 %"] if empty else notes)
+    if empty:
+        notes.append(f"{empty} intervals without requests count as 100 %")
+    return "; ".join(notes)
 
 
 def _count_based_figure(
@@ -268,12 +272,15 @@ def _count_based_figure(
     bad = (counts.bad - counts.unanswered if view == "requests" else counts.bad)[rows]
     measured = request_availability(int(counts.good[rows].sum()), int(bad.sum()))
     scope_verdict = verdict(measured, objective)
+    note = ""
+    if scope_verdict == "not_enough_evidence":
+        note = _insufficient_evidence_note(measured.good + measured.bad, objective)
     intervals = int((aggregator.due(counts.has_data) & ~aggregator.excluded_intervals_of(key)).sum())
     return AvailabilityFigure(
-        vantage=key[0],
-        level=key[3],
-        scope_kind=SERVICE_KINDS.get(key[1], key[1]),
-        scope=key[2],
+        vantage=key.vantage,
+        level=key.level,
+        scope_kind=SERVICE_KINDS.get(key.kind, key.kind),
+        scope=key.scope,
         view=view,
         n=measured.good + measured.bad,
         bad=measured.bad,
@@ -286,11 +293,9 @@ def _count_based_figure(
         intervals=intervals,
         empty_intervals=intervals - len(rows),
         failing_intervals=int((bad > 0).sum()),
-        note=_insufficient_evidence_note(measured.good + measured.bad, objective)
-        if scope_verdict == "not_enough_evidence"
-        else "",
+        note=note,
         coverage=_fraction(len(rows), intervals),
-        of_service=key[1] in SERVICE_KINDS,
+        of_service=key.kind in SERVICE_KINDS,
     )
 
 
@@ -310,17 +315,18 @@ def _fraction(count: int, total: int) -> float:
 def _coverage_lines(aggregator: IntervalAggregator) -> Iterable[CoverageLine]:
     """Yield, for each zone and endpoint, how much of the period canaries probed it."""
     for zone_and_endpoint in sorted(set(aggregator.cells) | set(aggregator.unobserved)):
+        zone, endpoint = zone_and_endpoint
         probed = aggregator.cells.get(zone_and_endpoint, {})
         # An interval counts as observed only if this zone probed every one of the endpoint's operations in it.
-        has_all_operations = bool(probed) and probed.keys() >= aggregator.operations[zone_and_endpoint[1]]
+        has_all_operations = bool(probed) and probed.keys() >= aggregator.operations[endpoint]
         is_observed = np.logical_and.reduce(list(probed.values())) if has_all_operations else aggregator.any_of(())
         observed = int(is_observed.sum())
         intervals = int(aggregator.due(is_observed).sum())
         reasons: dict[str, int] = dict(aggregator.unobserved.get(zone_and_endpoint, {}))
         is_clients = not probed and bool(reasons) and reasons.keys() <= CLIENTS_REASONS
         yield CoverageLine(
-            zone=zone_and_endpoint[0],
-            endpoint=zone_and_endpoint[1],
+            zone=zone,
+            endpoint=endpoint,
             intervals=intervals,
             observed_intervals=observed,
             unobserved_minutes=0 if is_clients else (intervals - observed) * INTERVAL_SECONDS // 60,

@@ -10,8 +10,8 @@ The counts come from the ledger, the collector's database of five-minute sums. I
 Each chunk goes to three readers. :class:`IntervalAggregator` looks at each five-minute interval of the period.
 :class:`ReportBins` sums longer spans, including earlier weeks. :class:`UptimeBook` computes uptime.
 
-A *part* is a tenant or a route. The argument ``"large"`` lets the ledger add up the small parts of a service that has
-many. The *audience* says which services and parts a report covers, and whether it is public.
+The argument ``"large"`` lets the ledger add up the small parts of a service that has many. The *audience* says which
+services and parts a report covers, and whether it is public.
 """
 
 import asyncio
@@ -187,7 +187,8 @@ def _latency_of(by_location: Totals) -> Totals:
     numbers: dict[TotalKey, int] = {}
     merged = [numbers.setdefault(structs.replace(key, zone=None), len(numbers)) for key in by_location.keys]
     # The counts by location begin with the outcomes. The latency buckets follow them.
-    key, counts = np.array(merged, dtype=np.int64)[by_location.key], by_location.counts[len(OUTCOMES) :]
+    counts = by_location.counts[len(OUTCOMES) :]
+    key = np.array(merged, dtype=np.int64)[by_location.key]
     return Totals("latency", tuple(numbers), key, by_location.start, by_location.version, counts)
 
 
@@ -212,11 +213,12 @@ async def read_days(
     ledger: LedgerSource, kind: str, start: int, end: int, seconds: int = DAY_SECONDS, *, parts: PartDetail = "large"
 ) -> AsyncIterator[Totals]:
     """Yield the ledger's sums of ``[start, end)``, one UTC day or one part of it at a time."""
-    days, reads = split(start, end, seconds), deque[asyncio.Task[Totals]]()
+    days = deque(split(start, end, seconds))
+    reads: deque[asyncio.Task[Totals]] = deque()
     try:
-        for number in range(len(days)):
-            for day in days[number + len(reads) : number + 1 + READ_AHEAD]:
-                reads.append(asyncio.create_task(ledger.totals(kind, *day, parts)))
+        while days or reads:
+            while days and len(reads) <= READ_AHEAD:
+                reads.append(asyncio.create_task(ledger.totals(kind, *days.popleft(), parts)))
             yield await reads.popleft()
     finally:
         for read in reads:

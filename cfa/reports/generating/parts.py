@@ -28,7 +28,7 @@ from fivenines_core.wire.part import Part, parts_among
 async def separate_small_parts(ledger: LedgerSource, bins: ReportBins, inventory: Inventory) -> None:
     """Replace the period's total of a service's small parts with the total of each."""
     sums = bins.period_totals.sums
-    together = [(vantage, kind, name, level) for vantage, kind, name, level in sums if name == small_parts_of(name)]
+    together = [key for key in sums if key.scope == small_parts_of(key.scope)]
     if not together:
         return
     by_part = TimeBins(bins.period_totals.edges, "part")

@@ -21,7 +21,9 @@ class SelectedLedger:
     """A ledger that holds only the counts of ``services``."""
 
     def __init__(self, ledger: LedgerSource, inventory: Inventory, services: Collection[str]) -> None:
-        self._ledger, self._services, self._store = ledger, set(services), ServiceCatalogue(inventory.services).store
+        self._ledger = ledger
+        self._services = set(services)
+        self._store = ServiceCatalogue(inventory.services).store
         self._endpoints = {
             check for name in self._services & inventory.services.keys() for check in inventory.services[name].checks
         }

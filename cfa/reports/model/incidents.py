@@ -1,6 +1,6 @@
 """Reduce incidents to what reports and trends need: one summary each, with the outages of its services (pure)."""
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, replace
 from math import inf
 from typing import Self
@@ -166,6 +166,7 @@ class ReportedIncident:
             spans = ()
             failing = []
             services = []
+        is_closed = incident.closed_at is not None
         return cls(
             id=incident.id,
             severity="page" if page_times else incident.severity,
@@ -176,14 +177,10 @@ class ReportedIncident:
             began_at=episodes[0].first_failure_at,
             paged_at=min(page_times, default=None),
             closed_at=incident.closed_at,
-            duration_seconds=None
-            if incident.closed_at is None
-            else sum((end or start) - start for start, end in spans),
+            duration_seconds=_seconds_of(spans) if is_closed else None,
             summary=incident.summary,
             episodes=spans,
-            failing_seconds=None
-            if incident.closed_at is None
-            else sum((end or start) - start for start, end in failing) - healthy,
+            failing_seconds=_seconds_of(failing) - healthy if is_closed else None,
             tables=tuple(dict.fromkeys((*scope_names, *incident.services, *incident.blast_radius.tables))),
             failures=incident.evidence.failures,
             attempts=incident.evidence.attempts,
@@ -228,18 +225,21 @@ class ReportedIncident:
         """Return one service's outages, or for None those of the whole incident, merged where several fail at once."""
         if not self.outages:  # an older alarm engine reports only episodes
             is_affected = service is None or service in map(owner_of, self.tables)
-            return [self._episode_as_outage(number) for number in range(len(self.episodes)) if is_affected]
+            return list(map(self._episode_as_outage, range(len(self.episodes)))) if is_affected else []
         if service is not None:
             return [outage for outage in self.outages if outage.service == service]
         if len({outage.service for outage in self.outages}) == 1:
             return list(self.outages)
         together: list[list[Outage]] = []
-        episode, reached = None, -inf
+        episode = None
+        latest_end = -inf
         for outage in sorted(self.outages, key=lambda each: (each.episode, each.began_at)):
-            if outage.episode != episode or (outage.title and outage.began_at > reached):
+            is_separate_fault = outage.title and outage.began_at > latest_end
+            if outage.episode != episode or is_separate_fault:
                 together.append([])
             together[-1].append(outage)
-            episode, reached = outage.episode, max(reached, outage.ended_at or inf)
+            episode = outage.episode
+            latest_end = max(latest_end, outage.ended_at or inf)
         return [self._merge(pieces) for pieces in together]
 
     def _episode_as_outage(self, number: int) -> Outage:
@@ -259,7 +259,9 @@ class ReportedIncident:
         """Merge the outages of one episode into one that spans them all, and has the highest of their costs."""
         if len(pieces) == 1:
             return pieces[0]
-        began, ended = min(piece.began_at for piece in pieces), max(piece.ended_at or inf for piece in pieces)
+        began = min(piece.began_at for piece in pieces)
+        ended = max(piece.ended_at or inf for piece in pieces)
+        burned = max(piece.budget_burned or 0.0 for piece in pieces)
         return replace(
             max(pieces, key=lambda piece: piece.paged_at is not None),
             service="",
@@ -267,12 +269,17 @@ class ReportedIncident:
             began_at=began,
             ended_at=None if ended == inf else ended,
             duration_seconds=None if ended == inf else ended - began,
-            budget_burned=None if ended == inf else max(piece.budget_burned or 0.0 for piece in pieces) or None,
+            budget_burned=burned if burned and ended != inf else None,
             scope=self.scope,
             cost=_leading_cost(
                 [piece.cost for piece in pieces if piece.cost and piece.cost.budget_seconds is not None]
             ),
         )
+
+
+def _seconds_of(spans: Iterable[tuple[float, float | None]]) -> float:
+    """Return the total length of the times that have ended."""
+    return sum((end or start) - start for start, end in spans)
 
 
 def _leading_cost(costs: list[Cost]) -> Cost | None:
@@ -309,19 +316,18 @@ def _outages(incident: Incident, service: str) -> Iterator[Outage]:
     evidence = incident.evidence
     ratio = evidence.failures / evidence.attempts if evidence.attempts and len(incident.affected) <= 1 else None
     for number, episode in enumerate(incident.episodes):
-        own, spans = (
-            next((each for each in episode.affected if each.service == service), None),
-            outages_in(episode, service),
-        )
+        own = next((each for each in episode.affected if each.service == service), None)
+        spans = outages_in(episode, service)
         burned = episode.budget_burned if isinstance(episode, Episode) else evidence.budget_burned
-        burned = burned if own is None or own.budget_burned is None else own.budget_burned
+        if own is not None and own.budget_burned is not None:
+            burned = own.budget_burned
         end_reason = (own.end_reason if own else None) or episode.closed_reason
         for began, ended in spans:
             # ``own`` is the service's entry in the episode. It ``was_due`` if it was down for long enough to page.
             is_paged = began == spans[0][0] and (own is None or own.was_due)
-            paged_at, acknowledged_at = (
-                _page_times(incident, episode, own.service if own else None) if is_paged else (None, None)
-            )
+            paged_at = acknowledged_at = None
+            if is_paged:
+                paged_at, acknowledged_at = _page_times(incident, episode, own.service if own else None)
             is_last = began == spans[-1][0]
             yield Outage(
                 incident=incident.id,
@@ -381,7 +387,8 @@ def _by_fault(outage: Outage, incident: Incident, inventory: Inventory) -> Itera
 
 def _cost_of_fault(fault: Fault, faults: list[Fault], of_all: Cost | None) -> Cost:
     """Return a cost for the report to complete. The worst part's stays if no other fault can have added to it."""
-    if of_all and [each for each in faults if not each.parts or of_all.part in each.parts] == [fault]:
+    hitting_worst_part = [each for each in faults if of_all and (not each.parts or of_all.part in each.parts)]
+    if of_all and hitting_worst_part == [fault]:
         return replace(of_all, seconds=None)
     return Cost(service=fault.service)
 
@@ -397,8 +404,10 @@ def _page_times(
     for entry in incident.timeline:
         if service and entry.services and service not in entry.services:
             continue
-        if episode.opened_at <= entry.at <= (episode.closed_at or inf) and (
-            entry.event != "acknowledged" or "paged" in first
-        ):
+        is_in_episode = episode.opened_at <= entry.at <= (episode.closed_at or inf)
+        is_acknowledged_before_page = entry.event == "acknowledged" and "paged" not in first
+        if is_in_episode and not is_acknowledged_before_page:
             first.setdefault(entry.event, entry.at)
-    return first.get("paged", None if "muted" in first else episode.paged_at), first.get("acknowledged")
+    if "paged" in first:
+        return first["paged"], first.get("acknowledged")
+    return None if "muted" in first else episode.paged_at, None

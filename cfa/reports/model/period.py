@@ -47,26 +47,31 @@ class Period:
             return cls.of_days(match[1], match[2], zone)
         try:
             if match := re.fullmatch(r"([1-9]\d{3})-?W-?(\d\d?)", name, flags=re.ASCII):
-                first = dt.date.fromisocalendar(int(match[1]), int(match[2]), 1)
-                return cls(
-                    f"{first:%G-W%V}", _midnight(first, zone), _midnight(first + dt.timedelta(days=7), zone), zone
-                )
-            if match := re.fullmatch(r"([1-9]\d{3})-(\d\d?)(?:-(\d\d?))?", name, flags=re.ASCII):
-                first = dt.date(int(match[1]), int(match[2]), int(match[3] or 1))
-                after = first + dt.timedelta(days=1) if match[3] else (first + dt.timedelta(days=31)).replace(day=1)
-                name = str(first) if match[3] else f"{first:%Y-%m}"
-                return cls(name, _midnight(first, zone), _midnight(after, zone), zone)
+                year, week = map(int, match.groups())
+                first = dt.date.fromisocalendar(year, week, 1)
+                return cls._between(f"{first:%G-W%V}", first, first + dt.timedelta(days=7), zone)
+            if match := re.fullmatch(r"([1-9]\d{3})-(\d\d?)-(\d\d?)", name, flags=re.ASCII):
+                year, month, day = map(int, match.groups())
+                first = dt.date(year, month, day)
+                return cls._between(str(first), first, first + dt.timedelta(days=1), zone)
+            if match := re.fullmatch(r"([1-9]\d{3})-(\d\d?)", name, flags=re.ASCII):
+                year, month = map(int, match.groups())
+                first = dt.date(year, month, 1)
+                return cls._between(f"{first:%Y-%m}", first, _months_after(first, 1), zone)
             if match := re.fullmatch(r"([1-9]\d{3})-?Q-?([1-4])", name, flags=re.ASCII):
-                first = dt.date(int(match[1]), 3 * int(match[2]) - 2, 1)
-                after = (first + dt.timedelta(days=3 * 31)).replace(day=1)
-                return cls(f"{match[1]}-Q{match[2]}", _midnight(first, zone), _midnight(after, zone), zone)
+                year, quarter = map(int, match.groups())
+                first = dt.date(year, 3 * quarter - 2, 1)
+                return cls._between(f"{year}-Q{quarter}", first, _months_after(first, 3), zone)
             if re.fullmatch(r"[1-9]\d{3}", name, flags=re.ASCII):
                 first = dt.date(int(name), 1, 1)
-                after = first.replace(year=first.year + 1)
-                return cls(name, _midnight(first, zone), _midnight(after, zone), zone)
+                return cls._between(name, first, first.replace(year=first.year + 1), zone)
         except (ValueError, OverflowError) as error:
             raise ValueError(f"{text!r} does not exist: write {_FORMS} ({error})") from error
         raise ValueError(f"{text!r} is not a period: write {_FORMS}")
+
+    @classmethod
+    def _between(cls, name: str, first: dt.date, after: dt.date, zone: str) -> Self:
+        return cls(name, _midnight(first, zone), _midnight(after, zone), zone)
 
     @classmethod
     def of_calendar(cls, text: str, zone: str = "UTC") -> Self:
@@ -120,8 +125,7 @@ class Period:
 
     def in_zone(self, zone: str) -> Self:
         """Return the same days in another time zone."""
-        first, after = self.local(self.start).date(), self.local(self.end).date()
-        return type(self)(self.name, _midnight(first, zone), _midnight(after, zone), zone)
+        return self._between(self.name, self.local(self.start).date(), self.local(self.end).date(), zone)
 
     @property
     def unit(self) -> Unit | Literal["range"]:
@@ -155,7 +159,8 @@ class Period:
 
     def format_time(self, at: float) -> str:
         """Format a time as ``Thu 08:40``, or with the date if the weekday would be ambiguous."""
-        is_unambiguous = self.start <= at < self.end < self.start + 8 * 86400
+        is_at_most_a_week = self.end - self.start < 8 * 86400
+        is_unambiguous = is_at_most_a_week and self.start <= at < self.end
         return self.local(at).strftime("%a %H:%M" if is_unambiguous else "%d %b %H:%M")
 
     def days(self) -> list[Self]:
@@ -181,6 +186,10 @@ class Period:
     def elapsed_until(self, now: float) -> int:
         """Return the second up to which the period has passed."""
         return max(self.start, min(self.end, int(now)))
+
+
+def _months_after(first_of_month: dt.date, months: int) -> dt.date:
+    return (first_of_month + dt.timedelta(days=31 * months)).replace(day=1)
 
 
 def _midnight(day: dt.date, zone: str) -> int:

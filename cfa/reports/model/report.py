@@ -1,8 +1,6 @@
 """The availability report's data model, which is also the JSON schema of ``GET /v1/report`` (pure).
 
-A scope is the thing measured: the region, a service, a table, a zone and so on. A vantage is who counted the requests:
-canaries (our own probes), customers or servers. The counts come from the ledger, the collector's database, which sums
-them in five-minute intervals.
+A scope is the thing measured: the region, a service, a table, a zone and so on.
 """
 
 from dataclasses import dataclass, field
@@ -37,7 +35,7 @@ SOURCE_PRIORITY = ("canary", "customer", "server", "canary_call", "customer_call
 
 def source_rank(source: str) -> int:
     """Return the source's index in :data:`SOURCE_PRIORITY`. Any other source ranks last."""
-    return (*SOURCE_PRIORITY, source).index(source)
+    return SOURCE_PRIORITY.index(source) if source in SOURCE_PRIORITY else len(SOURCE_PRIORITY)
 
 
 def source_name(vantage: str, level: str) -> str:

@@ -93,7 +93,8 @@ def build_mail(edition: Edition, folder: Path, smtp: SmtpConfig, now: float) -> 
         mail["Reply-To"] = edition.reply_to
     mail["Message-ID"] = message_id(smtp.sender, "\n".join((edition.key + text, *smtp.recipients)))
     by_suffix = {Path(name).suffix: folder / name for name in edition.files}
-    attached, bytes_left = [], MAX_ATTACHMENT_BYTES
+    attached = []
+    bytes_left = MAX_ATTACHMENT_BYTES
     # Attach the PDF, or the HTML page if there is no PDF, and then the spreadsheets.
     spreadsheets = [folder / name for name in edition.files if name.endswith(".xlsx")]
     for path in (by_suffix.get(".pdf", by_suffix[".html"]), *spreadsheets):
@@ -102,7 +103,8 @@ def build_mail(edition: Edition, folder: Path, smtp: SmtpConfig, now: float) -> 
             bytes_left -= size
         else:
             note = f"{path.name} is too large for a mail.{'' if edition.public else ' The console has it.'}"
-            text, html = f"{text}\n{note}\n", html.replace("</body>", f'<p align="center">{note}</p></body>')
+            text += f"\n{note}\n"
+            html = html.replace("</body>", f'<p align="center">{note}</p></body>')
     mail.set_content(text, cte="quoted-printable")
     mail.add_alternative(html, subtype="html", cte="quoted-printable")
     for path in attached:

@@ -82,12 +82,14 @@ def updated_marks(
     lost = {_parse_key(key): number for key, number in stored.items() if key not in wanted}
     marks: dict[str, int] = {}
     for report, names in reports:
-        latest, start = period_number(due_periods(report, now)[-1]), mark_key(report, BEFORE_FIRST)
+        latest = period_number(due_periods(report, now)[-1])
+        start = mark_key(report, BEFORE_FIRST)
         keys = [mark_key(report, name) for name in names]
         for key in keys:
             inherited = _inherited_mark(_parse_key(key), lost, latest)
-            # whoever joins a running report has not had its next edition
-            marks[key] = stored.get(key, min(inherited, latest) if start in stored else inherited)
+            if start in stored:  # whoever joins a running report has not had its next edition
+                inherited = min(inherited, latest)
+            marks[key] = stored.get(key, inherited)
         marks[start] = stored.get(start, min([latest, *(marks[key] for key in keys)]))
     return marks
 

@@ -52,11 +52,15 @@ class ScheduledReports:
         permit: Callable[[], float],
     ) -> None:
         """Create the task. ``permit`` returns the number of seconds for which this engine remains the active one."""
-        self._config, self._database, self._clock, self._permit = config, database, clock, permit
+        self._config = config
+        self._database = database
+        self._clock = clock
+        self._permit = permit
         self._read_record = read_record
         self._paces: dict[tuple[str, int | None, str | None], Pace] = {}
         """When each mail account may send again after reaching a quota, by its host, port and user."""
-        self._working, self._computing = asyncio.Semaphore(REPORTS_AT_ONCE), asyncio.Lock()
+        self._working = asyncio.Semaphore(REPORTS_AT_ONCE)
+        self._computing = asyncio.Lock()
 
     async def run(self, sleep: Callable[[float], Awaitable[None]] = asyncio.sleep) -> None:
         """Send reports until cancelled. Return at once if none is configured."""
@@ -75,8 +79,9 @@ class ScheduledReports:
             due = min(next_due_at(report, self._clock()) for report in reports)
             results = await asyncio.gather(*map(self._catch_up, reports), return_exceptions=True)
             if failed := [(report, error) for report, error in zip(reports, results, strict=True) if error]:
+                has_several = len(reports) > 1
                 problems = (
-                    f"{report.title or report.id}: " * (len(reports) > 1) + str(error) for report, error in failed
+                    f"{report.title or report.id}: {error}" if has_several else str(error) for report, error in failed
                 )
                 raise ReportFailed("; ".join(problems)) from next(filter(None, results))
             while (remaining := due - self._clock()) > 0:
@@ -87,7 +92,8 @@ class ScheduledReports:
 
         If a receiver fails, its later editions are held back. The other receivers still get theirs.
         """
-        database, problems = self._database, dict[str, str]()
+        database = self._database
+        problems: dict[str, str] = {}
         async with self._working:
             # This mark says where the report's schedule starts. Only later periods are generated.
             before_first = (await database.run(database.reports_sent))[mark_key(report, BEFORE_FIRST)]

@@ -158,7 +158,8 @@ def public_notes(row: ReportedDowntime) -> tuple[str, ...]:
 def whole_seconds(pieces: Sequence[float], total: int) -> list[int]:
     """Round the pieces so that they add up to ``total``: those with the largest fractions are rounded up."""
     whole = [floor(piece) for piece in pieces]
-    for index in sorted(range(len(pieces)), key=lambda index: whole[index] - pieces[index])[: total - sum(whole)]:
+    largest_fraction_first = sorted(range(len(pieces)), key=lambda index: whole[index] - pieces[index])
+    for index in largest_fraction_first[: total - sum(whole)]:
         whole[index] += 1
     return whole
 
@@ -166,7 +167,7 @@ def whole_seconds(pieces: Sequence[float], total: int) -> list[int]:
 def _row(row: ReportedDowntime, seconds: int, report: Report, incidents: Mapping[str, ReportedIncident]) -> Row:
     cause = row.summary or _WITHOUT_RECORD.get(row.kind, "outage")
     if row.caused_by and row.kind != "recorded":  # the operator has given the cause
-        cause = f"{join_names(map(report.title_of, row.caused_by))} {'were' if row.caused_by[1:] else 'was'} down"
+        cause = f"{join_names(map(report.title_of, row.caused_by))} {'were' if len(row.caused_by) > 1 else 'was'} down"
     elif row.summary and row.seen_by == ("checks",):  # "HTTP 503 on GET /health" alone tells a manager nothing
         cause = f"our tests of the service failed (for engineers: {cause})"
     hit = ""

@@ -1,6 +1,6 @@
 """Word the gaps of a report's lines, and what they could change (pure).
 
-A *gap* is a silence at whose time a service usually has requests. A line has only those that matter to it.
+A line has only the gaps that matter to it.
 """
 
 from collections import defaultdict

@@ -19,7 +19,8 @@ class JobLine(NamedTuple):
 
 def job_lines(report: Report) -> list[JobLine]:
     """Return a line for each job, those with the most incidents first."""
-    lines, runs = [], {line.service: line for line in report.runs if line.runs}
+    lines = []
+    runs = {line.service: line for line in report.runs if line.runs}
     for name, schedule in report.jobs.items():
         outages = [
             (incident, outage)

@@ -19,6 +19,7 @@ from cfa.reports.model.report import (
     LocationLine,
     Report,
     ScopeSummary,
+    ServiceUptime,
     TotalLine,
     source_rank,
 )
@@ -129,7 +130,8 @@ def build_headlines(report: Report) -> list[Headline]:
     )
     summaries = {(summary.scope_kind, summary.scope): summary for summary in report.summaries}
     notified = [incident for incident in report.incidents if incident.severity != "watch" and not incident.folded_into]
-    pages, locations = [], locations_by_service(report)
+    locations = locations_by_service(report)
+    pages = []
     for name in _without_verdict_by_requests(report):
         by_scope.pop(("service", name), None)
     for (kind, scope), by_source in by_scope.items():
@@ -186,23 +188,13 @@ def ranked_totals(report: Report, kind: str) -> list[TotalLine]:
 
 def _services_outcome(report: Report) -> str:
     """Count the verdicts of the services that still exist."""
-    current, totals = [line for line in report.uptime if not line.removed], ranked_totals(report, "service")
+    current = [line for line in report.uptime if not line.removed]
+    totals = ranked_totals(report, "service")
     if not current:
         return wording.outcome("service", totals, report.title_of) if totals else ""
     count = len(current) + len(totals)
     if count == 1:
-        (line,) = current
-        if wording.awaits_verdict(line, report):
-            return f"{report.title_of(line.service)} is {wording.why_no_verdict(line, report)}"
-        if line.uptime_verdict == "not_enough_watched":
-            return f"{report.title_of(line.service)} was {wording.why_no_verdict(line, report)}"
-        if report.contract:
-            return (
-                f"{report.title_of(line.service)} {line.uptime_verdict} its target of {wording.percent(line.objective)}"
-            )
-        if line.has_only_failures:
-            return f"{report.title_of(line.service)} missed its objective, as {wording.uptime(line)}"
-        return f"{report.title_of(line.service)} {line.uptime_verdict} its objective, with {wording.against(line.uptime, line.objective)} uptime"
+        return _outcome_of_only_service(current[0], report)
     tally = Counter([*(line.uptime_verdict for line in current), *(wording.VERDICTS[line.verdict] for line in totals)])
     met, missed = tally["met"], tally["missed"]
     if not (unjudged := count - met - missed):
@@ -212,8 +204,26 @@ def _services_outcome(report: Report) -> str:
         return f"{awaiting:,} of {count:,} services are within the allowed downtime so far"
     if unjudged == count:
         return f"{count:,} services were not watched long enough for a verdict"
-    judged = f"{met or missed:,} of {count:,} services {'met' if met else 'missed'} their {wording.goal(report)}"
-    return judged + f", {missed:,} missed it" * bool(met and missed) + f"; no verdict on {unjudged:,}"
+    if not met:
+        judged = f"{missed:,} of {count:,} services missed their {wording.goal(report)}"
+    else:
+        judged = f"{met:,} of {count:,} services met their {wording.goal(report)}"
+        if missed:
+            judged += f", {missed:,} missed it"
+    return f"{judged}; no verdict on {unjudged:,}"
+
+
+def _outcome_of_only_service(line: ServiceUptime, report: Report) -> str:
+    title = report.title_of(line.service)
+    if wording.awaits_verdict(line, report):
+        return f"{title} is {wording.why_no_verdict(line, report)}"
+    if line.uptime_verdict == "not_enough_watched":
+        return f"{title} was {wording.why_no_verdict(line, report)}"
+    if report.contract:
+        return f"{title} {line.uptime_verdict} its target of {wording.percent(line.objective)}"
+    if line.has_only_failures:
+        return f"{title} missed its objective, as {wording.uptime(line)}"
+    return f"{title} {line.uptime_verdict} its objective, with {wording.against(line.uptime, line.objective)} uptime"
 
 
 def _credits_outcome(report: Report) -> str:
@@ -248,8 +258,10 @@ def one_line_summary(report: Report) -> str:
         return verdicts(report)
     current = [line for line in report.uptime if not line.removed]
     missed = [report.title_of(line.service) for line in current if line.uptime_verdict == "missed"]
-    names = f"missed: {', '.join(missed)}" if current[1:] and 0 < len(missed) <= MAX_NAMED_SERVICES else ""
-    return "; ".join(filter(None, dict.fromkeys((verdicts(report, names), jobs_outcome(report)))))
+    names = f"missed: {', '.join(missed)}" if len(current) > 1 and 0 < len(missed) <= MAX_NAMED_SERVICES else ""
+    # If there are only jobs, the verdicts are the jobs' outcome, which must not stand twice.
+    phrases = dict.fromkeys((verdicts(report, names), jobs_outcome(report)))
+    return "; ".join(filter(None, phrases))
 
 
 def counted_until(report: Report) -> str:
@@ -315,9 +327,9 @@ def remarks(account: Account, most: int, report: Report) -> Iterator[tuple[str, 
 def sla_figures_by_source(report: Report) -> list[tuple[str, list[AvailabilityFigure]]]:
     """Return the region's figures in every view, grouped by source. Empty unless an SLA is configured."""
     region = [figure for figure in report.figures if figure.scope_kind == "region" and report.sla]
-    return [
-        (name, [figure for figure in region if figure.source == name]) for name in sources_with_data(report) if region
-    ]
+    if not region:
+        return []
+    return [(name, [figure for figure in region if figure.source == name]) for name in sources_with_data(report)]
 
 
 def build_sections(report: Report) -> list[Section]:
@@ -329,18 +341,27 @@ def build_sections(report: Report) -> list[Section]:
             rows[title][figure.scope, figure.source].append(figure)
     is_store = has_store(report)
     for title in ("Tables", *SERVICE_TITLES):
-        rows[title] = dict(sorted(rows[title].items(), key=lambda row: worst_first(row[1][-1])))
+        rows[title] = dict(sorted(rows[title].items(), key=_worst_row_first))
+    if len({scope for scope, _ in rows["Reads and writes"]}) <= 1:  # there is nothing to compare
+        del rows["Reads and writes"]
+    left_out = {"Tables": report.left_out.get("table", 0), "Parts of services": report.left_out.get("part", 0)}
     return [
         Section(
             title=title,
             rows=section_rows,
             by_letter=bool(report.sla) and title not in SERVICE_TITLES,
             judged=title == "Parts of services" or (is_store and title != "Checks"),
-            left_out=report.left_out.get({"Tables": "table", "Parts of services": "part"}.get(title, ""), 0),
+            left_out=left_out.get(title, 0),
         )
         for title, section_rows in rows.items()
-        if section_rows and (title != "Reads and writes" or len({scope for scope, _ in section_rows}) > 1)
+        if section_rows
     ]
+
+
+def _worst_row_first(row: tuple[object, list[AvailabilityFigure]]) -> tuple[int, float, str]:
+    """Rank a row by its default view, which comes after any SLA view."""
+    _, figures = row
+    return worst_first(figures[-1])
 
 
 def _is_default_view(figure: AvailabilityFigure) -> bool:

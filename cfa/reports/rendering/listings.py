@@ -52,7 +52,7 @@ def _planned(report: Report) -> Iterator[str]:
     services = defaultdict(list)
     for line in report.uptime:
         if spans := line.planned:
-            when = f"in {len(spans):,} windows" if spans[1:] else f"from {report.span.format_time(spans[0][0])}"
+            when = f"in {len(spans):,} windows" if len(spans) > 1 else f"from {report.span.format_time(spans[0][0])}"
             services[f"{wording.exact(line.planned_seconds)} {when}"].append(report.title_of(line.service))
     return (f"{work} ({wording.some(titles)})" for work, titles in services.items())
 

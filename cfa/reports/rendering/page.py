@@ -58,7 +58,8 @@ def render(
     if report.judges_tenants:
         return _render_tenants(report, max_rows)
     headlines = layout.build_headlines(report)
-    pageless = [] if max_services is None else [one for one in headlines if one.figure.of_service][max_services:]
+    of_services = [one for one in headlines if one.figure.of_service]
+    pageless = [] if max_services is None else of_services[max_services:]  # these are listed without details
     return _render_template(
         "report.html.j2",
         report,

@@ -31,7 +31,11 @@ SHEET_ROWS = 1_048_575
 """The number of rows that fit below a worksheet's header. Further rows continue on another sheet."""
 _MONTH = "jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec"
 NOT_TEXT = re.compile(rf"(?i)\s*[-=+@']|(true|false|(?=.*\d)([-+\d\s.,:/%$€£()et]|[ap]m|({_MONTH})[a-z]{{0,6}}+)++)$")
-"""Matches text that a spreadsheet would read as a formula, a number, a date or a boolean."""
+"""Matches text that a spreadsheet would read as a formula, a number, a date or a boolean.
+
+That is text which begins like a formula, is ``true`` or ``false``, or has a digit and otherwise only what can occur in a
+number or a date, such as ``1e5``, ``12 %``, ``3pm`` or ``5 March``.
+"""
 
 
 @dataclass(frozen=True, slots=True)

@@ -45,8 +45,10 @@ def weeks_chart(trend: ServiceTrend) -> str:
             f'<rect x="{x + step * 0.15:.1f}" y="{y:.1f}" width="{step * 0.7:.1f}" height="{bottom - y:.1f}"'
             f' fill="{colour}"><title>{_tooltip(week, trend.objective)}</title></rect>'
         )
-        if (len(trend.weeks) - 1 - number) % ceil(len(trend.weeks) / _MAX_WEEK_LABELS) == 0:
-            elements.append(svg_text(x + step / 2, _HEIGHT - 3, week.week[5:], "middle"))
+        weeks_before_last = len(trend.weeks) - 1 - number
+        if weeks_before_last % ceil(len(trend.weeks) / _MAX_WEEK_LABELS) == 0:
+            _year, _, label = week.week.partition("-")
+            elements.append(svg_text(x + step / 2, _HEIGHT - 3, label, "middle"))
     elements.append(f'<path d="M{left} {line:.1f}H{_WIDTH}" stroke="#7d858e" stroke-dasharray="4 3"/>')
     return _svg("Uptime by week" if trend.has_uptime else "Availability by week", elements)
 

@@ -45,7 +45,8 @@ def headline(trend: ServiceTrend) -> str:
     down = f"down {downtime(trend.downtime_seconds)}" if trend.downtime_seconds else "no downtime"
     if trend.has_only_failures:
         return f"{uptime_wording.all_failed(trend.failed_requests)}, {down}"
-    return f"{figure} uptime{' (estimated)' * trend.uptime_estimated}, {down}"
+    mark = " (estimated)" if trend.uptime_estimated else ""
+    return f"{figure} uptime{mark}, {down}"
 
 
 def covered_time(trend: ServiceTrend, trends: Trends) -> str:
@@ -64,7 +65,9 @@ def _none_lately(trend: ServiceTrend) -> str:
 
 def downtime(seconds: float | None) -> str:
     """Format a downtime, which may be unknown."""
-    return "–" if seconds is None else "under 1 s" if 0 < seconds < 1 else duration(seconds)
+    if seconds is None:
+        return "–"
+    return "under 1 s" if 0 < seconds < 1 else duration(seconds)
 
 
 def budget_left(trend: ServiceTrend) -> str:
@@ -115,9 +118,8 @@ def forecast(trend: ServiceTrend, trends: Trends) -> str:
         return "None: the objective is 100 %." if trend.objective == 1 else "Not known: no data in the last 30 days."
     left = budget_left(trend).capitalize()
     if trend.has_uptime:
-        left += (
-            f"{' of' * (outlook.left >= 0)} the {duration((1 - trend.objective) * BUDGET_SECONDS)} allowed in 30 days"
-        )
+        allowed = f"the {duration((1 - trend.objective) * BUDGET_SECONDS)} allowed in 30 days"
+        left += f" of {allowed}" if outlook.left >= 0 else f" {allowed}"  # "left of the …", but "over the …"
     if outlook.recovers_at is not None:
         return f"{left}. Back within it by {date(outlook.recovers_at, trends)} if nothing else fails."
     if outlook.runs_out_at is not None:

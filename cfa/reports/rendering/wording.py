@@ -244,7 +244,7 @@ def credit(line: ServiceUptime | CustomerLine) -> str:
 
 def counted(count: int, noun: str) -> str:
     """Format a count with its noun: ``1 incident``, ``2 incidents``."""
-    return f"{count:,} {noun}{'s' * (count != 1)}"
+    return f"{count:,} {noun}" if count == 1 else f"{count:,} {noun}s"
 
 
 def describe_failed_requests(bad: int, n: int) -> str:
@@ -253,7 +253,8 @@ def describe_failed_requests(bad: int, n: int) -> str:
         return f"None of {counted(n, 'request')} failed."
     if bad * 10 > n:
         return f"{bad:,} of {counted(n, 'request')} failed."
-    return f"About 1 in {float(f'{n / bad:.2g}'):,.0f} requests failed."
+    two_significant_digits = float(f"{n / bad:.2g}")
+    return f"About 1 in {two_significant_digits:,.0f} requests failed."
 
 
 def budget(left: float | None) -> str:
@@ -286,24 +287,30 @@ def unobserved(line: LocationLine) -> str:
 def other_locations(lines: Sequence[LocationLine], objective: float) -> str:
     """Summarise locations that are not listed, such as ``25 more locations: 99.99 % or better; 2 without data``."""
     ratios = [line.ratio for line in lines if line.ratio is not None]
-    facts = [against(min(ratios), objective) + " or better" * (min(ratios) < 1)] if ratios else []
-    facts += [f"{count:,} without data"] if (count := len(lines) - len(ratios)) else []
-    facts += (
-        [f"{count:,} with gaps"] if (count := sum(bool(line.n and line.unobserved_minutes) for line in lines)) else []
-    )
+    facts = []
+    if ratios:
+        worst = against(min(ratios), objective)
+        facts.append(f"{worst} or better" if min(ratios) < 1 else worst)
+    if without_data := len(lines) - len(ratios):
+        facts.append(f"{without_data:,} without data")
+    if with_gaps := sum(1 for line in lines if line.n and line.unobserved_minutes):
+        facts.append(f"{with_gaps:,} with gaps")
     return f"{counted(len(lines), 'more location')}: {', '.join(facts)}"
 
 
 def describe_locations(lines: Sequence[LocationLine], objective: float) -> str:
     """Describe a service from its worst locations in one line, for the mail."""
-    phrases = [
-        f"{line.location}: {against(line.ratio, objective) if line.n else 'no data'}"
-        + (f", median {milliseconds(line.p50_ms)}" if line.p50_ms is not None else "")
-        + (f", {unobserved(line)} not observed" if line.n and line.unobserved_minutes else "")
-        for line in lines[:MAIL_LOCATIONS]
-    ]
-    rest = lines[MAIL_LOCATIONS:]
-    return "; ".join([*phrases, other_locations(rest, objective)] if rest else phrases)
+    phrases = []
+    for line in lines[:MAIL_LOCATIONS]:
+        phrase = f"{line.location}: {against(line.ratio, objective) if line.n else 'no data'}"
+        if line.p50_ms is not None:
+            phrase += f", median {milliseconds(line.p50_ms)}"
+        if line.n and line.unobserved_minutes:
+            phrase += f", {unobserved(line)} not observed"
+        phrases.append(phrase)
+    if rest := lines[MAIL_LOCATIONS:]:
+        phrases.append(other_locations(rest, objective))
+    return "; ".join(phrases)
 
 
 def impact(outage: Outage, category: str) -> str:
@@ -375,13 +382,15 @@ def outcome(kind: str, lines: Sequence[TotalLine], title_of: Callable[[str], str
 
     Examples: ``shop 99.94 %, promised 99.9 %: met`` and ``3 services: 1 missed (shop), 2 met``.
     """
-    first, verdicts = lines[0], Counter(line.verdict for line in lines)
+    first = lines[0]
+    verdicts = Counter(line.verdict for line in lines)
     if len(lines) == 1:
         figure = f" {against(first.ratio, first.objective)}" if first.n else ""
         return f"{title_of(first.scope)}{figure}, promised {percent(first.objective)}: {VERDICTS[first.verdict]}"
     labels = VERDICTS | {"not_enough_evidence": "without enough evidence"}
-    if verdicts["breach"] <= 3:
-        labels["breach"] += f" ({', '.join(title_of(line.scope) for line in lines[: verdicts['breach']])})"
+    missed = lines[: verdicts["breach"]]
+    if len(missed) <= MAX_PHRASES:
+        labels["breach"] += f" ({', '.join(title_of(line.scope) for line in missed)})"
     return f"{counted(len(lines), kind)}: " + ", ".join(
         f"{count:,} {labels[verdict]}" for verdict, count in verdicts.items()
     )
