@@ -30,6 +30,8 @@ def _events(metric: str, *matchers: str) -> str:
 
 
 _BROKEN = _by_destination("cfa_destination_broken")
+# In PromQL, "A or 0 * B" is A, and 0 wherever only B has a value. So a destination without a queue shows 0, and so does
+# a region whose engine has vanished within the last hour.
 _PENDING = f"{_by_destination('cfa_outbox_pending', over='sum')} or 0 * {_BROKEN}"
 _ACTIVE = f"sum by (region) ({q.fresh('cfa_active')} or 0 * last_over_time({q.select('cfa_active')}[1h]))"
 

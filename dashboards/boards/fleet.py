@@ -10,6 +10,7 @@ from dashboards.boards.board import board
 _UNTRUSTED = q.fresh("canary_recused", q.ZONE)
 _QUEUE = q.fresh("canary_queue_length", q.ZONE)
 _CANARY_ATTEMPTS = ("canary_probe_attempts_total", q.ZONE, 'vantage=""')
+# A host that is scraped now has its value of canary_recused, 0 or 1. One that was only seen within the last hour has 2.
 _HOST_STATES = (
     f"max by (region, host) ({_UNTRUSTED})"
     f" or 2 * group by (region, host) (last_over_time({q.select('canary_recused', q.ZONE)}[1h]))"

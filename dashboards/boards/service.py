@@ -9,6 +9,7 @@ from dashboards.boards.services import recent_successes, remaining_budget, servi
 from fivenines_core.model.formatting import WHAT_IT_SEES
 
 _STATS = service_stats(q.SERVICE)
+_QUERIES = {title: query for title, (_scale, query) in _STATS.items()}
 _DESCRIPTIONS = {
     "State": "The state that the console shows.",
     "Since": "When this state began.",
@@ -111,7 +112,7 @@ BOARD = board(
     [
         p.graph(
             "Uptime over time", "Rolling 24 hours and 30 days. Below the objective, the budget is spent too fast.",
-            p.AVAILABILITY, {"24 hours": _STATS["Last 24 hours"][1], "30 days": _STATS["Uptime"][1], "objective": _STATS["Objective"][1]},
+            p.AVAILABILITY, {"24 hours": _QUERIES["Last 24 hours"], "30 days": _QUERIES["Uptime"], "objective": _QUERIES["Objective"]},
         ),
         p.graph(
             "Failed share by day", "The share of time that was down, or of a store's requests that failed. Today's bar covers 24 hours. A day without a dot is unknown.",

@@ -35,11 +35,11 @@ def service_stats(*matchers: str) -> dict[str, tuple[p.Scale, str]]:
         return f"({figure} or ({of_store} unless {in_time}))"
 
     def uptime(window: str) -> str:
-        return or_store(
-            *(worst(f"cfa_service_{name}_ratio", f'window="{window}"') for name in ("uptime", "availability"))
-        )
+        matcher = f'window="{window}"'
+        return or_store(worst("cfa_service_uptime_ratio", matcher), worst("cfa_service_availability_ratio", matcher))
 
-    budget, none = worst("cfa_service_full_budget_remaining_ratio"), f"0 * {worst('cfa_service_state')} + {q.NONE}"
+    budget = worst("cfa_service_full_budget_remaining_ratio")
+    none = f"0 * {worst('cfa_service_state')} + {q.NONE}"
     # Without a forecast, this is -1 ("not at this rate") while some budget is left, and 0 ("already") otherwise.
     gone_at = f"1000 * {worst('cfa_service_full_budget_gone_timestamp_seconds')} or 0 - ({q.if_observed(budget, on='service')} > bool 0)"
     return {

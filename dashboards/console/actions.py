@@ -64,7 +64,8 @@ class ActionRoutes:
 
     async def _read(self, request: web.Request, kind: type[Body]) -> tuple[str, Body]:
         """Return an operator's ``Authorization`` and request. A verified name replaces the typed one."""
-        (authorization, name), body = await self._visitors.operator(request), await json_body(request, kind)
+        authorization, name = await self._visitors.operator(request)
+        body = await json_body(request, kind)
         return authorization, msgspec.structs.replace(body, by=name or body.by)
 
     async def _on_incident(self, request: web.Request) -> web.Response:

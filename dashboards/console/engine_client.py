@@ -11,7 +11,7 @@ from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager, suppress
 from dataclasses import dataclass
 from pathlib import Path
-from typing import TypeVar
+from typing import NamedTuple, TypeVar
 from urllib.parse import unquote
 
 import aiohttp
@@ -73,6 +73,13 @@ class EngineResponse:
             return self.problem or f"HTTP {self.status}"
 
 
+class _Request(NamedTuple):
+    """A request, with the monotonic time at which it began."""
+
+    began_at: float
+    task: asyncio.Task[EngineResponse]
+
+
 class AlarmEngineClient:
     """An alarm engine client with a small cache. Concurrent callers for one path share one request."""
 
@@ -80,20 +87,20 @@ class AlarmEngineClient:
         self._token_file = token_file
         self._url = url.rstrip("/")
         self._session = session
-        self._cache: OrderedDict[str, tuple[float, asyncio.Task[EngineResponse]]] = OrderedDict()
-        """By path, the monotonic time at which the latest request began, and its task."""
+        self._cache: OrderedDict[str, _Request] = OrderedDict()
+        """The latest request for each path."""
 
     async def get(self, path: str, timeout_seconds: float = TIMEOUT_SECONDS) -> EngineResponse:
         """Return the response to ``GET path``, cached for :data:`FRESH_SECONDS`. Never raise or exceed the timeout."""
         now = time.monotonic()
         entry = self._cache.get(path)
-        if entry is None or (entry[1].done() and now - entry[0] > FRESH_SECONDS):
-            entry = (now, asyncio.create_task(self._fetch(path, timeout_seconds)))
+        if entry is None or (entry.task.done() and now - entry.began_at > FRESH_SECONDS):
+            entry = _Request(now, asyncio.create_task(self._fetch(path, timeout_seconds)))
             self._cache[path] = entry
             self._cache.move_to_end(path)
             self._evict()
         # A caller that is cancelled must not cancel the request that others share.
-        return await asyncio.shield(entry[1])
+        return await asyncio.shield(entry.task)
 
     async def read(self, path: str, kind: type[PayloadT], timeout_seconds: float = TIMEOUT_SECONDS) -> PayloadT:
         """Fetch ``path`` and decode the response as ``kind``. Raises :class:`Unavailable`."""
@@ -142,7 +149,7 @@ class AlarmEngineClient:
             if response.ok and method != "GET":
                 # Drop the finished responses, so that the next page shows the change.
                 self._cache = OrderedDict(
-                    (cached_path, entry) for cached_path, entry in self._cache.items() if not entry[1].done()
+                    (cached_path, entry) for cached_path, entry in self._cache.items() if not entry.task.done()
                 )
             return EngineResponse(response.status, await response.read())
 

@@ -1,4 +1,4 @@
-"""List gaps, the silences at whose time a service usually has requests, as the console's pages show them (pure)."""
+"""List the gaps in a service's requests as the console's pages show them (pure)."""
 
 from collections.abc import Collection, Iterable, Sequence
 from typing import NamedTuple

@@ -66,7 +66,8 @@ def crop(series: Series, steps_min: int = 1) -> Series:
 def fit(series: Series) -> Series:
     """Crop a series to the time with data. The last step is dropped if it is empty, as it may have only just begun."""
     series = crop(series)
-    is_empty = len(series.good) > 1 and series.good[-1] is None and not (series.downtime_seconds or [0])[-1]
+    ends_with_downtime = series.downtime_seconds and series.downtime_seconds[-1]
+    is_empty = len(series.good) > 1 and series.good[-1] is None and not ends_with_downtime
     return _take(series, 0, len(series.good) - 1) if is_empty else series
 
 
@@ -79,7 +80,8 @@ def _take(series: Series, first: int, end: int) -> Series:
 
 def _hold(series: Series, values: Sequence[float | None]) -> list[float | None]:
     """Carry each value over empty steps for up to two probe intervals, so that a rarely probed service has a line."""
-    steps_max, age = 2 * (series.interval_seconds or 0.0) // series.step, 0
+    steps_max = 2 * (series.interval_seconds or 0.0) // series.step
+    age = 0  # the number of empty steps since the last value
     held: list[float | None] = []
     for good, value in zip(series.good, values, strict=False):
         age = age + 1 if good is None else 0
@@ -223,9 +225,12 @@ def ticks(series: Series, zone: str) -> list[str]:
     times = [start + seconds * quarter / 4 for quarter in range(5)]
     if seconds >= 4 * 86400:
         return [wording.day(at, zone) for at in times]
+    clocks = [wording.clock(at, zone) for at in times]
+    if seconds >= 600:
+        clocks = [clock[: len("HH:MM")] for clock in clocks]
     if seconds > 86400:
-        return [f"{wording.day(at, zone)} {wording.clock(at, zone)[:5]}" for at in times]
-    return [wording.clock(at, zone)[: 5 if seconds >= 600 else 8] for at in times]
+        return [f"{wording.day(at, zone)} {clock}" for at, clock in zip(times, clocks, strict=True)]
+    return clocks
 
 
 def readings(series: Series, zone: str) -> Iterator[str]:

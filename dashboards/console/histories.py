@@ -48,8 +48,8 @@ class HistoryQuery:
 
     def path(self, names: Sequence[str]) -> str:
         """Return the request for these services."""
-        values = {"range": self.range, "start": self.start, "end": self.end, "by": self.by_location and "location"}
-        values["source"] = self.source
+        by = "location" if self.by_location else None
+        values = {"range": self.range, "start": self.start, "end": self.end, "by": by, "source": self.source}
         query = {"service": names} | {name: value for name, value in values.items() if value}
         return f"/v1/history?{urlencode(query, doseq=True)}"
 
@@ -99,8 +99,9 @@ class HistoryCache:
         refresh = self._refreshes.get((name, query))
         if refresh is None:
             return True
+        began_at, task = refresh
         is_empty = self._series.get((name, query), Series()).first_step is None
-        return refresh[1].done() and now - refresh[0] > (REFRESH_SECONDS / 4 if is_empty else REFRESH_SECONDS)
+        return task.done() and now - began_at > (REFRESH_SECONDS / 4 if is_empty else REFRESH_SECONDS)
 
     async def _refresh(self, names: list[str], query: HistoryQuery) -> None:
         loaded = await self._load(names, query)
@@ -122,7 +123,9 @@ class HistoryCache:
                 if series.step < coarse[name].step and _reaches_as_far_back(series, coarse[name]):
                     finer[name] = replace(series, locations=coarse[name].locations)
         # Shorter steps show more exactly where the data begins, so zoom in again until no series gets finer.
-        return finer and finer | await self._zoom_in(finer, query)
+        if finer:
+            finer |= await self._zoom_in(finer, query)
+        return finer
 
     async def _load(self, names: Sequence[str], query: HistoryQuery) -> dict[str, Series]:
         try:

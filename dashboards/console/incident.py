@@ -39,11 +39,14 @@ class IncidentCard:
 def card(incident: Incident, now: float, zone: str) -> IncidentCard:
     """Build an incident's summary."""
     if incident.state == "open":
-        mood, state = "failing" if incident.severity == "page" and not incident.works_since else "warn", "open"
+        state = "open"
+        mood = "failing" if incident.severity == "page" and not incident.works_since else "warn"
     elif incident.may_still_fail:
-        mood, state = "unknown", "merged" if incident.folded_into else "closed"
+        state = "merged" if incident.folded_into else "closed"
+        mood = "unknown"
     else:
-        mood, state = "healthy", "resolved"
+        state = "resolved"
+        mood = "healthy"
     chips = _chips(incident, zone)
     brief = [wording.capital(wording.since(incident.started_at, now, zone))]
     recovery = wording.recovered(incident.works_since, now) if incident.works_since else ""
@@ -114,16 +117,13 @@ def narrowed(incident: Incident, services: str) -> Incident | None:
 
     ``services`` is a list such as ``blog,shop``, from a link or a team. The page's buttons then act only on those.
     """
-    affected_services = [
-        each for each in incident.affected if f",{each.service}," in f",{services},"
-    ]  # the list is searched instead of split, because a name may have commas
+    # The list is searched instead of split, because a name may have commas.
+    affected_services = [each for each in incident.affected if f",{each.service}," in f",{services},"]
+    if not affected_services:
+        return None
     names = [each.service for each in affected_services]
     scope = incident.scope | {"service": ",".join(names)}
-    return (
-        replace(incident, affected=tuple(affected_services), services=tuple(names), scope=scope)
-        if affected_services
-        else None
-    )
+    return replace(incident, affected=tuple(affected_services), services=tuple(names), scope=scope)
 
 
 def unacknowledged(incident: Incident) -> list[str]:
@@ -217,10 +217,13 @@ def _chips(incident: Incident, zone: str) -> tuple[str, ...]:
         chips.append(f"acknowledged for {wording.listing(taken)} only")
     elif incident.state == "open" and incident.paged_at is not None:
         chips.append("not acknowledged")
-    mutes = [name for name in incident.muted_by if name not in explaining_incidents(incident)]
-    chips += [f"muted by {', '.join(mutes)}"] if mutes else []
-    chips += ["no page of its own: another incident explains it"] if explaining_incidents(incident) else []
-    chips += [f"reopened {wording.plural(len(incident.earlier), 'time')}"] if incident.earlier else []
+    explaining = explaining_incidents(incident)
+    if mutes := [name for name in incident.muted_by if name not in explaining]:
+        chips.append(f"muted by {', '.join(mutes)}")
+    if explaining:
+        chips.append("no page of its own: another incident explains it")
+    if incident.earlier:
+        chips.append(f"reopened {wording.plural(len(incident.earlier), 'time')}")
     return tuple(chips)
 
 

@@ -124,12 +124,7 @@ def build(
         faults=tuple((fault.since, fault_text(fault, incident)) for fault in incident.faults[-MAX_FAULTS:]),
         facts=(
             _duration_fact(incident, now),
-            *(
-                _standing_facts(incident, own)
-                or _part_facts(narrowed or incident, services)
-                or _downtime_facts(narrowed or incident, services)
-                or _request_facts(incident, own)
-            ),
+            *_cost_facts(incident, narrowed or incident, own, services),
             _notified_fact(incident),
         ),
         next_steps=_next_steps(incident),
@@ -177,6 +172,7 @@ def graph_span(incident: Incident, now: float, *, has_fine_steps: bool = True) -
         # Its figures are those of a day, and it may be open for longer than any graph can be.
         whole_hour = int(ended_at or now) // 3_600 * 3_600
         return whole_hour - DAY_SECONDS, None if ended_at is None else int(ended_at)
+    # The margin is a quarter of the length, but at least 100 seconds, rounded up to a power of two.
     margin = 2 ** math.ceil(math.log2(max(100.0, length / 4)))
     if not has_fine_steps or now - incident.started_at + margin > RECENT_SECONDS:
         # With steps of five minutes, this leaves six of them on each side.
@@ -200,6 +196,19 @@ def _duration_fact(incident: Incident, now: float) -> Fact:
             f"{'until it recovered' if incident.works_since else 'so far'}{paged}",
         )
     return Fact("Duration", duration_of(incident, now), reason_text(incident.closed_reason))
+
+
+def _cost_facts(
+    incident: Incident, of_reader: Incident, own: Sequence[Service], services: Mapping[str, Service]
+) -> list[Fact]:
+    """Return what the incident has cost, by the first measure that applies. ``of_reader`` has only their services."""
+    if facts := _standing_facts(incident, own):
+        return facts
+    if facts := _part_facts(of_reader, services):
+        return facts
+    if facts := _downtime_facts(of_reader, services):
+        return facts
+    return _request_facts(incident, own)
 
 
 def _standing_facts(incident: Incident, own: Sequence[Service]) -> list[Fact]:
@@ -271,7 +280,8 @@ def _downtime_facts(incident: Incident, services: Mapping[str, Service]) -> list
 
 def _request_facts(incident: Incident, own: Sequence[Service]) -> list[Fact]:
     """Return the failure ratio, and for a database the error budget spent."""
-    evidence, facts = incident.evidence, []
+    evidence = incident.evidence
+    facts = []
     if evidence.attempts:
         counts = f"{wording.whole(evidence.failures)} of {wording.plural(evidence.attempts, 'request')}"
         facts.append(Fact("Slow" if incident.category == "latency" else "Failed", failure_ratio(incident), counts))
@@ -325,10 +335,10 @@ def _responses(incident: Incident) -> tuple[Response, ...]:
 
 
 def _response(example: FailureExample) -> Response:
-    result, detail = result_of(example), example.detail or ""
-    return Response(
-        request_of(example), result, "" if detail.casefold().endswith(result.casefold()) else detail, example
-    )
+    result = result_of(example)
+    detail = example.detail or ""
+    repeats_result = detail.casefold().endswith(result.casefold())
+    return Response(request_of(example), result, "" if repeats_result else detail, example)
 
 
 def request_of(example: FailureExample) -> str:
@@ -373,8 +383,11 @@ def _affected_details(incident: Incident, affected: AffectedService, now: float)
             details.append(f"closed after {length}: {reason_text(affected.end_reason)}")
         else:
             details.append(f"back after {length}" if affected.state == "recovered" else f"for {length}")
-    details += [wording.downtime(affected.downtime_seconds)] if affected.downtime_seconds else []
-    return details + ([f"acknowledged by {affected.acknowledged_by}"] if affected.acknowledged_by else [])
+    if affected.downtime_seconds:
+        details.append(wording.downtime(affected.downtime_seconds))
+    if affected.acknowledged_by:
+        details.append(f"acknowledged by {affected.acknowledged_by}")
+    return details
 
 
 def _dependencies(own: Sequence[Service], services: Mapping[str, Service]) -> list[Related]:
@@ -382,10 +395,8 @@ def _dependencies(own: Sequence[Service], services: Mapping[str, Service]) -> li
     related = []
     for name in sorted({need for service in own for need in service.needs} - {service.name for service in own}):
         needed = services.get(name) or Service(name=name)
-        display, by = (
-            overview.state(needed),
-            wording.listing([service.label for service in own if name in service.needs]),
-        )
+        display = overview.state(needed)
+        by = wording.listing([service.label for service in own if name in service.needs])
         related.append(Related(name, needed.label, display.mood, f"needed by {by} · now {display.word.lower()}"))
     return related
 

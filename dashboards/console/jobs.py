@@ -34,11 +34,12 @@ def next_ping(job: JobStatus, now: float) -> str:
 def facts(job: JobStatus, now: float, zone: str) -> dict[str, str]:
     """Return a job's schedule and times by label."""
     took = "" if job.last_run_seconds is None or job.state == "failing" else wording.duration(job.last_run_seconds)
+    is_last_ping_the_success = job.last_success_at == job.last_ping_at
     rows = {
         "Job": f"{job.schedule}, with {wording.duration(job.grace_seconds)} of grace",
-        "Runs": runs(job) and f"{runs(job)}, up to 30 days back",
+        "Runs": f"{runs(job)}, up to 30 days back" if job.runs else "",
         "Last ping": "never" if job.last_ping_at is None else wording.moment(job.last_ping_at, zone, now),
-        "Last success": job.last_success_at != job.last_ping_at and _time(job.last_success_at, now, zone),
+        "Last success": "" if is_last_ping_the_success else _time(job.last_success_at, now, zone),
         "Last run took": took,
         "Running since": _time(job.started_at, now, zone),
         "Next ping due": _time(job.next_due_at, now, zone),

@@ -16,7 +16,9 @@ class LinkPages:
     """Handlers for ``/signin/``, ``/ack/`` and ``/api/session``."""
 
     def __init__(self, engine: AlarmEngineClient, renderer: Renderer, visitors: Visitors) -> None:
-        self._engine, self._renderer, self._visitors = engine, renderer, visitors
+        self._engine = engine
+        self._renderer = renderer
+        self._visitors = visitors
 
     def add_routes(self, router: web.UrlDispatcher) -> None:
         """Register the routes."""
@@ -41,7 +43,9 @@ class LinkPages:
         try:
             if body.confirm:
                 self._visitors.check_origin(request)
-            return await (self._acknowledge if request.match_info["kind"] == "ack" else self._sign_in)(request, body)
+            if request.match_info["kind"] == "ack":
+                return await self._acknowledge(request, body)
+            return await self._sign_in(request, body)
         except RequestRejected as refused:
             return self.page(request, "This link cannot be used", refused.detail, refused.status)
         except Unavailable as error:
@@ -73,7 +77,8 @@ class LinkPages:
         reply = await self._engine.send_action("DELETE", "/v1/session", None, self._visitors.session_of(request))
         if reply.status != 200:
             raise Unavailable("The session could not be ended")
-        self._visitors.set_session(request, response := json_response({}), "")
+        response = json_response({})
+        self._visitors.set_session(request, response, "")
         return response
 
 

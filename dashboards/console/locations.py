@@ -1,6 +1,6 @@
 """Produce the texts about locations: their states, and the headline of their page (pure).
 
-A location is a place from which canaries probe services, and the *fleet* is all locations.
+The *fleet* is all locations.
 """
 
 from dashboards.console import wording
@@ -47,7 +47,9 @@ def warnings(fleet: Fleet) -> list[str]:
             sentences.append(
                 f"Locations {few(names)} {plural}" if len(names) > 1 else f"Location {names[0]} {singular}"
             )
-    return sentences + [f"No location runs {few(list(fleet.unwatched))}"] * bool(fleet.unwatched)
+    if fleet.unwatched:
+        sentences.append(f"No location runs {few(list(fleet.unwatched))}")
+    return sentences
 
 
 def headline(fleet: Fleet) -> Headline:
@@ -82,4 +84,6 @@ def checks(location: LocationStatus) -> str:
 
 def figures_of(figures: ByLocation | None, name: str) -> LocationFigures | None:
     """Return one location's figures, if they are known."""
-    return next((row for row in (figures and figures.locations) or () if row.location == name), None)
+    if figures is None:
+        return None
+    return next((row for row in figures.locations or () if row.location == name), None)

@@ -82,9 +82,8 @@ def headline(
     total = wording.plural(sum(response.counts.values()), "service")
     for name, display in STATES.items():
         if name != "ok" and response.counts.get(name):
-            if response.counts[name] == 1 and (
-                service := next((row for row in response.services if row.state == name), None)
-            ):
+            service = next((row for row in response.services if row.state == name), None)
+            if response.counts[name] == 1 and service:
                 state_text = condition(service, response.at, zone)
                 return Headline(
                     display.mood, f"{service.label}: {display.word.lower()}", f"{state_text}. {no_incident}"
@@ -180,7 +179,9 @@ def cause(service: Service) -> str:
     """Return the title of the service's worst incident, without the service name that its row already shows."""
     worst = service.incidents[0]
     title = (worst.title or worst.summary).removeprefix(f"{service.label}: ").removeprefix(f"{service.name}: ")
-    return f"Note: {title}" if worst.is_note else f"Was: {title}" if worst.recovered_at else title
+    if worst.is_note:
+        return f"Note: {title}"
+    return f"Was: {title}" if worst.recovered_at else title
 
 
 def budget(service: Service, now: float) -> str:

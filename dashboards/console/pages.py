@@ -72,25 +72,27 @@ class OperatorPages:
             router.add_get(path, self._renderer.handler(viewer))
 
     async def _services(self, request: web.Request) -> View:
-        search, state, offset = (
-            text_param(request, "q"),
-            _choice_param(request, "state", overview.STATES),
-            offset_param(request),
-        )
+        search = text_param(request, "q")
+        state = _choice_param(request, "state", overview.STATES)
+        offset = offset_param(request)
         team = await self._team(request)
         is_first_screen = not (search or state or team or "offset" in request.query)
-        query, problem = _encode_query(q=search, state=state, team=team, offset=offset), None
+        query = _encode_query(q=search, state=state, team=team, offset=offset)
+        problem = None
         try:
             response = await self._read(f"/v1/services?{query}", Services)
-            self._last_home_page = response if is_first_screen else self._last_home_page
+            if is_first_screen:
+                self._last_home_page = response
         except Unavailable as error:
             # Only the unfiltered home page falls back on old data. A standby is reported as such, not as unreachable.
             if isinstance(error, Standby) or not is_first_screen:
                 raise
-            response, problem = self._last_home_page or Services(at=time.time()), str(error)
+            response = self._last_home_page or Services(at=time.time())
+            problem = str(error)
         rows, folded = overview.split_rows(response) if is_first_screen else (response.services, [])
         is_detailed = is_first_screen and not problem and 0 < response.total <= overview.DETAILED_ROWS
-        names, wait = [row.name for row in rows], None if is_first_screen and not problem else SEARCH_WAIT_SECONDS
+        names = [row.name for row in rows]
+        wait = None if is_first_screen and not problem else SEARCH_WAIT_SECONDS
         hours, days, details, figures, fleet = await asyncio.gather(
             self._histories.get(names, HistoryQuery("1d", by_location=True) if is_detailed else LAST_DAY, wait),
             self._histories.get(names, DAYS, wait),

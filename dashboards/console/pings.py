@@ -59,13 +59,16 @@ class PingRoutes:
             return web.Response(status=405, text="method not allowed", headers={"Allow": ", ".join(METHODS)})
         if not (path := _PATH.fullmatch(request.match_info["path"])):
             return _response(404, "not found")
-        token, action, run_id = path[1], path[2] or "", request.query.get("rid")
+        token = path[1]
+        action = path[2] or ""
+        run_id = request.query.get("rid")
         exit_status = None if action in _KINDS else int(action)
+        is_status_in_range = -MAX_EXIT_STATUS - 1 <= (exit_status or 0) <= MAX_EXIT_STATUS
         if run_id is not None and not _UUID.fullmatch(run_id):
             return _response(400, "invalid uuid format")
         ping = Ping(
             kind=_KINDS.get(action, "fail" if exit_status else "success"),
-            exit_status=exit_status if -MAX_EXIT_STATUS - 1 <= (exit_status or 0) <= MAX_EXIT_STATUS else None,
+            exit_status=exit_status if is_status_in_range else None,
             run_id=run_id and run_id.lower(),
             output=await _read_end_of_body(request),
         )

@@ -95,8 +95,13 @@ class Renderer:
     """Renders templates, and briefly caches each rendered page by URL."""
 
     def __init__(self, config: ConsoleConfig, engine: AlarmEngineClient, extension: Extension) -> None:
-        self._config, self._engine, self._extension = config, engine, extension
-        self._time_zone, self._is_distributed, self._frame_expires_at = "UTC", False, 0.0
+        self._config = config
+        self._engine = engine
+        self._extension = extension
+        # The frame is what every page shows around its contents. These values for it come from the alarm engine.
+        self._frame_expires_at = 0.0
+        self._time_zone = "UTC"
+        self._is_distributed = False
         self._overloaded_until = -inf
         self._sample_note = ""
         self._page_cache: dict[tuple[str, str], asyncio.Task[_Rendered]] = {}

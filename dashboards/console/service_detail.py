@@ -42,7 +42,8 @@ def check_locations(service: ServiceDetail) -> list[str]:
 
 def check_rows(service: ServiceDetail, now: float) -> list[CheckRow]:
     """Return the checks, failing ones first, with tiles in the order of :func:`check_locations`."""
-    locations, rows = check_locations(service), []
+    locations = check_locations(service)
+    rows = []
     for check in sorted(service.checks, key=lambda check: all(result.state != "failing" for result in check.results)):
         results = {result.location: result for result in check.results}
         schedule = f"every {wording.seconds(check.interval_seconds)}, timeout {wording.seconds(check.timeout_seconds)}"
@@ -101,7 +102,8 @@ def _recent_failures(service: ServiceDetail) -> str:
 
 def certificates(service: ServiceDetail, now: float, zone: str) -> list[str]:
     """Say when the service's certificates expire, soonest first. If there are several, name the checks of each."""
-    checks, lines = defaultdict(list), []
+    checks = defaultdict(list)
+    lines = []
     for check in service.checks:
         if check.certificate_expires_at is not None:
             checks[check.certificate_expires_at].append(check.id)
@@ -204,14 +206,17 @@ def explain_shortfall(
         return ""
     failures = wording.plural(service.bad, "failed probe" if service.source == "canaries" else "failed request")
     if service.has_uptime:
-        failures, figures = f"{wording.duration(service.downtime_seconds)} of downtime", None
+        failures = f"{wording.duration(service.downtime_seconds)} of downtime"
     sentences = [f"Healthy now, but below its objective because of {failures} {overview.period(service, zone)}."]
     if service.has_uptime and (service.budget_left or 0.0) > 0:
         sentences.append("That is still within the budget for a full 30 days.")
-    if service.zones:  # in the store, a failed zone's canaries are off too, so only healthy zones would be named
-        figures = None
-    locations = [row for row in figures.probing if row.availability is not None] if figures else []
-    if 0 < len(failing := [row.location for row in locations if row.bad]) < len(locations):
+    # Failed probes by location do not explain a downtime. In the store, a failed zone's canaries are off too, so only
+    # healthy zones would be named.
+    locations = []
+    if figures and not service.has_uptime and not service.zones:
+        locations = [row for row in figures.probing if row.availability is not None]
+    failing = [row.location for row in locations if row.bad]
+    if 0 < len(failing) < len(locations):
         sentences.append(f"In the last {span}, only {few(failing)} saw failures.")
     if incidents == 0 and service.traffic and service.uptime_estimated:
         sentences.append("There was no incident. Some of the time was counted only afterwards, and could page nobody.")

@@ -29,7 +29,10 @@ class Visitors:
     def __init__(
         self, config: ConsoleConfig, engine: AlarmEngineClient, access: AccessPolicy, extension: Extension
     ) -> None:
-        self._config, self._engine, self._access, self._extension = config, engine, access, extension
+        self._config = config
+        self._engine = engine
+        self._access = access
+        self._extension = extension
         # The consoles of several regions may differ only in their ports, which cookies ignore.
         self._cookie = "fivenines_session" + re.sub(r"[^A-Za-z0-9]", "_", f"_{config.region}" if config.region else "")
 
@@ -41,7 +44,8 @@ class Visitors:
     def set_session(self, request: web.Request, response: web.Response, session: str) -> None:
         """Keep a session in the browser, or with "" remove it."""
         schemes = (request.scheme, request.headers.get("X-Forwarded-Proto", ""), request.headers.get("Origin", ""))
-        is_https, seconds = any(each.startswith("https") for each in schemes), COOKIE_SECONDS if session else 0
+        is_https = any(each.startswith("https") for each in schemes)
+        seconds = COOKIE_SECONDS if session else 0
         response.set_cookie(self._cookie, session, max_age=seconds, httponly=True, samesite="Lax", secure=is_https)
 
     def proxy_user(self, request: web.Request) -> User | None:
@@ -56,10 +60,12 @@ class Visitors:
         name, *others = request.headers.getall(login.user_header)
         if others or not name.isprintable():
             raise RequestRejected(403, "untrusted_proxy", f"the proxy must replace {login.user_header} with one name")
+        if not name:
+            return None
         headers = request.headers.getall(login.groups_header or "", ())
         groups = [group for header in headers for group in login.groups_in(header)]
         own = {each.strip().lower() for each in (name, *groups)} - {""}
-        return User(name, "viewer" if own.isdisjoint(map(str.lower, login.operators)) else "operator") if name else None
+        return User(name, "viewer" if own.isdisjoint(map(str.lower, login.operators)) else "operator")
 
     async def _ask(self, authorization: str) -> User | None:
         """Return whose session or token this is. Raises ``Unavailable``."""
@@ -105,7 +111,8 @@ class Visitors:
         Browsers may add cookies to requests from other sites, so a request without a token always has its origin
         checked. Another site cannot send a bearer token, because the console grants no CORS preflight.
         """
-        proxied, header = self.proxy_user(request), request.headers.get("Authorization", "")
+        proxied = self.proxy_user(request)
+        header = request.headers.get("Authorization", "")
         has_token = header.lower().startswith("bearer ") and header.isprintable() and not proxied
         if "Sec-Fetch-Site" in request.headers or not has_token:
             self.check_origin(request)
@@ -151,4 +158,5 @@ def _has_own_origin(request: web.Request, proxy_url: str | None) -> bool:
 
 
 def _section(request: web.Request) -> str:
+    """Return the first segment of the path, such as ``ack``, or "" for the home page."""
     return "".join(request.rel_url.parts[1:2])

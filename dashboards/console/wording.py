@@ -168,7 +168,9 @@ def measured(watched_seconds: float) -> str:
 
 def downtime(seconds: float, *, is_estimate: bool = False, estimated_seconds: float = 0.0) -> str:
     """Format a downtime: ``down 4 min 10 s``, ``no downtime``. It is never rounded to nothing."""
-    text = f"down {duration(seconds)}" if seconds >= 1 else "down under 1 s" if seconds else "no downtime"
+    text = "no downtime"
+    if seconds:
+        text = f"down {duration(seconds)}" if seconds >= 1 else "down under 1 s"
     return f"{text} ({uptime_wording.estimated(estimated_seconds, seconds)})" if is_estimate else text
 
 

@@ -36,7 +36,7 @@ def threshold(objective: str, factor: float) -> str:
 def _burn_rule(objective: str, level: str, burn: BurnRateAlert) -> Rule:
     limit = threshold(objective, burn.factor)
     conditions = [f"({bad(level, window)} / {valid(level, window)}) > {limit}" for window in (burn.long, burn.short)]
-    subject = {"region": "region {{ $labels.region }}"}.get(level, f"{level} {{{{ $labels.{level} }}}}")
+    subject = level + " {{ $labels." + level + " }}"
     expression = f"{conditions[0]} and {conditions[1]} and {bad(level, burn.long)} >= {FAILURES_MIN}"
     if level != "region":
         matching = f"on (region, {level})"
@@ -65,18 +65,20 @@ def _is_cause_expression(level: str, window: str, limit: str) -> str:
     endpoint works.
     """
     failed, attempted = (f"sum by (region, zone, endpoint) ({count('cell', window)})" for count in (bad, valid))
-    ratio, peers = f"{failed} / ({attempted} > 0)", "region, endpoint"
+    ratio = f"{failed} / ({attempted} > 0)"
+    peers = "region, endpoint"
     if level == "endpoint":
-        ratio, peers = f"min by (region, endpoint) ({ratio})", "region"
+        ratio = f"min by (region, endpoint) ({ratio})"
+        peers = "region"
+    # It is over the limit, its best peer is within the limit, and it is CAUSE_FACTOR times as bad as that peer.
     return f"({ratio} > {limit}) > on ({peers}) group_left () {CAUSE_FACTOR} * (min by ({peers}) ({ratio}) <= {limit})"
 
 
 def _unobserved_rule(objective: str) -> Rule:
     """Return the alert for a zone whose canaries have stopped probing. It ends when they resume, or after 30 days."""
     by = ", ".join(LEVELS["zone"])
-    had_probes = " or ".join(
-        f"{valid('zone', window)} > 0" for window in ("1h", "30d")
-    )  # 30d has data only after an hour
+    # The window of 30 days has data only after an hour.
+    had_probes = " or ".join(f"{valid('zone', window)} > 0" for window in ("1h", "30d"))
     return {
         "alert": "FiveninesZoneUnobserved",
         "expr": f"({had_probes}) unless on ({by}) ({valid('zone', '5m')} > 0)",

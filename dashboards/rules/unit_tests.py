@@ -28,6 +28,7 @@ def slow_cases(objective: str) -> list[Case]:
 
 
 def _input_series(outcome: str, values: str, **changes: str) -> Case:
+    """Return a counter. In promtool's notation for ``values``, ``0+90x60`` starts at 0 and grows by 90, 60 times."""
     labels = {**_DEFAULT_LABELS, "vantage": "canary", "recused": "false", "outcome": outcome, **changes}
     inside = ", ".join(f'{name}="{value}"' for name, value in labels.items())
     return {"series": f"{ATTEMPTS}{{{inside}}}", "values": values}

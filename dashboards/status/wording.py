@@ -153,7 +153,9 @@ def figure_text(service: Service) -> str:
     """Return the words after a service's :func:`headline_figure`."""
     if service.has_only_failures:
         return period(service)
-    name = "estimated uptime" if service.uptime_estimated else "uptime" if service.has_uptime else "availability"
+    name = "uptime" if service.has_uptime else "availability"
+    if service.uptime_estimated:
+        name = "estimated uptime"
     return f"{name} {period(service)}"
 
 
@@ -199,6 +201,16 @@ def legend(services: Iterable[Service]) -> list[str]:
     return [state for state in STATES if state in shown]
 
 
+def _services_by_total(incident: Incident) -> dict[str, list[str]]:
+    """Group the services that had several outages by a text such as ``down 5 min in all``."""
+    totals: dict[str, list[str]] = {}
+    for service in incident.services:
+        own = [outage.downtime_seconds for outage in incident.outages if outage.service == service]
+        if len(own) > 1 and None not in own:
+            totals.setdefault(f"{_downtime(sum(filter(None, own)))} in all", []).append(service)
+    return totals
+
+
 class Wording:
     """The texts that depend on a summary's service titles and time zone. None of them changes as time passes."""
 
@@ -212,11 +224,13 @@ class Wording:
 
     def span(self, start: datetime, end: datetime) -> str:
         """Format two times, without repeating the day or the zone: ``Sat 26 Dec 09:30 – 10:30 CET``."""
-        (day, clock, zone), (end_day, end_clock, end_zone) = self._parts(start), self._parts(end)
+        day, clock, zone = self._parts(start)
+        end_day, end_clock, end_zone = self._parts(end)
         if (day, clock, zone) == (end_day, end_clock, end_zone):
             return self.time(start)
         first = f"{day} {clock}" if zone == end_zone else self.time(start)
-        return f"{first} – {f'{end_clock} {end_zone}' if day == end_day else self.time(end)}"
+        last = f"{end_clock} {end_zone}" if day == end_day else self.time(end)
+        return f"{first} – {last}"
 
     def _parts(self, moment: datetime) -> tuple[str, str, str]:
         local = moment.astimezone(ZoneInfo(self._time_zone))
@@ -239,30 +253,30 @@ class Wording:
 
         Once the incident is over, the lines begin with the total downtime of each service that had several outages.
         """
-        totals: dict[str, list[str]] = {}
+        totals = {} if incident.state == "ongoing" else _services_by_total(incident)
         by_text: dict[str, list[str]] = {}
-        for service in incident.services if incident.state != "ongoing" else ():
-            own = [outage.downtime_seconds for outage in incident.outages if outage.service == service]
-            if len(own) > 1 and None not in own:
-                totals.setdefault(f"{_downtime(sum(filter(None, own)))} in all", []).append(service)
         for outage in incident.outages:
             by_text.setdefault(self._outage_text(outage), []).append(outage.service)
-        lines = [
-            text[0].upper() + text[1:]
-            if set(services) == set(incident.services)
-            else f"{self.names(dict.fromkeys(services))}: {text}"
-            for text, services in (totals | by_text).items()
-        ]
-        if len(by_text) > MAX_OUTAGE_LINES:
-            lines[len(totals) + MAX_OUTAGE_LINES - 1 :] = [f"And {len(by_text) - MAX_OUTAGE_LINES + 1} earlier outages"]
+        outages = [self._line(text, services, incident) for text, services in by_text.items()]
+        if len(outages) > MAX_OUTAGE_LINES:
+            shown = MAX_OUTAGE_LINES - 1
+            outages[shown:] = [f"And {len(outages) - shown} earlier outages"]
+        lines = [*(self._line(text, services, incident) for text, services in totals.items()), *outages]
         if incident.state == "closed" and incident.outages:
             lines.append("A recovery was not confirmed")
         return lines
 
+    def _line(self, text: str, services: list[str], incident: Incident) -> str:
+        """Put the services' names before a text, unless it is about all of the incident's."""
+        if set(services) == set(incident.services):
+            return text[0].upper() + text[1:]
+        return f"{self.names(dict.fromkeys(services))}: {text}"
+
     def _outage_text(self, outage: Outage) -> str:
         if outage.ended_at is None:
             return f"since {self.time(outage.started_at)}"
-        span, length = self.span(outage.started_at, outage.ended_at), _length(outage.duration_seconds or 0.0)
+        span = self.span(outage.started_at, outage.ended_at)
+        length = _length(outage.duration_seconds or 0.0)
         if outage.downtime_seconds and _length(outage.downtime_seconds) != length:
             # The first and the last count of a total outage have some successes too.
             is_partial = outage.downtime_seconds < TOTAL_OUTAGE_SHARE * (outage.duration_seconds or 0.0)
