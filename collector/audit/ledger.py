@@ -1,8 +1,6 @@
 """Check the integrity of a ledger's SQLite file, and find batches that never arrived (shell).
 
-The ledger stores request counts by five-minute interval. A finished interval is *sealed* into a compressed row as
-version 1, and each correction adds a version. The audit checks SQLite's own pages, the contents of each sealed row, and
-that no version or interval is missing.
+The audit checks SQLite's own pages, the contents of each sealed row, and that no version or interval is missing.
 """
 
 import json
@@ -15,6 +13,7 @@ import numpy as np
 
 from collector.audit.report import Audit, find_gaps, find_gaps_in_ranges
 from collector.ledger import columns
+from collector.ledger.columns import COUNTS, FLAG_BITS, ID
 from collector.ledger.file import database_path
 from collector.ledger.slot_tables import add_up, has_slots
 from fivenines_core.wire.interval import INTERVAL_SECONDS
@@ -82,12 +81,11 @@ def _check_sealed_rows(database: sqlite3.Connection, path: Path, audit: Audit) -
             audit.add_finding("damaged_row", location, str(error))
             continue
         audit.checked["rows"] += table.shape[1]
-        # ``table[0]`` holds the series' ids, ``table[1]`` their flags, and ``table[2:]`` their counts.
-        if not np.array_equal(table[2:].sum(axis=1), summary_table[2:].sum(axis=1)):
+        if not np.array_equal(table[COUNTS].sum(axis=1), summary_table[COUNTS].sum(axis=1)):
             audit.add_finding("sums_differ", location, "the summary does not add up to the body")
-        if table.size and (table.min() < 0 or not 1 <= table[0].min() <= table[0].max() <= series_count):
+        if table.size and (table.min() < 0 or not 1 <= table[ID].min() <= table[ID].max() <= series_count):
             audit.add_finding("damaged_row", location, "a count below zero, or a series that is not there")
-        keys = table[0] * columns.FLAGS + table[1]
+        keys = table[ID] * columns.FLAGS + table[FLAG_BITS]
         if np.any(np.diff(keys) <= 0):
             audit.add_finding("damaged_row", location, "rows out of order, or twice")
 

@@ -34,13 +34,7 @@ class Audit:
 
 def find_gaps(numbers: Iterable[int]) -> list[tuple[int, int]]:
     """Return the ranges that are missing between 1 and the highest of ``numbers``."""
-    gaps: list[tuple[int, int]] = []
-    expected = 1
-    for number in sorted(set(numbers)):
-        if number > expected:
-            gaps.append((expected, number - 1))
-        expected = number + 1
-    return gaps
+    return find_gaps_in_ranges((number, number) for number in numbers)
 
 
 def find_gaps_in_ranges(ranges: Iterable[tuple[int, int]]) -> list[tuple[int, int]]:

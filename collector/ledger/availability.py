@@ -2,10 +2,7 @@
 
 Availability is good requests divided by good plus bad requests. :func:`compute_partial_counts` sums the counts of some
 five-minute intervals, such as those in one file. :func:`combine_partial_counts` adds up such sums and divides only
-once, at the end.
-
-There is a separate result for each *vantage* (who counted: canary, customer or server) and *level* (what was counted:
-single attempts or whole SDK calls).
+once, at the end. There is a separate result for each *observer*, which is a vantage and a level.
 """
 
 from collections.abc import Iterable, Mapping, Sequence
@@ -18,6 +15,7 @@ from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of
 from fivenines_core.wire.observation import BAD, Level, Outcome, Vantage
 from fivenines_core.wire.totals import Totals, sort_order, sum_groups
 
+_LEFT_OUT = -1
 _OUTCOMES = tuple(Outcome)
 _BAD = np.array([outcome in BAD for outcome in _OUTCOMES])
 
@@ -80,63 +78,45 @@ def compute_partial_counts(totals: Totals, subjects: Sequence[int] | None = None
     """
     observers = sorted({(key.vantage, key.level) for key in totals.keys})
     key_subjects = subjects or [0] * len(totals.keys)
-    # Each pair of subject and observer becomes one group number, which divmod takes apart below. -1 leaves a key out.
-    codes = [
-        -1
-        if key.at_node or key_subject < 0
-        else key_subject * len(observers) + observers.index((key.vantage, key.level))
-        for key, key_subject in zip(totals.keys, key_subjects, strict=True)
-    ]
+    # Each pair of subject and observer is a group, whose number divmod takes apart below.
+    group_of_keys = np.full(len(totals.keys), _LEFT_OUT, np.int64)
+    for index, (key, subject) in enumerate(zip(totals.keys, key_subjects, strict=True)):
+        if subject >= 0 and not key.at_node:
+            group_of_keys[index] = subject * len(observers) + observers.index((key.vantage, key.level))
+    rows = totals.take(group_of_keys[totals.key] != _LEFT_OUT)
+    groups, group_of_rows = np.unique(group_of_keys[rows.key], return_inverse=True)
+    pairs = [divmod(group, len(observers)) for group in groups.tolist()]
+    by_group = _count_by_group(rows, group_of_rows, [observers[observer] for _, observer in pairs])
     by_subject: dict[int, list[PartialCounts]] = {}
-    for code, numbers in _count_by_group(totals, np.array(codes, dtype=np.int64)).items():
-        subject, observer = divmod(code, len(observers))
-        counts, untrusted, excluded, seen, failing, versions = numbers
-        partial_counts = PartialCounts(*observers[observer], counts, untrusted, excluded, seen, failing, versions)
+    for (subject, _), partial_counts in zip(pairs, by_group, strict=True):
         by_subject.setdefault(subject, []).append(partial_counts)
     return by_subject
 
 
-_Numbers = tuple[tuple[int, ...], int, int, int, int, tuple[tuple[int, int], ...]]
-"""The numeric fields of a :class:`PartialCounts`, in order."""
-
-
-def _count_by_group(totals: Totals, group_of: Ints) -> dict[int, _Numbers]:
-    """Return the numbers of each group; ``group_of`` maps each key's index to its group (negative: none)."""
-    rows = totals.take(group_of[totals.key] >= 0)
-    groups, group = np.unique(group_of[rows.key], return_inverse=True)
-    recused, excluded = (
-        np.array([getattr(key, flag) for key in totals.keys], dtype=np.bool_)[rows.key]
-        for flag in ("recused", "excluded")
-    )
-    attempts = rows.counts.sum(axis=0)
-    set_aside = [
-        _sum_by_group(group[mask], attempts[None, mask], len(groups))[0] for mask in (recused & ~excluded, excluded)
-    ]
-    # ``set_aside`` has the untrusted and the excluded attempts; one that is both counts as excluded. The rest are
-    # summed by interval first, so that an interval with several rows is seen, or fails, only once.
-    counted = ~recused & ~excluded
-    per_interval = _sum_by_interval(group[counted], rows.take(counted))
-    counts = _sum_by_group(per_interval.key, per_interval.counts, len(groups))
+def _count_by_group(rows: Totals, group: Ints, observers: Sequence[tuple[Vantage, Level]]) -> list[PartialCounts]:
+    """Return the counts of each group. ``group`` has each row's group, and ``observers`` each group's observer."""
+    size = len(observers)
+    is_recused = np.array([key.recused for key in rows.keys], np.bool_)[rows.key]
+    is_excluded = np.array([key.excluded for key in rows.keys], np.bool_)[rows.key]
+    attempts = rows.counts.sum(axis=0, keepdims=True)
+    is_only_recused = is_recused & ~is_excluded
+    (recused,) = _sum_by_group(group[is_only_recused], attempts[:, is_only_recused], size).tolist()
+    (excluded,) = _sum_by_group(group[is_excluded], attempts[:, is_excluded], size).tolist()
+    # The rest are summed by interval first, so that an interval with several rows is seen, or fails, only once.
+    is_counted = ~is_recused & ~is_excluded
+    per_interval = _sum_by_interval(group[is_counted], rows.take(is_counted))
+    counts = _sum_by_group(per_interval.key, per_interval.counts, size).T.tolist()
     busy = per_interval.take(per_interval.counts.sum(axis=0) > 0)
-    failing = np.bincount(busy.key[busy.counts[_BAD].sum(axis=0) > 0], minlength=len(groups))
-    seen = np.bincount(busy.key, minlength=len(groups))
-    versions: dict[int, list[tuple[int, int]]] = {}
+    failing = np.bincount(busy.key[busy.counts[_BAD].sum(axis=0) > 0], minlength=size).tolist()
+    seen = np.bincount(busy.key, minlength=size).tolist()
+    versions: list[list[tuple[int, int]]] = [[] for _ in observers]
     pairs, times = np.unique(np.stack([busy.key, busy.version]), axis=1, return_counts=True)
     for number, version, count in zip(*pairs.tolist(), times.tolist(), strict=True):
-        versions.setdefault(number, []).append((version, count))
-    untrusted_counts, excluded_counts = (group_sums.tolist() for group_sums in set_aside)
-    sums, seen_in, failing_in = counts.T.tolist(), seen.tolist(), failing.tolist()
-    return {
-        code: (
-            tuple(sums[i]),
-            untrusted_counts[i],
-            excluded_counts[i],
-            seen_in[i],
-            failing_in[i],
-            tuple(versions.get(i, ())),
-        )
-        for i, code in enumerate(groups.tolist())
-    }
+        versions[number].append((version, count))
+    return [
+        PartialCounts(*observer, tuple(counts[i]), recused[i], excluded[i], seen[i], failing[i], tuple(versions[i]))
+        for i, observer in enumerate(observers)
+    ]
 
 
 def _sum_by_group(group: Ints, counts: Ints, groups: int) -> Ints:
@@ -164,7 +144,7 @@ def combine_partial_counts(partial_counts: Iterable[PartialCounts], start: float
     by_observer: dict[tuple[Vantage, Level], list[PartialCounts]] = {}
     for part in partial_counts:
         by_observer.setdefault((part.vantage, part.level), []).append(part)
-    intervals = max(0, -(-int(end - interval_of(start)) // INTERVAL_SECONDS))
+    intervals = len(range(0, int(end - interval_of(start)), INTERVAL_SECONDS))
     return [_build_availability(by_observer[observer], intervals) for observer in sorted(by_observer)]
 
 

@@ -11,6 +11,7 @@ from typing import TypeAlias
 
 import numpy as np
 
+from collector.ledger.grouping import firsts_of_runs
 from fivenines_core.wire.counts import OUTCOMES, WIDTH, CountVector
 
 RowKey = tuple[int, int]
@@ -27,10 +28,12 @@ FLAGS = 4
 """The number of flag combinations; ``series id * FLAGS + flags`` is a row's key as a single integer."""
 
 Table: TypeAlias = "np.ndarray[tuple[int, int], np.dtype[np.int64]]"
-"""An array of shape ``(COLUMNS, number of ledger rows)``: series id, flags, then the counts."""
-
-COLUMNS = WIDTH + 2
-_OUTCOME_COLUMNS = 2 + len(OUTCOMES)
+"""An array of shape ``(COLUMNS, number of ledger rows)``: ``table[ID]``, ``table[FLAG_BITS]`` and ``table[COUNTS]``."""
+ID, FLAG_BITS, FIRST_COUNT = range(3)
+COUNTS = slice(FIRST_COUNT, None)
+COLUMNS = FIRST_COUNT + WIDTH
+_OUTCOME_COLUMNS = FIRST_COUNT + len(OUTCOMES)
+_VALUE_BYTES = 8
 LARGE_ROWS = 50_000
 """From this many rows on, a table is compressed lightly, so that the writer is not blocked for seconds."""
 
@@ -82,17 +85,18 @@ class OutcomeUnpacker:
         try:
             data = stream.decompress(body, len(self._usual))
             is_usual = bool(data) and data == self._usual and not stream.eof
-            data += b"" if is_usual else stream.decompress(stream.unconsumed_tail) + stream.flush()
+            if not is_usual:
+                data += stream.decompress(stream.unconsumed_tail) + stream.flush()
         except zlib.error as error:
             raise ValueError(f"a sealed interval is damaged: {error}") from error
         if not is_usual:
-            if not stream.eof or len(data) % (8 * COLUMNS):
+            if not stream.eof or len(data) % (_VALUE_BYTES * COLUMNS):
                 raise ValueError("a sealed interval is damaged: it is incomplete")
             data = data[: len(data) // COLUMNS * _OUTCOME_COLUMNS]
             # The number of rows is not stored, so a table of another size could begin with the same bytes. More than
-            # FLAGS * FLAGS rows (at 8 bytes a value) rule that out: an id has at most FLAGS rows, so the last id is
+            # FLAGS * FLAGS rows rule that out: an id has at most FLAGS rows, so the last id is
             # then greater than any flags value, and the drop after it shows where the id column ends.
-            if data == self._latest and len(data) > 8 * _OUTCOME_COLUMNS * FLAGS * FLAGS:
+            if data == self._latest and len(data) > _VALUE_BYTES * _OUTCOME_COLUMNS * FLAGS * FLAGS:
                 self._usual = data
             self._latest = data
         return np.frombuffer(data, dtype="<i8").reshape(_OUTCOME_COLUMNS, -1)
@@ -105,13 +109,14 @@ def sum_tables(tables: Iterable[Table]) -> Table:
     if not non_empty:
         return np.zeros((all_tables[0].shape[0] if all_tables else COLUMNS, 0), dtype=np.int64)
     combined = np.concatenate(non_empty, axis=1)
-    keys = combined[0] * FLAGS + combined[1]
+    keys = combined[ID] * FLAGS + combined[FLAG_BITS]
     order = np.argsort(keys, kind="stable")
     in_order = combined.take(order, axis=1)
-    firsts = np.flatnonzero(np.diff(keys[order], prepend=keys.min() - 1))
+    firsts = firsts_of_runs(keys[order])
     if len(firsts) == len(order):
         return in_order
-    return np.concatenate([in_order[:2].take(firsts, axis=1), np.add.reduceat(in_order[2:], firsts, axis=1)])
+    sums = np.add.reduceat(in_order[COUNTS], firsts, axis=1)
+    return np.concatenate([in_order[:FIRST_COUNT].take(firsts, axis=1), sums])
 
 
 def unpack(body: bytes) -> dict[RowKey, CountVector]:
@@ -121,9 +126,14 @@ def unpack(body: bytes) -> dict[RowKey, CountVector]:
 
 def table_to_rows(table: Table) -> dict[RowKey, CountVector]:
     """Return a table's rows by key."""
-    return {(row[0], row[1]): tuple(row[2:]) for row in table.T.tolist()}
+    return {(row[ID], row[FLAG_BITS]): tuple(row[COUNTS]) for row in table.T.tolist()}
 
 
 def regroup(table: Table, group_of: "np.ndarray[tuple[int], np.dtype[np.int64]]") -> Table:
     """Return ``table`` summed by group; ``group_of`` maps each series id to its group."""
-    return sum_tables([np.concatenate([[group_of[table[0]]], table[1:]])])
+    return sum_tables([renumber(table, group_of)])
+
+
+def renumber(table: Table, numbers: "np.ndarray[tuple[int], np.dtype[np.int64]]") -> Table:
+    """Return ``table`` with each id replaced by that element of ``numbers``."""
+    return np.concatenate([[numbers[table[ID]]], table[FLAG_BITS:]])

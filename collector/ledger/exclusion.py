@@ -10,7 +10,7 @@ from dataclasses import dataclass
 
 import numpy as np
 
-from collector.ledger.columns import EXCLUDED, RECUSED, Table, sum_tables
+from collector.ledger.columns import EXCLUDED, FLAG_BITS, ID, RECUSED, Table, sum_tables
 from fivenines_core.model.subject import service_of
 from fivenines_core.wire.counts import counts_of
 from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of
@@ -86,10 +86,9 @@ def find_excluded_ids(
 def flag_excluded(table: Table, ids: Sequence[int]) -> Table:
     """Return ``table`` with exactly the series ``ids`` flagged as excluded, replacing earlier exclusion flags."""
     flagged = table.copy()
-    # Index 0 holds the series ids and index 1 their flags, of which only ``RECUSED`` (an untrusted host) is kept.
-    flagged[1] &= RECUSED
+    flagged[FLAG_BITS] &= RECUSED
     if ids:
-        flagged[1][np.isin(flagged[0], np.array(ids, dtype=np.int64))] |= EXCLUDED
+        flagged[FLAG_BITS][np.isin(flagged[ID], np.array(ids, dtype=np.int64))] |= EXCLUDED
     return sum_tables([flagged])  # joins the rows that now have the same series and flags
 
 
@@ -97,9 +96,11 @@ def select_excluded_readings(exclusions: Sequence[Exclusion], readings: Sequence
     """Return the new readings that fall under an exclusion (:attr:`fivenines_core.wire.series.FeedEntry.excluded`)."""
     starts = {interval_of(reading.at) for reading in readings} if exclusions else set()
     applicable = [exclusion for exclusion in exclusions if any(map(exclusion.touches, starts))]  # usually few or none
+    if not applicable:
+        return ()
     return tuple(
         Reading(series=reading.series, at=interval_of(reading.at), counts=reading.counts)
-        for reading in (readings if applicable else ())
+        for reading in readings
         if _is_canary_attempt(reading.series)
         and any(e.touches(interval_of(reading.at)) and e.matches(reading.series) for e in applicable)
     )
@@ -112,8 +113,9 @@ def diff_excluded(
 
     Counts are positive where newly excluded and negative where no longer excluded. ``start`` is the table's interval.
     """
-    trusted = table[:, table[1] & RECUSED == 0]
-    was_excluded, is_excluded = trusted[1] & EXCLUDED > 0, np.isin(trusted[0], np.array(ids, dtype=np.int64))
+    trusted = table[:, table[FLAG_BITS] & RECUSED == 0]
+    was_excluded = trusted[FLAG_BITS] & EXCLUDED > 0
+    is_excluded = np.isin(trusted[ID], np.array(ids, dtype=np.int64))
     for sign, changed in ((1, is_excluded & ~was_excluded), (-1, was_excluded & ~is_excluded)):
         for number, _, *row_counts in trusted[:, changed].T.tolist():
             if _is_canary_attempt(get_series(number)):

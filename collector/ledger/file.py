@@ -42,6 +42,13 @@ def is_damage(error: BaseException) -> bool:
     return _result_code(error) in (sqlite3.SQLITE_CORRUPT, sqlite3.SQLITE_NOTADB)
 
 
+def damage_error(message: str) -> sqlite3.DatabaseError:
+    """Return the error for damage within a row, which SQLite itself does not notice."""
+    error = sqlite3.DatabaseError(message)
+    error.sqlite_errorcode = sqlite3.SQLITE_CORRUPT
+    return error
+
+
 def is_disk_failure(error: BaseException) -> bool:
     """Return whether an error means that the disk is full or failing."""
     return _result_code(error) in (sqlite3.SQLITE_FULL, sqlite3.SQLITE_IOERR)

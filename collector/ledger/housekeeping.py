@@ -1,8 +1,4 @@
-"""The ledger's background maintenance: seal finished intervals, delete expired rows, thin out failures (shell).
-
-To *seal* a five-minute interval is to pack its counts into an immutable row, version 1. Data that arrives later is
-sealed into a further version.
-"""
+"""The ledger's background maintenance: seal finished intervals, delete expired rows, thin out failures (shell)."""
 
 import asyncio
 import logging

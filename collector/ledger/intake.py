@@ -71,7 +71,8 @@ class Intake:
                 self.uplink_filter.centre = CutOffDetector()  # it must not retract failures that were never stored
             for host, span in self._spans_before.items():
                 self.spans.pop(host, None)
-                self.spans.update({} if span is None else {host: span})
+                if span is not None:
+                    self.spans[host] = span
             raise
 
     def admit(self, submission: LedgerInput, at: float, admitted: list[Admitted], *, in_order: bool) -> WriteResult:
@@ -80,13 +81,13 @@ class Intake:
         ``in_order`` means that the sender sends a batch only after all earlier ones were acknowledged.
         """
         if isinstance(submission, ScrapeSubmission):
-            entry, body = self._next_entry(
-                submission, at, select_excluded_readings(self.exclusions, submission.readings)
-            )
+            excluded = select_excluded_readings(self.exclusions, submission.readings)
+            entry, body = self._next_entry(submission, at, excluded)
             record = Record(entry.cursor, at, body, unobserved=submission.unobserved, bookmarks=submission.bookmarks)
             admitted.append((record, entry))
             return Stored(entry.cursor)
-        batch, points = (submission, ()) if isinstance(submission, Batch) else (submission.batch, submission.streams)
+        batch = submission if isinstance(submission, Batch) else submission.batch
+        points = () if isinstance(submission, Batch) else submission.streams
         sender = (batch.host, batch.boot)
         seen = self.seen.get(sender, ())
         try:
@@ -147,7 +148,8 @@ class Intake:
         """
         newest = self.spans.get(batch.host)
         if batch.health is None:
-            return newest is not None and newest.recused and at <= newest.until + GAP_SECONDS, None
+            is_still_recused = newest is not None and newest.recused and at <= newest.until + GAP_SECONDS
+            return is_still_recused, None
         span = merge_report(newest, batch.health)
         self._spans_before.setdefault(batch.host, newest)
         self._note_span(batch.host, span)

@@ -1,9 +1,8 @@
 """The write side of the ledger, the SQLite file that stores request counts by series and interval (shell).
 
-A batch's identity, its counts and its entry in the feed (the ordered log that the alarm engine reads) are committed in
-one transaction. Until then they are *pending*: in memory, from where the feed serves them, and in the journal.
-Successes and services' scraped counts are pending for up to a minute, and everything is while the file cannot be
-written.
+A batch's identity, its counts and its entry in the feed are committed in one transaction. Until then they are
+*pending*: in memory, from where the feed serves them, and in the journal. Successes and services' scraped counts are
+pending for up to a minute, and everything is while the file cannot be written.
 
 Methods block and must be called on the thread of :mod:`collector.ledger.writer`; readers have their own connections
 (:mod:`collector.queries.ledger`).
@@ -24,7 +23,7 @@ from collector.ingest.downtime import LastActivity
 from collector.ingest.server_outcome import ServerOutcome
 from collector.ingest.submission import Bookmark, LastPoint, LedgerInput, ScrapeSubmission, WriteResult
 from collector.ledger import columns, rebuild, tables
-from collector.ledger.columns import Table
+from collector.ledger.columns import Table, renumber
 from collector.ledger.exclusion import Exclusion
 from collector.ledger.file import (
     LedgerError,
@@ -50,6 +49,8 @@ from fivenines_core.wire.series import FeedEntry, Reading, Series
 
 COMMIT_BYTES = 2 * 1024 * 1024
 """Pending results are committed early when their feed entries reach this size."""
+COMMIT_SECONDS = UNSYNCED_SECONDS - 2
+"""Otherwise they are committed at this age, which leaves time for one round of the upkeep."""
 
 
 class Ledger:
@@ -61,7 +62,9 @@ class Ledger:
 
     def __init__(self, folder: Path, renames: Renames = NO_RENAMES, clock: Callable[[], float] = time.time) -> None:
         self.path = database_path(folder)
-        self.problem, self.is_damaged, self.is_paused = "", False, False
+        self.problem = ""
+        self.is_damaged = False
+        self.is_paused = False
         self.repair: Rebuilt | None = None
         self.commits = 0
         self._renames, self._clock = renames, clock
@@ -135,7 +138,8 @@ class Ledger:
             self._pending.enforce_limits()
         is_replayed = bool(self._pending)
         intake.has_lost_batches = bool(self._journal.lost_seconds or self.repair or self.is_damaged)
-        if self._journal.lost_seconds or (self.repair and "feed" in self.repair.incomplete) or self._lacks_feed():
+        has_repair_lost_entries = self.repair and "feed" in self.repair.incomplete
+        if self._journal.lost_seconds or has_repair_lost_entries or self._lacks_feed():
             intake.skip_lost_cursors(now)
         with self._noting_failure():
             if self._journal.lost_seconds and self.received_at:
@@ -207,7 +211,8 @@ class Ledger:
         try:
             rebuild.finish_replacement(self.path)
             self._use(open_for_writing(self.path))
-            self.name, self._intake.exclusions = read_ledger_name(self._database), self.sealer.exclusions
+            self.name = read_ledger_name(self._database)
+            self._intake.exclusions = self.sealer.exclusions
             for statement in ("INSERT OR REPLACE INTO probe VALUES (1, zeroblob(65536))", "DELETE FROM probe"):
                 with self.transaction() as database:
                     database.execute(statement)
@@ -265,7 +270,8 @@ class Ledger:
         sync = not can_wait or any(has_failing_part(entry) for _, entry in admitted)
         # The journal is enough for results that can wait, and all others are committed. If the commit fails, they go to
         # the journal after all. If that fails too, a relaxed group stays in memory only, and any other is refused.
-        if self.problem or not can_wait or self.is_commit_due(at) or not self._journal.append(records, sync=sync):
+        needs_commit = self.problem or not can_wait or self.is_commit_due(at)
+        if needs_commit or not self._journal.append(records, sync=sync):
             with self._noting_failure():
                 self._commit(admitted)
                 return
@@ -281,9 +287,9 @@ class Ledger:
     def is_commit_due(self, at: float) -> bool:
         """Return whether the pending results have waited long enough, or are many."""
         first_at = self._pending.first_at
-        return first_at is not None and (
-            abs(at - first_at) >= UNSYNCED_SECONDS - 2 or self._pending.feed_bytes >= COMMIT_BYTES
-        )
+        if first_at is None:
+            return False
+        return abs(at - first_at) >= COMMIT_SECONDS or self._pending.feed_bytes >= COMMIT_BYTES
 
     def commit_pending(self) -> None:
         """Commit the pending results, if there are any."""
@@ -364,12 +370,10 @@ class Ledger:
         If ``reopened`` is true, sealed intervals that have received late data get a new version too. At most ``limit``
         intervals are sealed, each in its own transaction, so that incoming batches do not wait long. Intervals that
         start before ``since`` are left alone.
-
-        To *seal* an interval is to pack its counts into a row that never changes.
         """
         self._require_file()
         due = self.sealer.find_due(at - after_seconds - INTERVAL_SECONDS, reopened=reopened)
-        due = [interval for interval in due if interval[0] >= since][:limit]
+        due = [(start, version, cause) for start, version, cause in due if start >= since][:limit]
         for start, version, cause in due:
             with self._publishing():
                 self._publish_exclusion_changes(self.sealer.seal(start, version, at, cause), at)
@@ -432,8 +436,3 @@ class Ledger:
         with self.transaction():
             series_ids = np.array(self.series_registry.intern_all(names), dtype=np.int64)
             self.sealer.insert_version(start, version, at, RESTORED, columns.sum_tables([renumber(table, series_ids)]))
-
-
-def renumber(table: Table, numbers: "np.ndarray[tuple[int], np.dtype[np.int64]]") -> Table:
-    """Return ``table`` with each index in its first column replaced by that element of ``numbers``."""
-    return np.concatenate([[numbers[table[0]]], table[1:]])

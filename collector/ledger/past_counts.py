@@ -7,10 +7,10 @@ from dataclasses import dataclass, replace
 import numpy as np
 from numpy.typing import NDArray
 
-from collector.ledger.columns import COLUMNS, Table
+from collector.ledger.columns import COLUMNS, COUNTS, ID, Table
 from fivenines_core.model.spans import Span, clip
 from fivenines_core.model.subject import owner_of, without_owner
-from fivenines_core.wire.counts import OUTCOMES, WIDTH
+from fivenines_core.wire.counts import OUTCOMES
 from fivenines_core.wire.interval import interval_of
 from fivenines_core.wire.observation import Outcome
 from fivenines_core.wire.series import PartReadings, Series
@@ -61,8 +61,8 @@ class PastCounts:
         for start in np.unique(self.rows[:, START]).tolist():
             rows = self.rows[self.rows[:, START] == start]
             table = np.zeros((COLUMNS, len(rows)), np.int64)
-            table[0] = rows[:, SERIES]
-            count_columns = table[-WIDTH:]
+            table[ID] = rows[:, SERIES]
+            count_columns = table[COUNTS]
             for column, outcome in _OUTCOMES.items():
                 count_columns[OUTCOMES.index(outcome)] = rows[:, column]
             yield start, table

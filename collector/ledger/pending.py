@@ -81,9 +81,8 @@ class Record(msgspec.Struct, frozen=True, array_like=True):
     ``body`` is its compressed feed entry, and the other fields hold what that entry lacks. A scrape has no ``boot``.
     ``retracted`` are the stored failures that the entry's ``cut_off`` has caused.
 
-    ``boot`` is the sender's process run, and ``seen`` has the numbers of all batches received from it. ``recused``
-    means that the host had declared itself untrusted. A *cut-off* is a time in which the collector's machine had no
-    network.
+    ``boot`` is the sender's process run, and ``seen`` has the numbers of all batches received from it.
+    A *cut-off* is a time in which the collector's machine had no network.
     """
 
     cursor: int
@@ -214,7 +213,8 @@ class Pending:
             self._add_counts(reading, recused=False)
 
     def _add_counts(self, reading: Reading, recused: bool) -> None:
-        rows, key = self.vectors.setdefault(reading.series, {}), (interval_of(reading.at), recused)
+        rows = self.vectors.setdefault(reading.series, {})
+        key = (interval_of(reading.at), recused)
         vector = rows.get(key)
         if vector is None:
             vector = rows[key] = [0] * WIDTH
@@ -253,7 +253,7 @@ class Pending:
 
     def _settle_earlier_parts(self) -> None:
         """Keep only each series' latest sums in ``part_sums``, so that the others count towards the limit on rows."""
-        latest_starts = dict(self.part_sums.keys())
+        latest_starts = dict(self.part_sums.keys())  # the keys are pairs of series and start, and the last one wins
         for series, start in list(self.part_sums):
             if start != latest_starts[series]:
                 self._settle_parts(series, start)

@@ -1,21 +1,17 @@
 """Accumulate the collector's request counts as running totals with few, bounded labels, for Prometheus (pure).
 
-Totals are kept per cell, which here means one set of label values. The labels include:
-
-* ``vantage``: the source of the counts (canary, customer or server).
-* ``recused``: true for the probes of tables by a canary host that failed its own health checks.
+Totals are kept per cell, which here means one set of label values.
 
 There are no labels for hosts, partitions, routers or storage nodes; only the collector's database has that detail. The
 level of a count (a single attempt, or a call with its retries) selects the metric's name, so that nobody adds levels
 together. Label sets beyond the limit are counted under ``_other``, so the totals stay correct, and are also counted as
 overflow. A service has cells for 200 parts at most, whatever its ``parts_max``; the rest are in ``service/other``.
-Parts that a status page or a report names are outside both limits.
-
-A *part* is a tenant or a route, and one that is named in this way is *published*.
+The *published* parts, which a status page or a report names, are outside both limits.
 """
 
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field, replace
+from math import inf
 
 from collector.ledger.health_spans import GAP_SECONDS
 from collector.ledger.part_sums import PartSums
@@ -23,6 +19,7 @@ from fivenines_core.model.subject import is_recused
 from fivenines_core.wire import traffic
 from fivenines_core.wire.counts import BUCKETS, EMPTY, OUTCOMES, CountVector, count_vector_of, merge
 from fivenines_core.wire.observation import Level, Vantage
+from fivenines_core.wire.part import Part
 from fivenines_core.wire.series import LATENCY_BOUNDS_MS, Health, PartReadings, Reading, Series, Unobserved
 
 CELL_LABELS = ("vantage", "zone", "endpoint", "operation", "connection", "table", "recused")
@@ -54,8 +51,10 @@ MISSED = "canary_probe_unobserved"
 
 Cell = tuple[str, ...]
 """The level, then the values of :data:`CELL_LABELS`."""
-_VANTAGE = 1 + CELL_LABELS.index("vantage")
-_TABLE = 1 + CELL_LABELS.index("table")
+LEVEL = 0
+LABEL_VALUES = slice(1, None)
+VANTAGE = LABEL_VALUES.start + CELL_LABELS.index("vantage")
+_TABLE = LABEL_VALUES.start + CELL_LABELS.index("table")
 Missed = tuple[str, ...]
 """The values of :data:`MISSED_LABELS`."""
 Sample = tuple[str, tuple[tuple[str, str], ...], int]
@@ -101,12 +100,13 @@ class ExportTotals:
 
         A batch carries at most one report, so only the first is read.
         """
-        latest = self.hosts.get(host)
-        for report in reports:
-            if latest is None or report.at >= latest[1]:
-                latest = self.hosts[host] = (report.recused, report.at)
-            return report.recused
-        return latest is not None and latest[0] and at <= latest[1] + GAP_SECONDS
+        was_recused, reported_at = self.hosts.get(host, (False, -inf))
+        report = next(iter(reports), None)
+        if report is None:
+            return was_recused and at <= reported_at + GAP_SECONDS
+        if report.at >= reported_at:
+            self.hosts[host] = (report.recused, report.at)
+        return report.recused
 
     def add_readings(self, readings: Iterable[Reading], *, recused: bool, changed: ChangedKeys | None = None) -> None:
         """Add readings to their cells, noting the cells in ``changed`` if it is given."""
@@ -133,13 +133,14 @@ class ExportTotals:
 
     def _exported_parts(self, sums: PartSums) -> set[str]:
         """Return the parts that are published or have a cell already, and as many others as there is room for."""
-        prefix = f"{sums.series.table}/"
-        of_source = (cell[_TABLE] for cell in self.cells if cell[_VANTAGE] == sums.series.vantage)
-        tables = {table for table in of_source if table.startswith(prefix)} - {prefix + traffic.OTHER}
+        service = sums.series.table
+        prefix = str(Part(service, ""))
+        of_source = (cell[_TABLE] for cell in self.cells if cell[VANTAGE] == sums.series.vantage)
+        tables = {table for table in of_source if table.startswith(prefix)} - {str(Part(service, traffic.OTHER))}
         tables -= self._published_tables
         exported = set()
         for part in sorted(sums.parts - {traffic.OTHER}):
-            table = _truncate(prefix + part)
+            table = _truncate(str(Part(service, part)))
             if table in self._published_tables:
                 exported.add(part)
             elif table in tables or len(tables) < traffic.DEFAULT_PARTS_MAX:
@@ -150,12 +151,8 @@ class ExportTotals:
     def add_unobserved(self, zone: str, unobserved: Iterable[Unobserved], changed: ChangedKeys | None = None) -> None:
         """Add planned probes that gave no usable result."""
         for probes in unobserved:
-            key = tuple(
-                map(
-                    _truncate,
-                    (Vantage.CANARY, zone, probes.endpoint, probes.operation, probes.connection, probes.reason),
-                )
-            )
+            values = (Vantage.CANARY, zone, probes.endpoint, probes.operation, probes.connection, probes.reason)
+            key = tuple(map(_truncate, values))
             if key not in self.missed and len(self.missed) >= self.cells_max:
                 self.overflow += 1
                 key = (Vantage.CANARY.value, OTHER, "", "", "", OTHER)
@@ -197,8 +194,8 @@ def cell_of(series: Series, *, recused: bool) -> Cell:
 
 def cell_samples(cell: Cell, counts: CountVector) -> Iterator[Sample]:
     """Yield a cell's non-zero outcome counters and, if latency was measured, its cumulative buckets."""
-    counter, histogram = NAMES[cell[1], cell[0]]
-    labels = labels_of(CELL_LABELS, cell[1:])
+    counter, histogram = NAMES[cell[VANTAGE], cell[LEVEL]]
+    labels = labels_of(CELL_LABELS, cell[LABEL_VALUES])
     for outcome, count in zip(OUTCOMES, counts, strict=False):
         if count:
             yield f"{counter}_total", (*labels, ("outcome", outcome.value)), count

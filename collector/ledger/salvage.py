@@ -8,8 +8,10 @@ import zlib
 from collections.abc import Collection, Iterator
 from dataclasses import dataclass
 from pathlib import Path
+from types import NoneType
 
 from collector.ledger import columns, schema
+from collector.ledger.columns import ID
 from collector.ledger.file import is_damage
 from collector.ledger.pages import Pages, Row
 from collector.ledger.sealing import RESTORED
@@ -18,6 +20,11 @@ from fivenines_core.io.read_only_database import connect_read_only
 MAGIC = b"SQLite format 3\0"
 _DEFAULT_PAGE_BYTES = 4096
 _WAL_HEADER_BYTES, _FRAME_HEADER_BYTES = 32, 24
+_PAGE_SIZE = slice(16, 18)
+_WAL_MAGIC, _WAL_SALT, _WAL_CHECKSUM = slice(0, 4), slice(16, 24), slice(24, 32)
+"""Fields in the headers of the file and of its write-ahead log: https://www.sqlite.org/fileformat2.html"""
+_ADDED_COLUMNS = {"series": ["attempt"], "sealed": [""]}
+"""The default of the last column of these tables, which rows from before an upgrade lack."""
 _INTACT = {
     "feed": "is_intact(body)",
     "sealed": "is_intact(body) AND is_intact(summary)",
@@ -39,9 +46,9 @@ class _Table:
     has_rowid: bool
 
     def fits(self, rowid: int | None, row: Row) -> bool:
-        """Return whether a row has this table's shape. Rows from before an upgrade lack the last column."""
+        """Return whether a row has this table's shape."""
         missing = len(self.names) - len(row)
-        if self.has_rowid != (rowid is not None) or missing not in (0, int(self.name in ("series", "sealed"))):
+        if self.has_rowid != (rowid is not None) or missing not in (0, len(_ADDED_COLUMNS.get(self.name, []))):
             return False
         # These two tables have the same shape. Only the single row of ``identity`` has the row id 1.
         if self.name in ("identity", "reopened") and (rowid == 1) != (self.name == "identity"):
@@ -50,7 +57,7 @@ class _Table:
 
     def insert(self, database: sqlite3.Connection, rowid: int | None, row: Row) -> None:
         """Insert a row that fits, unless its key is taken."""
-        defaults = {"series": ["attempt"], "sealed": [""]}.get(self.name, []) if len(row) < len(self.names) else []
+        defaults = _ADDED_COLUMNS.get(self.name, []) if len(row) < len(self.names) else []
         values = [rowid if index == self.key else value for index, value in enumerate([*row, *defaults])]
         database.execute(f"INSERT OR IGNORE INTO main.{self.name} VALUES ({', '.join('?' * len(values))})", values)  # noqa: S608
 
@@ -58,14 +65,16 @@ class _Table:
 def _describe(database: sqlite3.Connection, name: str) -> _Table:
     info = database.execute(f"PRAGMA main.table_info({name})").fetchall()
     (sql,) = database.execute("SELECT sql FROM main.sqlite_master WHERE name = ?", (name,)).fetchone()
-    has_rowid, keys = "WITHOUT ROWID" not in sql, [row[0] for row in info if row[5]]
+    has_rowid = "WITHOUT ROWID" not in sql
+    keys = [index for index, *_, is_key in info if is_key]
     key = keys[0] if has_rowid and len(keys) == 1 else None
-    # SQLite stores NULL in the column that stands for the row id.
-    types = [
-        (type(None),) if index == key else _TYPES[kind] + (() if is_required or is_key else (type(None),))
-        for index, _, kind, is_required, _, is_key in info
-    ]
-    return _Table(name, [row[1] for row in info], types, key, has_rowid)
+    types: list[tuple[type, ...]] = []
+    for index, _, kind, is_required, _, is_key in info:
+        if index == key:  # SQLite stores NULL in the column that stands for the row id
+            types.append((NoneType,))
+        else:
+            types.append(_TYPES[kind] if is_required or is_key else (*_TYPES[kind], NoneType))
+    return _Table(name, [column for _, column, *_ in info], types, key, has_rowid)
 
 
 def copy_rows(path: Path, database: sqlite3.Connection, name: str, tables: Collection[str]) -> set[str]:
@@ -114,7 +123,9 @@ def salvage_tables(path: Path, database: sqlite3.Connection, names: Collection[s
     with _open_pages(path) as pages:
         # Page 1 is the root of the schema, whose rows hold a type, a name, a table, a root page and the SQL.
         entries = [row for number in pages.walk(1) for _, row in pages.rows(number) if len(row) == 5]
-        has_schema, trees, incomplete = not pages.faults, {}, set()
+        has_schema = not pages.faults
+        trees = {}
+        incomplete = set()
         for _, name, _, root, _ in entries:
             faults = pages.faults
             trees[name] = pages.walk(root) if isinstance(root, int) else []
@@ -169,7 +180,7 @@ def _open_pages(path: Path) -> Iterator[Pages]:
     wal = wal_path.read_bytes() if wal_path.exists() else b""
     with path.open("rb") as file:
         header = file.read(100)
-        size = int.from_bytes(header[16:18]) if header.startswith(MAGIC) else 0
+        size = int.from_bytes(header[_PAGE_SIZE]) if header.startswith(MAGIC) else 0
         size = size if size >= 512 and size.bit_count() == 1 else _DEFAULT_PAGE_BYTES
         newer = _index_wal(wal, size)
 
@@ -188,13 +199,15 @@ def _index_wal(wal: bytes, size: int) -> dict[int, int]:
     """Return the offset of each page's newest committed version in a write-ahead log, up to its first torn frame."""
     committed: dict[int, int] = {}
     uncommitted: dict[int, int] = {}
-    step, checksum = _FRAME_HEADER_BYTES + size, wal[24:32]
-    byte_order = ">" if int.from_bytes(wal[:4]) & 1 else "<"
+    step = _FRAME_HEADER_BYTES + size
+    checksum = wal[_WAL_CHECKSUM]
+    byte_order = ">" if int.from_bytes(wal[_WAL_MAGIC]) & 1 else "<"
     for offset in range(_WAL_HEADER_BYTES, len(wal) - step + 1, step):
         number, is_commit, salt, stored = struct.unpack_from(">II8s8s", wal, offset)
+        # A frame's checksum covers its first two fields and its page.
         covered = wal[offset : offset + 8] + wal[offset + _FRAME_HEADER_BYTES : offset + step]
         checksum = _wal_checksum(checksum, covered, byte_order)
-        if salt != wal[16:24] or checksum != stored:
+        if salt != wal[_WAL_SALT] or checksum != stored:
             break
         uncommitted[number] = offset + _FRAME_HEADER_BYTES
         if is_commit:
@@ -228,7 +241,7 @@ def make_consistent(database: sqlite3.Connection) -> set[str]:
         if database.execute(f"DELETE FROM main.{table} WHERE NOT ({condition})").rowcount:  # noqa: S608
             incomplete.add(table)
     for bodies in database.execute("SELECT body, summary FROM main.sealed"):
-        series_count = max(series_count, *(int(columns.unpack_table(body)[0].max(initial=0)) for body in bodies))
+        series_count = max(series_count, *(int(columns.unpack_table(body)[ID].max(initial=0)) for body in bodies))
     query = "SELECT max(n) FROM (SELECT max(series) AS n FROM main.running UNION SELECT max(id) FROM main.series)"
     series_count = max(series_count, database.execute(query).fetchone()[0] or 0)
     present = {number for (number,) in database.execute("SELECT id FROM main.series")}

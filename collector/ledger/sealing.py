@@ -2,7 +2,7 @@
 
 While an interval is open, its counts accumulate in the ``running`` table. *Sealing* packs them into one compressed row
 of the ``sealed`` table, as version 1. A sealed row is never changed. Late data makes a further version, and so does
-each *exclusion*, by which an operator takes a time span out of the statistics.
+each exclusion.
 
 Old versions are exported to Parquet files (the *history*) and deleted from SQLite. Such a version must be copied back
 before the next one can be built on it.
@@ -10,12 +10,13 @@ before the next one can be built on it.
 
 import json
 import sqlite3
-from collections.abc import Iterable, Sequence
+from collections.abc import Sequence
+from math import inf
 
 import numpy as np
 
 from collector.ledger import columns, schema
-from collector.ledger.columns import RECUSED, Table
+from collector.ledger.columns import FLAG_BITS, ID, RECUSED, Table
 from collector.ledger.exclusion import (
     Exclusion,
     diff_excluded,
@@ -47,6 +48,7 @@ class Sealer:
 
     def __init__(self, database: sqlite3.Connection, series_registry: SeriesRegistry, renames: Renames) -> None:
         self._renames = renames
+        self._database = database
         self._execute = database.execute
         self._series_registry = series_registry
         self.exclusions = under_all_names(select_in_force(read_exclusions(database)), renames)
@@ -65,9 +67,10 @@ class Sealer:
         due = []
         for start, cause in sorted({**dict(reopened_rows), **late}.items()):
             version = self.newest_version(start) + 1
+            is_only_excluded = (start, cause) in reopened_rows
             if version == 1:
                 due.append((start, version, FIRST))
-            elif (reopened or (start, cause) in reopened_rows) and self._is_stored_locally(start, version - 1):
+            elif (reopened or is_only_excluded) and self._is_stored_locally(start, version - 1):
                 due.append((start, version, cause))
         return due
 
@@ -113,7 +116,7 @@ class Sealer:
         return []
 
     def _find_excluded_ids(self, start: int, table: Table, exclusions: Sequence[Exclusion]) -> list[int]:
-        return find_excluded_ids(exclusions, start, self._series_registry.select(np.unique(table[0]).tolist()))
+        return find_excluded_ids(exclusions, start, self._series_registry.select(np.unique(table[ID]).tolist()))
 
     def insert_version(self, start: int, version: int, at: float, cause: str, table: Table) -> None:
         """Insert a sealed version together with its summary: the same counts by fewer dimensions, for queries."""
@@ -133,10 +136,11 @@ class Sealer:
     def find_versions_to_restore(self) -> list[tuple[int, int]]:
         """Return ``(start, version)`` of intervals that need a new version but whose newest is only in the history."""
         reopened = {start for (start,) in self._execute("SELECT start FROM reopened").fetchall()}
-        newest = [
-            (start, self.newest_version(start)) for start in sorted(reopened.union(self._find_unsealed_starts(2.0**62)))
+        starts = sorted(reopened.union(self._find_unsealed_starts(inf)))
+        newest = [(start, self.newest_version(start)) for start in starts]
+        return [
+            (start, version) for start, version in newest if version and not self._is_stored_locally(start, version)
         ]
-        return [version for version in newest if version[1] and not self._is_stored_locally(*version)]
 
     def _is_stored_locally(self, start: int, version: int) -> bool:
         query = "SELECT 1 FROM sealed WHERE start = ? AND version = ?"
@@ -188,32 +192,27 @@ class Sealer:
             (f"{EXCLUSION} {exclusion_id}", statement.first, statement.last),
         )
         before = self.exclusions
-        stored = _parse_exclusions(self._execute("SELECT * FROM exclusions ORDER BY id").fetchall())
-        self.exclusions = under_all_names(select_in_force(stored), self._renames)
+        self.exclusions = under_all_names(select_in_force(read_exclusions(self._database)), self._renames)
         changes: list[Reading] = []
         for start in self._find_unsealed_starts(statement.last):
             if start >= statement.first:
                 table = self._read_running(start)
                 table = flag_excluded(table, self._find_excluded_ids(start, table, before))
-                changes += diff_excluded(
-                    start, table, self._find_excluded_ids(start, table, self.exclusions), self._series_registry.get
-                )
+                now_excluded = self._find_excluded_ids(start, table, self.exclusions)
+                changes += diff_excluded(start, table, now_excluded, self._series_registry.get)
         return exclusion_id, changes
 
 
 def _clear_excluded_flags(table: Table) -> Table:
     """Return a copy without the excluded flags, which are worked out again for each version."""
     table = table.copy()
-    table[1] &= RECUSED
+    table[FLAG_BITS] &= RECUSED
     return table
 
 
 def read_exclusions(database: sqlite3.Connection) -> list[Exclusion]:
     """Return every exclusion and undoing, oldest first."""
-    return _parse_exclusions(database.execute("SELECT * FROM exclusions ORDER BY id").fetchall())
-
-
-def _parse_exclusions(rows: Iterable[tuple[int, float, float, str, str, str, float, int | None]]) -> list[Exclusion]:
+    rows = database.execute("SELECT * FROM exclusions ORDER BY id").fetchall()
     return [
         Exclusion(
             id=exclusion_id,

@@ -1,7 +1,4 @@
-"""Assign integer ids to series and cache them for the ledger's writer (shell).
-
-A series is one combination of dimensions (host, zone, table, operation, …); the ledger stores counts under its id.
-"""
+"""Assign integer ids to series and cache them for the ledger's writer (shell)."""
 
 import sqlite3
 from collections.abc import Collection, Iterable, Iterator, Sequence

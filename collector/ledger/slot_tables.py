@@ -13,6 +13,7 @@ from typing import NamedTuple
 import msgspec
 import numpy as np
 
+from collector.ledger.file import damage_error
 from collector.ledger.slot_sums import Sheet, Sheets, Source, totals_of
 from fivenines_core.wire.slots import BOOKED_FAILED, FAILED_SLOTS
 from fivenines_core.wire.totals import Ints, Totals
@@ -152,9 +153,7 @@ def add_up(pieces: Iterable[bytes]) -> Sheet:
         try:
             parts, columns, counts = _PIECE.decode(zlib.decompress(piece))
         except (zlib.error, msgspec.DecodeError) as error:
-            damage = sqlite3.DatabaseError(f"a row of slots is damaged: {error}")
-            damage.sqlite_errorcode = sqlite3.SQLITE_CORRUPT
-            raise damage from error
+            raise damage_error(f"a row of slots is damaged: {error}") from error
         if columns:
             rows = sheet.find_rows(parts)
             sheet.counts[np.ix_(np.array(columns), rows)] += np.array(counts, np.int64)

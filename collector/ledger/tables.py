@@ -129,6 +129,5 @@ def record_lost_time(
     for start in range(interval_of(since), math.ceil(until), INTERVAL_SECONDS):
         seconds = min(until, start + INTERVAL_SECONDS) - max(since, start)
         for cell, count in cells.items():
-            pending.unobserved[UnobservedKey(start, *cell, LOST)] += max(
-                1, math.ceil(count * seconds / observed_seconds)
-            )
+            estimate = math.ceil(count * seconds / observed_seconds)
+            pending.unobserved[UnobservedKey(start, *cell, LOST)] += max(1, estimate)

@@ -87,16 +87,18 @@ class Thinning:
         self._position = rows[-1][:2] if rows else None
         to_mark: dict[int, bytes] = {}
         for at, number, host, recused, body in rows:
-            key, is_marked = (host, recused, _decode_cause(body)), body.endswith(_MARK)
+            key = (host, recused, _decode_cause(body))
+            is_marked = body.endswith(_MARK)
             run = self._runs.get(key)
             if run is None or (at - run.last_at > GAP_SECONDS and not is_marked):
                 self._runs[key] = _Run(at, at)
                 continue
             if run.last is not None:
-                self._delete(database, *run.last)
-                to_mark.pop(run.last[0], None)
+                last_id, last_size = run.last
+                self._delete(database, last_id, last_size)
+                to_mark.pop(last_id, None)
                 if not is_marked:
-                    to_mark[number] = body[:-1] + _MARK
+                    to_mark[number] = body[:-1] + _MARK  # in place of the closing brace
             run.last_at, run.last = at, (number, len(body))
             if at - run.kept_at >= SAMPLE_SECONDS:
                 run.kept_at, run.last = at, None

@@ -1,8 +1,7 @@
 """Group the ledger's series for a totals query, and build the query's result (pure).
 
-The ledger stores counts by series, a combination of many dimensions. A totals query sums them into coarser groups. Its
-``kind`` is ``tables`` (outcomes by table), ``cells`` (by zone and endpoint), ``checks`` (by all three), ``latency``
-(latency buckets by table) or ``locations`` (outcomes and latency buckets by table and zone).
+The query's ``kind`` is ``tables`` (outcomes by table), ``cells`` (by zone and endpoint), ``checks`` (by all three),
+``latency`` (latency buckets by table) or ``locations`` (outcomes and latency buckets by table and zone).
 """
 
 from collections.abc import Mapping, Sequence
@@ -11,12 +10,16 @@ import numpy as np
 from msgspec.structs import replace
 from numpy.typing import NDArray
 
-from collector.ledger.columns import EXCLUDED, FLAGS, RECUSED, Table
+from collector.ledger.columns import EXCLUDED, FIRST_COUNT, FLAG_BITS, FLAGS, ID, RECUSED, Table
+from collector.ledger.grouping import firsts_of_runs, renumbered
 from fivenines_core.model.subject import service_of_key
 from fivenines_core.wire.counts import OUTCOMES
 from fivenines_core.wire.observation import Vantage
 from fivenines_core.wire.series import Series
 from fivenines_core.wire.totals import KINDS, TotalKey, Totals, key_of, sum_groups
+
+_START, _VERSION, _CODE, _FIRST_SUM = range(4)
+"""The columns of sums by interval and group. A code is ``group * FLAGS + flags``."""
 
 
 def failing_traffic(totals: Totals) -> Totals:
@@ -67,41 +70,35 @@ class TotalGrouping:
         return matches
 
     def sum_intervals(self, intervals: Sequence[tuple[int, int, Table]]) -> Table:
-        """Sum each interval's ``(start, version, table by series)`` by group.
-
-        The result's columns are the start, the version, ``group * FLAGS + flags``, and the counts of this kind.
-        """
-        # A table has the series ids, the flags, the outcomes and then the latency buckets. ``first`` is where the
-        # counts of this kind begin.
-        first = 2 + (len(OUTCOMES) if self._kind == "latency" else 0)
+        """Sum each interval's ``(start, version, table by series)`` by group."""
+        # A table's latency buckets follow its outcomes.
+        first = FIRST_COUNT + (len(OUTCOMES) if self._kind == "latency" else 0)
+        width = len(KINDS[self._kind])
         tables = [table for _, _, table in intervals]
         sizes = [table.shape[1] for table in tables]
-        sums = np.empty((3 + len(KINDS[self._kind]), sum(sizes)), dtype=np.int64)
-        # sums[0] and sums[1] hold the series ids and flags at first. Once sums[2] is computed from them, they are
-        # overwritten with the start and the version.
-        np.concatenate([table[:2] for table in tables], axis=1, out=sums[:2])
-        np.concatenate([table[first : first + len(sums) - 3] for table in tables], axis=1, out=sums[3:])
-        np.add((self.codes() * FLAGS).take(sums[0]), sums[1], out=sums[2])
-        sums[0] = np.repeat([start for start, _, _ in intervals], sizes)
-        sums[1] = np.repeat([version for _, version, _ in intervals], sizes)
-        row_keys = sums[0] * (len(self._group_numbers) * FLAGS) + sums[2]
-        if (row_keys[1:] > row_keys[:-1]).all():  # already sorted, and no two rows to add up
+        row_keys = np.concatenate([table[:FIRST_COUNT] for table in tables], axis=1)
+        sums = np.empty((_FIRST_SUM + width, sum(sizes)), dtype=np.int64)
+        sums[_START] = np.repeat([start for start, _, _ in intervals], sizes)
+        sums[_VERSION] = np.repeat([version for _, version, _ in intervals], sizes)
+        np.add((self.codes() * FLAGS).take(row_keys[ID]), row_keys[FLAG_BITS], out=sums[_CODE])
+        np.concatenate([table[first : first + width] for table in tables], axis=1, out=sums[_FIRST_SUM:])
+        sort_keys = sums[_START] * (len(self._group_numbers) * FLAGS) + sums[_CODE]
+        if (sort_keys[1:] > sort_keys[:-1]).all():  # already sorted, and no two rows to add up
             return sums
-        order = np.argsort(row_keys, kind="stable")
-        firsts = np.flatnonzero(np.diff(row_keys[order], prepend=-1))
-        return np.concatenate([sums[:3, order[firsts]], sum_groups(sums[3:], order, firsts)])
+        order = np.argsort(sort_keys, kind="stable")
+        firsts = firsts_of_runs(sort_keys[order])
+        return np.concatenate([sums[:_FIRST_SUM, order[firsts]], sum_groups(sums[_FIRST_SUM:], order, firsts)])
 
     def build_totals(self, summed: Sequence[Table], where: Mapping[str, str]) -> Totals:
         """Build totals from results of :meth:`sum_intervals`, for the keys that match ``where``."""
         if where:
             matches = self._matches(where)
-            summed = [table[:, matches[table[2] // FLAGS]] for table in summed]
+            summed = [table[:, matches[table[_CODE] // FLAGS]] for table in summed]
         combined = summed[0] if len(summed) == 1 else np.concatenate(summed, axis=1)
-        is_used = np.bincount(combined[2]) > 0
+        codes, key_of_rows = renumbered(combined[_CODE])
         unflagged_keys = list(self._group_numbers)
         keys = tuple(
             replace(unflagged_keys[number // FLAGS], recused=bool(number & RECUSED), excluded=bool(number & EXCLUDED))
-            for number in np.flatnonzero(is_used).tolist()
+            for number in codes.tolist()
         )
-        # The cumulative sum numbers the used codes 0, 1, 2 and so on, which makes them indexes into ``keys``.
-        return Totals(self._kind, keys, (np.cumsum(is_used) - 1)[combined[2]], combined[0], combined[1], combined[3:])
+        return Totals(self._kind, keys, key_of_rows, combined[_START], combined[_VERSION], combined[_FIRST_SUM:])

@@ -1,7 +1,7 @@
 """Async interface to the thread that writes the ledger, the collector's SQLite database (shell).
 
 Batches that are submitted at the same time form a group, which shares one transaction and one fsync. Each stored batch
-also becomes an entry of the *feed*, the ordered log that the alarm engine reads.
+also becomes an entry of the feed.
 """
 
 import asyncio
@@ -177,9 +177,9 @@ class LedgerWriter:
         return None if self._ledger.is_damaged or self._ledger.is_paused else self._ledger.problem
 
     def _report_results(self, jobs: list[_LedgerJob], results: list[Any], *, seconds: float | None = None) -> None:
-        ledger, call = self._ledger, self._thread.loop.call_soon_threadsafe
+        ledger = self._ledger
         position = (ledger.newest, ledger.issued, ledger.received_at)  # read now: the thread moves on
-        call(self._resolve, jobs, results, seconds, self._read_problem(), position)
+        self._thread.loop.call_soon_threadsafe(self._resolve, jobs, results, seconds, self._read_problem(), position)
 
     # --- on the loop ------------------------------------------------------------------------------------------------------
 

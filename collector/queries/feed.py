@@ -8,6 +8,7 @@ from collections.abc import Callable, Iterable, Iterator
 from pathlib import Path
 
 from collector.ledger.file import (
+    damage_error,
     is_damage,
     is_disk_failure,
 )
@@ -42,10 +43,12 @@ class FeedReader:
         tail = self._feed_tail()  # before the file is read, so that an entry that is committed meanwhile is in either
         if after < tail.after:
             loop = asyncio.get_running_loop()
-            page = await loop.run_in_executor(self._thread.executor, self._read_stored_feed, after, limit, tail)
+            oldest, entries = await loop.run_in_executor(
+                self._thread.executor, self._read_stored_feed, after, limit, tail
+            )
             # If the file gave no entries, go on with those in memory.
-            if page[1]:
-                return page
+            if entries:
+                return oldest, entries
         rows = tail.select(after, limit)
         return max(after, tail.after) + 1, _unpack_entries(body for _, _, body in rows)
 
@@ -61,11 +64,8 @@ class FeedReader:
                 with contextlib.closing(sqlite3.connect(uri, uri=True)) as database:
                     return _read_feed(database, after, limit, tail)
         except sqlite3.DatabaseError as error:
-            if (
-                tail.rows
-                and tail.rows[-1].received_at - tail.rows[0].received_at > REPAIR_WAIT_SECONDS
-                and (is_damage(error) or is_disk_failure(error))
-            ):
+            waiting_seconds = tail.rows[-1].received_at - tail.rows[0].received_at if tail.rows else 0.0
+            if waiting_seconds > REPAIR_WAIT_SECONDS and (is_damage(error) or is_disk_failure(error)):
                 return None, []
             raise
 
@@ -96,9 +96,7 @@ def _unpack_entries(bodies: Iterable[bytes]) -> list[bytes]:
         try:
             entry = zlib.decompress(body)
         except zlib.error as error:
-            damage = sqlite3.DatabaseError(f"a feed entry is damaged: {error}")
-            damage.sqlite_errorcode = sqlite3.SQLITE_CORRUPT
-            raise damage from error
+            raise damage_error(f"a feed entry is damaged: {error}") from error
         size += len(entry)
         if entries and size > FEED_BYTES_MAX:
             break

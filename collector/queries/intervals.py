@@ -12,7 +12,7 @@ import msgspec
 import numpy as np
 
 from collector.ledger import columns, rollup
-from collector.ledger.columns import Table
+from collector.ledger.columns import ID, Table
 from collector.ledger.exclusion import find_excluded_ids, flag_excluded, select_in_force
 from collector.ledger.file import (
     HistoryUnavailable,
@@ -94,11 +94,9 @@ class IntervalReader:
             return None
         ledger = read_ledger_name(database)
         history_version = history.catalog.newest_version(ledger, start, max_version)
-        return (
-            (history_version, history.read_interval(ledger, start, history_version))
-            if history_version > version
-            else None
-        )
+        if history_version <= version:
+            return None
+        return history_version, history.read_interval(ledger, start, history_version)
 
     def list_starts(self, database: sqlite3.Connection, first: int, end: float) -> list[int]:
         """Return the starts of the intervals in the span that the file or the history has."""
@@ -133,7 +131,7 @@ class IntervalReader:
         version, table = _read_columns(database, start, max_version, summary=summary, only=only)
         self.read_new_series(database)
         if not version:
-            names = ((number, self.series[number]) for number in np.unique(table[0]).tolist())
+            names = ((number, self.series[number]) for number in np.unique(table[ID]).tolist())
             exclusions = under_all_names(select_in_force(read_exclusions(database)), self._renames)
             table = flag_excluded(table, find_excluded_ids(exclusions, start, names))
         return version, table
@@ -191,7 +189,8 @@ def _read_columns(
             (summary, start, version_limit(max_version)),
         ).fetchone()
         if sealed:
-            return sealed[0], columns.unpack_table(sealed[1])
+            version, body = sealed
+            return version, columns.unpack_table(body)
         if max_version in (None, 0):
             return 0, _read_unsealed_table(database, start, only)
         return 0, columns.sum_tables([])

@@ -1,11 +1,9 @@
 """Read-only queries of the ledger, on their own connections and threads so that they never delay the writer (shell).
 
-The ledger stores request counts by series (a combination of dimensions) and five-minute interval. Recent intervals come
-from its SQLite file and are called *local* here. Older ones come from Parquet files, the *history*.
+Recent intervals come from its SQLite file and are called *local* here. Older ones come from the Parquet history.
 
-An interval that is still open has version 0. When it is finished it is *sealed* as version 1, and each later correction
-adds a version. A query reads the newest version, or the newest up to a requested one. Each sealed version also has a
-*summary*: the same counts by fewer dimensions, which is faster to read.
+A query reads the newest version, or the newest up to a requested one. Each sealed version also has a *summary*: the
+same counts by fewer dimensions, which is faster to read.
 """
 
 import asyncio
@@ -167,7 +165,8 @@ class LedgerReader:
 
     async def _read_under_all_names(self, read: Callable[..., T], where: Mapping[str, str]) -> list[T]:
         """Query the history once for each name under which the table in ``where`` may be stored."""
-        loop, filters = asyncio.get_running_loop(), stored_filters(where, self._renames)
+        loop = asyncio.get_running_loop()
+        filters = stored_filters(where, self._renames)
         return [await loop.run_in_executor(self._history_threads, partial(read, where=stored)) for stored in filters]
 
     async def keep_parts_rolled_up(self) -> None:

@@ -75,11 +75,10 @@ class LocalTotals:
         if history is not None:
             # Leave an interval to the history if that has the same version or a newer one. For an interval that has
             # version 0 here, any version in the history is enough.
-            local_versions = {
-                s: version
-                for s, version in local_versions.items()
-                if history.catalog.newest_version(ledger, s, max_version if version else None) < max(1, version)
-            }
+            for start, version in list(local_versions.items()):
+                in_history = history.catalog.newest_version(ledger, start, max_version if version else None)
+                if in_history and in_history >= version:
+                    del local_versions[start]
         self._intervals.read_new_series(database)
         if kind == "hosts":
             return ledger, frozenset(local_versions), self._sum_hosts(database, local_versions)
@@ -87,11 +86,8 @@ class LocalTotals:
         if parts in self.part_rollups.details():
             starts = range(first, math.ceil(end), INTERVAL_SECONDS)
             return ledger, *self.part_rollups.totals(database, kind, parts, starts, local_versions)
-        return (
-            ledger,
-            frozenset(local_versions),
-            self._sum_intervals(database, kind, local_versions, max_version, where),
-        )
+        totals = self._sum_intervals(database, kind, local_versions, max_version, where)
+        return ledger, frozenset(local_versions), totals
 
     def hours_to_roll_up(self, database: sqlite3.Connection) -> list[int]:
         """Return the hours whose roll-up of parts is due."""
@@ -114,7 +110,9 @@ class LocalTotals:
         """
         if not versions:
             return Totals.empty(kind)
-        grouping, batches, remaining = self._total_groupings[kind], [], set(versions)
+        grouping = self._total_groupings[kind]
+        batches = []
+        remaining = set(versions)
         # The series are read after the versions, so none that those versions refer to is missing.
         self._intervals.read_new_series(database)
         grouping.update(self._intervals.series)
@@ -142,7 +140,8 @@ class LocalTotals:
     ) -> Table:
         """Sum one interval by the groups of ``kind``. If it is not sealed yet, ``only`` limits the series read."""
         newest = database.execute(_NEWEST, (start, start + 1, version_limit(max_version))).fetchone()
-        key = (kind, start, newest[1] if newest else 0)
+        _, sealed_version = newest or (start, 0)
+        key = (kind, start, sealed_version)
         if key in self._sum_cache:
             return unpack_columns(self._sum_cache[key])
         version, table = self._intervals.read_with_exclusions(database, start, max_version, summary=True, only=only)

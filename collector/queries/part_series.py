@@ -13,7 +13,8 @@ from functools import cache
 import numpy as np
 from msgspec.structs import replace
 
-from collector.ledger.columns import EXCLUDED, FLAGS, RECUSED, Table, regroup, sum_tables
+from collector.ledger.columns import EXCLUDED, FIRST_COUNT, FLAG_BITS, FLAGS, ID, RECUSED, Table, regroup, sum_tables
+from collector.ledger.grouping import renumbered
 from fivenines_core.model.part_detail import MAX_SEPARATE_PARTS, PartDetail, small_parts_of
 from fivenines_core.model.subject import is_check
 from fivenines_core.wire.counts import OUTCOMES
@@ -25,14 +26,12 @@ from fivenines_core.wire.traffic import OTHER
 LARGE_SHARE = 0.02
 """A part with this share of an interval's requests stays apart, so that our own probes can be taken off its counts."""
 NO_PART = 0
-_ID = 0
-_FLAGS = 1
-_OUTCOMES = slice(2, 2 + len(OUTCOMES))
+_OUTCOMES = slice(FIRST_COUNT, FIRST_COUNT + len(OUTCOMES))
 _BAD = [_OUTCOMES.start + OUTCOMES.index(outcome) for outcome in BAD]
 START = -2
 VERSION = -1
 """A *dated* table holds several intervals, and has these two columns after its counts."""
-_PLACES = np.dtype([("part", np.int32), ("source", np.int32), ("if_small", np.int32)])
+_SUM_IDS = np.dtype([("part", np.int32), ("source", np.int32), ("if_small", np.int32)])
 """For each series, the ids of three sums to which it can be added.
 
 ``part`` sums its part over all hosts and zones. ``source`` sums all parts of its service, as the same side (servers or
@@ -46,19 +45,19 @@ class PartSeries:
     def __init__(self, series: Mapping[int, Series]) -> None:
         self._series = series
         self._first_ids: dict[TotalKey, int] = {}
-        self._places = np.zeros(1, _PLACES)
+        self._sum_ids = np.zeros(1, _SUM_IDS)
         self._key_of = cache(self._new_key)  # a report asks for the same thousands of parts dozens of times
         self.has_many_parts = False
         """True once any service has had more than ``MAX_SEPARATE_PARTS``."""
 
     def update(self) -> None:
         """Take in the series that are new since the last call."""
-        new = [self._places_of(number) for number in range(len(self._places), len(self._series) + 1)]
+        new = [self._sum_ids_of(number) for number in range(len(self._sum_ids), len(self._series) + 1)]
         if new:
-            self._places = np.concatenate([self._places, np.array(new, _PLACES)])
-            self.has_many_parts = bool(self._sources_with_many_parts(self._places).size)
+            self._sum_ids = np.concatenate([self._sum_ids, np.array(new, _SUM_IDS)])
+            self.has_many_parts = bool(self._sources_with_many_parts(self._sum_ids).size)
 
-    def _places_of(self, number: int) -> tuple[int, int, int]:
+    def _sum_ids_of(self, number: int) -> tuple[int, int, int]:
         series = self._series[number]
         part = series.part
         if series.vantage is Vantage.CANARY or part is None:
@@ -76,40 +75,42 @@ class PartSeries:
         if_small = number if stays_apart else -first_id("checks", together)
         return first_id("tables", series.table), first_id("tables", together), if_small
 
-    def _sources_with_many_parts(self, places: np.ndarray) -> np.ndarray:
+    def _sources_with_many_parts(self, sum_ids: np.ndarray) -> np.ndarray:
         # The first line finds the distinct parts, like np.unique. The second counts how many of them each source has.
-        parts = np.flatnonzero(np.bincount(places["part"]))
-        return np.flatnonzero(np.bincount(self._places["source"][parts]) > MAX_SEPARATE_PARTS)
+        parts = np.flatnonzero(np.bincount(sum_ids["part"]))
+        return np.flatnonzero(np.bincount(self._sum_ids["source"][parts]) > MAX_SEPARATE_PARTS)
 
     def reduce(self, table: Table, detail: PartDetail) -> Table:
         """Return one interval's counts in less detail."""
         if detail == "large":
             return self._with_small_parts_together(table)
-        parts = self._places["part"][table[_ID]]
+        parts = self._sum_ids["part"][table[ID]]
         is_wanted = parts != NO_PART
         if detail == "failing":
             is_wanted &= np.isin(parts, parts[has_failures(table)])
-        return regroup(table[: _OUTCOMES.stop].compress(is_wanted, axis=1), self._places["part"].astype(np.int64))
+        return regroup(table[: _OUTCOMES.stop].compress(is_wanted, axis=1), self._sum_ids["part"].astype(np.int64))
 
     def _with_small_parts_together(self, table: Table) -> Table:
-        places = self._places[table[_ID]]
+        sum_ids = self._sum_ids[table[ID]]
         requests = table[_OUTCOMES].sum(axis=0)
         # With weights, bincount sums the requests by id. Indexing the result gives each row the total of its own group.
-        of_part = np.bincount(places["part"], requests)[places["part"]]
-        of_source = np.bincount(places["source"], requests)[places["source"]]
-        is_one_of_many = np.isin(places["source"], self._sources_with_many_parts(places))
+        of_part = np.bincount(sum_ids["part"], requests)[sum_ids["part"]]
+        of_source = np.bincount(sum_ids["source"], requests)[sum_ids["source"]]
+        is_one_of_many = np.isin(sum_ids["source"], self._sources_with_many_parts(sum_ids))
         is_small = is_one_of_many & (of_part < LARGE_SHARE * of_source)
-        renumbered = table.copy()
-        renumbered[_ID, is_small] = places["if_small"][is_small]
-        return sum_tables([renumbered])
+        with_sum_ids = table.copy()
+        with_sum_ids[ID, is_small] = sum_ids["if_small"][is_small]
+        return sum_tables([with_sum_ids])
 
     def totals(self, kind: str, tables: list[Table]) -> Totals:
         """Return dated tables as totals."""
         if not tables:
             return Totals.empty(kind)
         rows = np.concatenate(tables, axis=1)
-        codes, key = _distinct(rows[_ID] * FLAGS + rows[_FLAGS])
-        keys = tuple(self._key_of(kind, *divmod(code, FLAGS)) for code in codes.tolist())
+        codes = rows[ID] * FLAGS + rows[FLAG_BITS]
+        lowest = codes.min(initial=0)  # the ids of sums of small parts are negative
+        distinct, key = renumbered(codes - lowest)
+        keys = tuple(self._key_of(kind, *divmod(code, FLAGS)) for code in (distinct + lowest).tolist())
         first = _OUTCOMES.stop if kind == "latency" else _OUTCOMES.start
         counts = rows[first : first + len(KINDS[kind])]
         totals = Totals(kind, keys, key, rows[START], rows[VERSION], counts)
@@ -120,13 +121,6 @@ class PartSeries:
         if number < 0 and key.table:
             return replace(key, table=small_parts_of(key.table))
         return key
-
-
-def _distinct(codes: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
-    """Return the distinct codes in order, and the place of each code among them. Unlike ``np.unique``, it does not sort."""
-    lowest = codes.min(initial=0)
-    is_used = np.bincount(codes - lowest) > 0
-    return np.flatnonzero(is_used) + lowest, (is_used.cumsum() - 1)[codes - lowest]
 
 
 def has_failures(table: Table) -> np.ndarray:
@@ -143,7 +137,7 @@ def summed_over_time(tables: Iterable[Table], start: int) -> Table:
     """Add up dated tables of outcomes, one at a time. The sums are dated ``start``, and claim no sealed version."""
     sums = np.zeros((len(OUTCOMES), 0), np.int64)  # indexed by outcome, and by id and flags as one code
     for table in tables:
-        codes = table[_ID] * FLAGS + table[_FLAGS]
+        codes = table[ID] * FLAGS + table[FLAG_BITS]
         if (missing := codes.max(initial=0) + 1 - sums.shape[1]) > 0:
             sums = np.pad(sums, ((0, 0), (0, missing)))
         for of_outcome, counts in zip(sums, table[_OUTCOMES], strict=True):
