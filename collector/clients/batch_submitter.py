@@ -1,4 +1,4 @@
-"""Write clients' request counts to the ledger, the collector's database, as numbered batches (shell).
+"""Write clients' request counts to the ledger as numbered batches (shell).
 
 A batch is identified by the customer, a random id of this process run (``boot``) and a sequence number.
 """

@@ -1,8 +1,6 @@
 """Buffer clients' request counts, per series and second, until they are written to the ledger (pure).
 
-The ledger is the collector's database. A series is one combination of customer, zone, table, operation, level and
-endpoint. The level says whether single attempts are counted, or calls including their retries. A reading holds the
-counts of one series in one second.
+A client has a series for each combination of zone, table, operation, level and endpoint.
 """
 
 from dataclasses import dataclass, field, replace
@@ -167,7 +165,8 @@ class CountBuffer:
         by_customer: dict[tuple[str, str], list[tuple[Series, int, _SecondCounts]]] = {}
         for (series, at), entry in self._counts_by_second.items():
             by_customer.setdefault((series.host, series.zone), []).append((series, at, entry))
-        self._counts_by_second, self._details_by_host = {}, {}
+        self._counts_by_second = {}
+        self._details_by_host = {}
         return [
             _build_batch(customer_and_zone, counted[start : start + READINGS_MAX])
             for customer_and_zone, counted in by_customer.items()

@@ -1,7 +1,6 @@
 """The HTTP endpoints that receive clients' OTLP metrics and Prometheus remote write (shell).
 
-A stream is one metric with one set of labels, and a point is its value at one time. The increase from point to point is
-counted as requests, and written to the ledger (the collector's database) before the response is sent.
+The increase from point to point is counted as requests, and written to the ledger before the response is sent.
 
 If the ledger cannot be written, the counts stay in memory and the response is 503. No more points are accepted until
 those counts are written. When the sender retries, its points are recognised as ``repeated``, so nothing is lost or
@@ -25,7 +24,7 @@ from collector.clients.directory import CustomerIdentity, UnknownCustomerError, 
 from collector.clients.payloads import JSON, PROTOBUF, RequestRejectedError, Series
 from collector.clients.pushed_doubts import PushedDoubts
 from collector.clients.pushed_services import PushedServices
-from collector.clients.streams import StreamPoint, StreamTracker, Values
+from collector.clients.streams import COUNT, StreamPoint, StreamTracker, Values
 from collector.ingest.batch import FUTURE_SECONDS, STATUS, RejectedError, RejectionReason
 from collector.ingest.body import BodyReader
 from collector.ingest.shape import COUNT_MAX
@@ -81,7 +80,8 @@ class MetricReceivers:
         try:
             if request.content_type not in (JSON, PROTOBUF):
                 raise RequestRejectedError(415, "content_type", f"Content-Type: {PROTOBUF} or {JSON}")  # noqa: TRY301
-            body, encoding = await self._read_body(request), request.headers.get("Content-Encoding", "identity").lower()
+            body = await self._read_body(request)
+            encoding = request.headers.get("Content-Encoding", "identity").lower()
             async with self._request_slots:
                 metrics = await asyncio.to_thread(payloads.read_otlp, body, content_type, encoding)
                 # The shield keeps a cancelled request from interrupting the work between counting and storing.
@@ -98,10 +98,9 @@ class MetricReceivers:
 
     async def _ingest_otlp(self, metrics: list[otlp.OtlpMetric]) -> int:
         """Count and store all points, and return the number rejected. Unrelated metrics are not rejections."""
-        # Below, the first flush refuses the request if earlier counts still cannot be written.
         duplicates = {id(metric) for metric in otlp.duplicate_metrics(metrics)}
         async with self._lock:
-            await self._flush()
+            await self._flush()  # it refuses the request if earlier counts still cannot be written
             results = []
             for process, own in groupby(metrics, self._process_of):
                 results += [
@@ -214,14 +213,13 @@ class MetricReceivers:
         series = client_series(customer, dimensions.operation, dimensions.level, dimensions.endpoint)
         series = replace(series, vantage=dimensions.vantage)
         at = point.at_ns // 10**9
-        # ``increase[0]`` is the number of new requests. Any further values are the buckets of a histogram.
-        if increase[0] and dimensions.outcome is None:
-            self._buffer.add_unobserved(series, at, increase[0])
-        elif increase[0] and dimensions.outcome is not None:
-            self._buffer.add(series, at, dimensions.outcome, increase[0])
-        if increase[0] and dimensions.refusal:
-            self._buffer.add_refusals(series, at, dimensions.refusal, increase[0])
-        if increase[0]:
+        if requests := increase[COUNT]:
+            if dimensions.outcome is None:
+                self._buffer.add_unobserved(series, at, requests)
+            else:
+                self._buffer.add(series, at, dimensions.outcome, requests)
+            if dimensions.refusal:
+                self._buffer.add_refusals(series, at, dimensions.refusal, requests)
             self._buffer.cover(series, at, covered_seconds)
         if dimensions.outcome is Outcome.SUCCESS:
             for bucket, count in latencies(increase).items():

@@ -14,7 +14,7 @@ from functools import cached_property
 from collector.clients import http_clients, http_servers
 from collector.clients.counting import PointDimensions
 from collector.clients.exponential import ExponentialBuckets, with_fixed_bounds
-from collector.clients.streams import StreamPoint, Values
+from collector.clients.streams import BUCKET_COUNTS, COUNT, StreamPoint, Values
 from collector.clients.vocabulary import (
     operation_of_label,
     outcome_of,
@@ -34,6 +34,7 @@ Value = str | int | float | bool | tuple["Value", ...]
 Attributes = Mapping[str, Value]
 
 POINTS_MAX = 50_000
+ATTRIBUTES_MAX = 128
 MAX_PROCESS_CHARS = 253
 """No name of a host or a pod is longer."""
 REPLICA_NUMBERS = 64
@@ -149,15 +150,19 @@ def with_exponential_buckets(point: DataPoint, name: str, buckets: ExponentialBu
         return point
     _, unit_ms = DURATIONS[name]
     counts, bounds = with_fixed_bounds(buckets, unit_ms)
-    if sum(counts) != point.values[0] or not to_counts(*counts):
+    if sum(counts) != point.values[COUNT] or not to_counts(*counts):
         return point  # its requests count all the same
     return replace(point, values=(*point.values, *counts), bounds=bounds)
 
 
 def dimensions_of(metric: OtlpMetric, point: DataPoint, config: CustomersConfig) -> PointDimensions | str:
     """Return the dimensions that a point counts, or the reason to skip it: ``other_metric`` or ``other_service``."""
-    level, unit_ms = DURATIONS.get(metric.name, (COUNTERS.get(metric.name), 0.0))
-    if level is None:
+    is_duration = metric.name in DURATIONS
+    if is_duration:
+        level, _ = DURATIONS[metric.name]
+    elif metric.name in COUNTERS:
+        level = COUNTERS[metric.name]
+    else:
         return "other_metric"
     attributes = point.attributes
     if metric.name in http_servers.METRICS:
@@ -167,8 +172,8 @@ def dimensions_of(metric: OtlpMetric, point: DataPoint, config: CustomersConfig)
         if port is not None:
             attributes = {**attributes, "server.port": port}
     endpoint = _endpoint(attributes, config)
-    # Only durations have a unit. The fivenines counters are always about the database, and name their own outcome.
-    if unit_ms and not _is_store_request(attributes, endpoint, config):
+    # The fivenines counters are always about the database, and name their own outcome.
+    if is_duration and not _is_store_request(attributes, endpoint, config):
         return _service_dimensions(metric, attributes, config) or "other_service"
     return PointDimensions(
         customer=_first_text(metric.resource, "service.name"),
@@ -177,7 +182,7 @@ def dimensions_of(metric: OtlpMetric, point: DataPoint, config: CustomersConfig)
         operation=_operation(attributes),
         level=level,
         endpoint=endpoint,
-        outcome=_infer_outcome(metric, attributes) if unit_ms else _reported_outcome(attributes),
+        outcome=_infer_outcome(metric, attributes) if is_duration else _reported_outcome(attributes),
     )
 
 
@@ -269,11 +274,13 @@ def latency_buckets(metric: OtlpMetric, point: DataPoint, increase: Values) -> d
     by_bucket: dict[int, int] = {}
     if metric.name not in DURATIONS or not point.bounds:
         return by_bucket
-    # ``increase`` holds the count, a bucket for each bound, and one for everything above the last.
-    if len(increase) != len(point.bounds) + 2 or sum(increase[1:]) != increase[0]:
+    counts = increase[BUCKET_COUNTS]
+    # There is a bucket for each bound, and one for everything above the last.
+    if len(counts) != len(point.bounds) + 1 or sum(counts) != increase[COUNT]:
         return by_bucket
-    lower_ends = (0.0, *(round(bound * DURATIONS[metric.name][1], 6) for bound in point.bounds))
-    for lower, count in zip(lower_ends, increase[1:], strict=True):
+    _, unit_ms = DURATIONS[metric.name]
+    lower_ends = (0.0, *(round(bound * unit_ms, 6) for bound in point.bounds))
+    for lower, count in zip(lower_ends, counts, strict=True):
         if count:
             index = bisect_right(LATENCY_BOUNDS_MS, lower)
             by_bucket[index] = by_bucket.get(index, 0) + count

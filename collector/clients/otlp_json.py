@@ -11,6 +11,7 @@ import msgspec
 
 from collector.clients.exponential import EXPONENTIAL_BUCKETS_MAX, ExponentialBuckets
 from collector.clients.otlp import (
+    ATTRIBUTES_MAX,
     CUMULATIVE,
     DELTA,
     NO_VALUE,
@@ -156,5 +157,5 @@ def _convert_metric(resource: Attributes, scope: str, metric: _JsonMetric) -> It
 
 
 def _to_attributes(pairs: list[_KeyValue]) -> Attributes:
-    """Convert up to 128 attributes, as many as the protobuf decoder keeps. Values of other types are left out."""
-    return {pair.key: value for pair in pairs[:128] if (value := pair.value.unwrap()) is not None}
+    """Convert the first attributes. Values of other types are left out."""
+    return {pair.key: value for pair in pairs[:ATTRIBUTES_MAX] if (value := pair.value.unwrap()) is not None}

@@ -10,6 +10,9 @@ from collections.abc import Iterator
 VARINT, FIXED64, BYTES, FIXED32 = 0, 1, 2, 5
 _F64, _U64, _I64 = struct.Struct("<d"), struct.Struct("<Q"), struct.Struct("<q")
 _SIZES = {FIXED64: 8, FIXED32: 4}
+_WIRE_TYPE_BITS = 3
+_WIRE_TYPE_MASK = 0b111
+"""A field begins with a tag, whose lowest bits are its wire type, and whose other bits are its number."""
 
 Field = tuple[int, int | memoryview]
 """A field's number and value: an integer for a varint, or the bytes for any other wire type."""
@@ -20,7 +23,10 @@ class ProtobufError(ValueError):
 
 
 def varint(data: memoryview, at: int) -> tuple[int, int]:
-    """Decode the varint at offset ``at``, and return it with the offset after it."""
+    """Decode the varint at offset ``at``, and return it with the offset after it.
+
+    Each byte holds seven bits of the value, lowest first. Its highest bit says that another byte follows.
+    """
     value = shift = 0
     while True:
         if at >= len(data) or shift > 63:
@@ -38,7 +44,8 @@ def fields(data: memoryview) -> Iterator[Field]:
     at = 0
     while at < len(data):
         tag, at = varint(data, at)
-        number, wire_type = tag >> 3, tag & 7
+        number = tag >> _WIRE_TYPE_BITS
+        wire_type = tag & _WIRE_TYPE_MASK
         if number == 0:
             raise ProtobufError("field 0")
         if wire_type == VARINT:
@@ -86,7 +93,7 @@ def signed(value: int | memoryview) -> int:
 
 
 def zigzag(value: int | memoryview) -> int:
-    """Decode an ``sint32`` field."""
+    """Decode an ``sint32`` field, in which 0, 1, 2, 3 stand for 0, -1, 1, -2."""
     unsigned = number(value)
     return -(unsigned + 1) // 2 if unsigned % 2 else unsigned // 2
 

@@ -1,12 +1,12 @@
 """Find signs that the metrics which a service's servers or clients push are miscounted (pure).
 
-Each *doubt* is a sentence with the cause and the remedy. None of them stops the counting.
+None of these doubts stops the counting.
 """
 
 from collections.abc import Mapping
 
 from collector.clients.otlp import DURATIONS, DataPoint, OtlpMetric, latency_buckets
-from collector.clients.streams import StreamPoint
+from collector.clients.streams import COUNT, StreamPoint
 from collector.ingest.submission import LastPoint
 from fivenines_core.wire.series import PUSHED_DOUBT_SECONDS, PUSHED_ROLE, ScrapeState
 
@@ -29,9 +29,9 @@ class PushedDoubts:
 
     def check_buckets(self, source: str, metric: OtlpMetric, point: DataPoint, now: float) -> None:
         """Note if a histogram of successes cannot show which of them were slow."""
-        service, _, _ = source.partition("/")
+        service, _, _ = source.partition("/")  # the rest is "servers" or "clients", and no part
         limit_ms = self._slow_ms.get(service)
-        if limit_ms is None or not point.values[0]:
+        if limit_ms is None or not point.values[COUNT]:
             return
         _, unit_ms = DURATIONS[metric.name]
         # The first bound from the limit on takes its place. With an SDK's default bounds and seconds, that is 5 s.
@@ -47,7 +47,7 @@ class PushedDoubts:
         if point.delta:
             # Such a point is dropped as repeated. One that was really sent again would not end within the last one.
             is_shared = 0 < last.start_ns < point.at_ns < last.at_ns
-        elif point.at_ns <= last.at_ns or point.values[0] >= last.values[0]:
+        elif point.at_ns <= last.at_ns or point.values[COUNT] >= last.values[COUNT]:
             is_shared = False
         else:
             is_shared = point.is_unbroken or self._count_fall(last.stream, now) >= FALLS_MIN

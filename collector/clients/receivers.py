@@ -24,9 +24,9 @@ if TYPE_CHECKING:
 class ClientReceivers:
     """The UDP server for AWS SDK monitoring (CSM) events, and the HTTP endpoints for OTLP and remote write.
 
-    The endpoints are added to the collector's token-protected HTTP server. ``ledger``, the collector's database,
-    supplies the state from before the last restart: the last counted value of each metric, and the customers that were
-    sending SDK events. Each receiver is imported at its first use.
+    The endpoints are added to the collector's token-protected HTTP server. ``ledger`` supplies the state from before
+    the last restart: the last counted value of each metric, and the customers that were sending SDK events.
+    Each receiver is imported at its first use.
     """
 
     def __init__(

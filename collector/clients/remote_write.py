@@ -38,6 +38,16 @@ TARGETS_MAX = 100
 SETTLES_NS = 120 * 10**9
 """The time after a program's first sample during which its other, already existing series may still be arriving."""
 
+START_SECONDS_MAX = 2**33
+"""A later start time would not fit in 64 bits as nanoseconds."""
+
+# The numbers of the fields, each named after its message and itself.
+_REQUEST_SERIES, _REQUEST_METADATA = 1, 3
+_METADATA_TYPE, _METADATA_NAME = 1, 2
+_SERIES_LABEL, _SERIES_SAMPLE = 1, 2
+_LABEL_NAME, _LABEL_VALUE = 1, 2
+_SAMPLE_VALUE, _SAMPLE_TIME = 1, 2
+
 Labels = Mapping[str, str]
 ScrapeLabels = tuple[tuple[str, str], ...]
 """The sorted labels that all series of one program share."""
@@ -58,30 +68,32 @@ def read(body: bytes) -> Iterator[tuple[Labels, tuple[RemoteSample, ...]]]:
     """
     count = 0
     for field, value in fields(memoryview(body)):
-        if field == 1:
+        if field == _REQUEST_SERIES:
             count += 1
             if count > SERIES_MAX:
                 raise ProtobufError(f"more than {SERIES_MAX} series")
             yield _read_series(message(value))
-        elif field == 3:
-            # In ``MetricMetadata``, field 1 is the type and field 2 the metric's name.
+        elif field == _REQUEST_METADATA:
             metadata = dict(fields(message(value)))
-            if metadata.get(1) == GAUGE:
-                yield {"__name__": text(metadata.get(2, memoryview(b""))), TYPE: "gauge"}, ()
+            if metadata.get(_METADATA_TYPE) == GAUGE:
+                yield {"__name__": text(metadata.get(_METADATA_NAME, memoryview(b""))), TYPE: "gauge"}, ()
 
 
 def _read_series(data: memoryview) -> tuple[Labels, tuple[RemoteSample, ...]]:
     labels: dict[str, str] = {}
     samples = []
     for field, value in fields(data):
-        if field == 1:
-            pair = {
-                label_field: text(content) for label_field, content in fields(message(value)) if label_field in (1, 2)
-            }
-            labels[pair.get(1, "")] = pair.get(2, "")
+        if field == _SERIES_LABEL:
+            name = label_value = ""
+            for label_field, content in fields(message(value)):
+                if label_field == _LABEL_NAME:
+                    name = text(content)
+                elif label_field == _LABEL_VALUE:
+                    label_value = text(content)
+            labels[name] = label_value
             if len(labels) > LABELS_MAX:
                 raise ProtobufError(f"more than {LABELS_MAX} labels")
-        elif field == 2:
+        elif field == _SERIES_SAMPLE:
             samples.append(_read_sample(message(value)))
             if len(samples) > SAMPLES_MAX:
                 raise ProtobufError(f"more than {SAMPLES_MAX} samples of a series")
@@ -89,13 +101,16 @@ def _read_series(data: memoryview) -> tuple[Labels, tuple[RemoteSample, ...]]:
 
 
 def _read_sample(data: memoryview) -> RemoteSample:
-    at, value, ended = 0, 0.0, False
+    at_ms = 0
+    value = 0.0
+    has_ended = False
     for field, content in fields(data):
-        if field == 1:
-            value, ended = double(content), bytes(message(content)) == STALE
-        elif field == 2:
-            at = signed(content)
-    return RemoteSample(at, None if ended else value)
+        if field == _SAMPLE_VALUE:
+            value = double(content)
+            has_ended = bytes(message(content)) == STALE
+        elif field == _SAMPLE_TIME:
+            at_ms = signed(content)
+    return RemoteSample(at_ms, None if has_ended else value)
 
 
 class CounterMapper:
@@ -138,9 +153,8 @@ class CounterMapper:
             starts = self._start_times.setdefault(_instance_of(labels), {})
             if len(starts) >= TARGETS_MAX:
                 starts.clear()
-            starts[_sorted_pairs(labels, self._replica_labels | {"__name__"})] = int(
-                max(0.0, min(samples[-1].value, 2**33)) * 1e9
-            )
+            start_seconds = max(0.0, min(samples[-1].value, START_SECONDS_MAX))
+            starts[_sorted_pairs(labels, self._replica_labels | {"__name__"})] = int(start_seconds * 1e9)
 
     def to_stream_point(self, labels: Labels, sample: RemoteSample) -> StreamPoint | str:
         """Convert a sample to the form from which :mod:`collector.clients.streams` computes increases.

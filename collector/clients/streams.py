@@ -9,7 +9,7 @@ last week. The value is counted only if all of it accrued while the collector wa
 baseline for the next point. To help decide, streams are grouped by source, the program that reports them: if a
 long-known source gains a new stream, that stream began at zero.
 
-Each stream's last point is stored in the ledger (the collector's database) in the same transaction as its counts
+Each stream's last point is stored in the ledger in the same transaction as its counts
 (:class:`collector.ingest.submission.ClientSubmission`), so a restarted collector resumes where it stopped.
 
 References: the OpenTelemetry metrics data model, "Single-Writer" and "Resets and Gaps"; Grafana Mimir, "Configure
@@ -27,6 +27,10 @@ from collector.ingest.submission import LastPoint
 from fivenines_core.wire.series import seconds_covered
 
 Values = tuple[int, ...]
+"""The number of requests, followed by the buckets if it is a histogram."""
+COUNT = 0
+BUCKET_COUNTS = slice(1, None)
+"""The positions in ``Values``."""
 
 SECOND_NS = 10**9
 FORGET_NS = 3_600 * SECOND_NS
@@ -115,9 +119,8 @@ class StreamTracker:
     def apply(self, point: StreamPoint) -> Values | str:
         """Record a point and return its increase, or a code: ``repeated``, ``baseline``, ``too_many_streams``."""
         stream = digest_of(point.stream)
-        last = self._last_points.pop(stream, None) or self._pop_legacy_point(
-            point
-        )  # reinserted last, so the order is by latest point
+        # The stream is taken out and put back last, so that the streams stay in the order of their latest points.
+        last = self._last_points.pop(stream, None) or self._pop_legacy_point(point)
         if last is None and not self._make_room(point.at_ns):
             return "too_many_streams"
         settled_ns = 0 if point.delta else self._source_settled_ns(point)
@@ -131,7 +134,8 @@ class StreamTracker:
         if last is not None and increase is None and not _stays_lower(last, point):
             self._last_points[stream] = last
             return "repeated"
-        accepted = self._last_points[stream] = LastPoint(stream, point.at_ns, point.start_ns, point.values)
+        accepted = LastPoint(stream, point.at_ns, point.start_ns, point.values)
+        self._last_points[stream] = accepted
         program = _digest_of_source(point.program)
         if last is not None:
             # After a restart, only the stored points tell when the program last reported.
@@ -139,9 +143,8 @@ class StreamTracker:
         self._report_times.record(program, point.at_ns)
         if point.replica:
             self._followed_replicas[stream] = point.replica
-        if increase is None or (
-            last is not None and last.at_ns // PERSIST_INTERVAL_NS != point.at_ns // PERSIST_INTERVAL_NS
-        ):
+        is_due = last is not None and last.at_ns // PERSIST_INTERVAL_NS != point.at_ns // PERSIST_INTERVAL_NS
+        if increase is None or is_due:
             self.unwritten.append(accepted)
         return "baseline" if increase is None else increase
 
@@ -184,7 +187,8 @@ class StreamTracker:
             self._sources.pop(source, None)
             if len(self._sources) >= self._max_streams:
                 del self._sources[next(iter(self._sources))]
-            record = self._sources[source] = LastPoint(source, point.at_ns, settled_ns, ())
+            record = LastPoint(source, point.at_ns, start_ns=settled_ns, values=())
+            self._sources[source] = record
             self.unwritten.append(record)
         return record.start_ns
 
@@ -221,11 +225,11 @@ def _difference(last: LastPoint, point: StreamPoint) -> Values | None:
     if not point.is_unbroken and _has_restarted(last, point):
         return point.values
     increase = tuple(now - before for now, before in zip(point.values, last.values, strict=False))
-    if increase[0] < 0:
+    if increase[COUNT] < 0:
         return None
     buckets_consistent = len(last.values) == len(point.values) and min(increase) >= 0
-    # The first value is the number of requests. It still counts if the histogram's buckets after it cannot be compared.
-    return increase if buckets_consistent else increase[:1]
+    # The requests still count if the histogram's buckets cannot be compared.
+    return increase if buckets_consistent else (increase[COUNT],)
 
 
 def _has_restarted(last: LastPoint, point: StreamPoint) -> bool:
@@ -233,8 +237,7 @@ def _has_restarted(last: LastPoint, point: StreamPoint) -> bool:
 
     The program's clock may run ahead, so a start time in the future counts as a restart only once.
     """
-    before, now = last.values[0], point.values[0]
-    return point.start_ns > max(last.at_ns, last.start_ns) or was_reset(before, now)
+    return point.start_ns > max(last.at_ns, last.start_ns) or was_reset(last.values[COUNT], point.values[COUNT])
 
 
 def _stays_lower(last: LastPoint, point: StreamPoint) -> bool:

@@ -1,6 +1,6 @@
 """Turn the collector's feed into Prometheus remote-write requests, deterministically (pure).
 
-The feed is the ordered log of the counts that the collector has received, and a cursor is an entry's position in it.
+A cursor is an entry's position in the feed.
 Prometheus expects running totals at regular times, so the entries are grouped into time slots of fixed length. Each
 slot yields a frame. For example, with 5 s slots, if entries 7 to 9 arrive between 12:00:00 and 12:00:05, the frame
 says: send the totals up to entry 9 with the timestamp 12:00:05.
@@ -74,7 +74,7 @@ def is_full(before: Frame, frame: Frame) -> bool:
 
 
 def _slot_end(at_ms: int, step_ms: int) -> int:
-    return -(-at_ms // step_ms) * step_ms
+    return -(-at_ms // step_ms) * step_ms  # rounded up
 
 
 SeriesKey = tuple[str, tuple[tuple[str, str], ...]]

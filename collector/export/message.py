@@ -16,6 +16,13 @@ HEADERS = {
     "Content-Encoding": "snappy",
     "X-Prometheus-Remote-Write-Version": "0.1.0",
 }
+# The numbers of the fields, each named after its message and itself.
+_REQUEST_SERIES = 1
+_SERIES_LABEL, _SERIES_SAMPLE = 1, 2
+_LABEL_NAME, _LABEL_VALUE = 1, 2
+_SAMPLE_VALUE_TAG = b"\x09"  # field 1, of 64 bits
+_SAMPLE_TIME_TAG = b"\x10"  # field 2, a varint
+_LENGTH_DELIMITED = 2
 _VALUE = struct.Struct("<d")
 STALE_MARKER: float = _VALUE.unpack(bytes.fromhex("02000000 0000f07f"))[0]
 """The NaN that ends a series at once, not after five minutes. Source: Remote-Write 1.0, "Stale Markers"."""
@@ -33,22 +40,23 @@ def varint(number: int) -> bytes:
 
 def field(number: int, body: bytes) -> bytes:
     """Encode a length-delimited field."""
-    return varint(number << 3 | 2) + varint(len(body)) + body
+    return varint(number << 3 | _LENGTH_DELIMITED) + varint(len(body)) + body
 
 
 def labels(name: str, pairs: Labels) -> bytes:
-    """Encode ``TimeSeries.labels`` (field 1), including the metric's name."""
+    """Encode ``TimeSeries.labels``, including the metric's name."""
     ordered = sorted([("__name__", name), *pairs])
-    return b"".join(field(1, field(1, _utf8(key)) + field(2, _utf8(value))) for key, value in ordered)
+    encoded = (field(_LABEL_NAME, _utf8(key)) + field(_LABEL_VALUE, _utf8(value)) for key, value in ordered)
+    return b"".join(field(_SERIES_LABEL, label) for label in encoded)
 
 
 def series(encoded_labels: bytes, points: Points) -> bytes:
-    """Encode one ``TimeSeries`` as field 1 of the request. ``points`` must be in time order."""
-    # 0x09 and 0x10 are the tags of a sample's value (field 1, 64 bits) and of its timestamp (field 2, a varint).
+    """Encode one ``TimeSeries`` as a field of the request. ``points`` must be in time order."""
     samples = b"".join(
-        field(2, b"\x09" + _VALUE.pack(value) + b"\x10" + varint(milliseconds)) for milliseconds, value in points
+        field(_SERIES_SAMPLE, _SAMPLE_VALUE_TAG + _VALUE.pack(value) + _SAMPLE_TIME_TAG + varint(milliseconds))
+        for milliseconds, value in points
     )
-    return field(1, encoded_labels + samples)
+    return field(_REQUEST_SERIES, encoded_labels + samples)
 
 
 def request(encoded_series: Iterable[bytes]) -> bytes:

@@ -1,6 +1,5 @@
 """Push the collector's counts to one Prometheus remote-write receiver, retrying until they are accepted (shell).
 
-The sender reads the feed, the ordered log of ingested counts, in which a cursor is an entry's position.
 :mod:`collector.export.batches` groups the entries into frames, each of which gives the running totals at one timestamp.
 :mod:`collector.export.position` saves the progress: the last frame accepted (``told``) and the frames in flight
 (``sending``).
