@@ -2,9 +2,6 @@
 
 A *checkpoint* has a target's baselines as of one entry of the feed. It is up to a minute older than the collector's
 stop, so the first increase after the restart also has requests that are in the ledger already. The feed says which.
-
-A *baseline* holds the counter values with which the next scrape is compared. The *feed* is the ordered log of the
-counts that the collector has stored.
 """
 
 from collections import Counter

@@ -1,7 +1,7 @@
 """Keep a checkpoint of each metrics page in a file, and resume from it after a restart (shell).
 
-A checkpoint holds the counters' last values (*baselines*) and a *cursor*: a position in the feed, which is the ledger's
-ordered log. Counts that were stored after that position are read from the feed, so that they are not counted again.
+A checkpoint holds the counters' baselines and a cursor, which is a position in the feed. Counts that were stored after
+that position are read from the feed, so that they are not counted again.
 
 If anything is in doubt, a checkpoint is ignored. The time in which the collector was off is then not counted.
 """

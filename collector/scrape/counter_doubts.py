@@ -1,6 +1,6 @@
 """Find signs that settings name the wrong counter, or divide it by the wrong label (pure).
 
-Each *doubt* is a sentence with the cause and the remedy. Those about statuses are in :mod:`collector.scrape.doubts`.
+The doubts about statuses are in :mod:`collector.scrape.doubts`.
 """
 
 from collections.abc import Iterator, Sequence

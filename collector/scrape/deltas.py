@@ -1,7 +1,6 @@
 """Turn servers' cumulative counters into increases between scrapes, and count failed scrapes (pure).
 
-For example, a counter that reads 100 and then 130 has an increase of 30. Increases are stored in the ledger (the
-collector's database) as readings. A reading holds the counts of one series, that is one set of labels, in one second.
+For example, a counter that reads 100 and then 130 has an increase of 30.
 
 In the bundled store (the demo database), a router forwards each request to storage nodes, and both count it. Their
 counts must never be added together, so a series has either a ``router`` label or a ``node`` label, but not both.
@@ -143,6 +142,7 @@ class ScrapeGaps:
 
     def __init__(self) -> None:
         self._failed_scrapes: dict[tuple[str, str, int, str], int] = {}
+        """By zone, target, start of the interval and reason."""
 
     def record(self, target: ScrapeTarget, problem: str, at: float) -> None:
         """Count one scheduled scrape that gave no usable data."""

@@ -1,6 +1,6 @@
 """Find settings of a counter that are valid, but would miscount an outage (pure).
 
-Each *doubt* is a sentence with the cause and the remedy. None is an error, since the settings may be meant.
+No doubt is an error, since the settings may be meant.
 
 The setting ``total`` selects the requests, ``bad`` the failures among them, and ``excluded`` those that do not count.
 """
@@ -50,6 +50,7 @@ _CALLERS_OWN = re.compile("3[0-9x]{2}|40[0134]|4xx|NotFound|NOT_FOUND|InvalidArg
 """The statuses that any caller can provoke from a healthy service."""
 _TARGET_LABELS = ("metrics_path",)
 """Prometheus adds these to every series of a target, so they are not about its requests."""
+_PATTERN_OPERATORS = {"=": "=~", "!=": "!~"}
 _LOOKS_LIKE_PATTERN = re.compile(r"\.[.*+]|[|*\[]|\\d")
 
 
@@ -103,21 +104,21 @@ def _idle_conditions(settings: CountedRequests, all_series: Sequence[CountedSeri
             seen = values_of(matcher.label, all_series)
             possible = possible_values(matcher.label, seen)
             written = f"{format_matchers((matcher,))} in {setting}"
-            if (
-                "~" not in matcher.operator
-                and _LOOKS_LIKE_PATTERN.search(matcher.value)
-                and not _is_literal(matcher, seen)
-            ):
-                yield f"{written} is taken literally; for a pattern, write {matcher.operator[0]}~"
+            if _is_meant_as_pattern(matcher, seen):
+                yield f"{written} is taken literally; for a pattern, write {_PATTERN_OPERATORS[matcher.operator]}"
             elif possible and not any(matcher.matches({matcher.label: value}) for value in (*seen, *possible, "")):
-                yield f"{written} can never match; the counter spells its values like {', '.join(sorted(possible & seen)[-3:])}"
+                examples = ", ".join(sorted(possible & seen)[-3:])
+                yield f"{written} can never match; the counter spells its values like {examples}"
             elif setting == "total" and all_series and not seen and matcher.value:
                 yield f"{written} leaves nothing out, because the counter has no label {matcher.label}"
 
 
-def _is_literal(matcher: Matcher, seen: set[str]) -> bool:
+def _is_meant_as_pattern(matcher: Matcher, seen: set[str]) -> bool:
+    """Return whether a condition such as ``code="5.."`` seems to lack its tilde."""
+    if matcher.operator not in _PATTERN_OPERATORS or not _LOOKS_LIKE_PATTERN.search(matcher.value):
+        return False
     # Frameworks name their fallback route /* or /**.
-    return matcher.value in seen or matcher.value.endswith(("/*", "/**"))
+    return matcher.value not in seen and not matcher.value.endswith(("/*", "/**"))
 
 
 def _failures_outside_total(settings: CountedRequests, all_series: Sequence[CountedSeries]) -> Iterator[str]:
@@ -217,14 +218,15 @@ def _overruled_failures(settings: CountedRequests, all_series: Iterable[CountedS
             if not match_all(excluded, series.labels):
                 continue
             labels = {matcher.label for matcher in excluded}
-            status = readable(series.labels.get(excluded[0].label, ""))
+            first = excluded[0]  # a message names only one condition
+            status = readable(series.labels.get(first.label, ""))
             if labels <= named_in_bad:
                 yield f"both bad and excluded name {status!r}, so it is left out; make excluded narrower"
             elif not all(map(is_status_label, labels)):
                 continue
             # A failure that ``excluded`` spells out is left out on purpose, unlike one that a pattern happens to match.
-            elif is_failure_status(excluded[0].label, status) and status not in excluded[0].value:
-                yield f"{_explained(spelt_out(excluded[0].label, status))} is left out; take it out of excluded, and add it to bad"
+            elif is_failure_status(first.label, status) and status not in first.value:
+                yield f"{_explained(spelt_out(first.label, status))} is left out; take it out of excluded, and add it to bad"
             elif all(map(is_success_status, statuses_in(series.labels).values())):
                 yield f"{status} is left out, so a few errors look like an outage; take it out of excluded"
 

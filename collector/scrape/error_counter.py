@@ -1,6 +1,8 @@
 """Count the failures that a second counter holds, which the ``errors`` setting names (pure).
 
-Its samples get the label ``ERRORS_LABEL``, and are then followed together with those of ``total``.
+The samples of a page are kept by their labels, such as ``{route="/"}``, which both counters may have. So those of the
+second counter get one more label, as in ``{__second_counter__="errors_total",route="/"}``. Both counters can then be
+followed together, and a restart resets both.
 """
 
 from collections import Counter
@@ -16,6 +18,7 @@ from fivenines_core.wire.traffic import OTHER
 
 ERRORS_LABEL = "__second_counter__"
 """Its value is the name of the second counter. Prometheus reserves such labels, so no program has this one."""
+_ERRORS_LABEL_START = "{" + ERRORS_LABEL
 UNMATCHED_SECONDS = 90
 """An error waits this long for its request to appear in ``total``, which is more than one scrape by Prometheus."""
 
@@ -29,14 +32,14 @@ Unmatched = Mapping[tuple[Series, str], list[_Errors]]
 """By series and part, the errors that have not been taken off ``total`` yet, oldest first."""
 
 
-def as_error(sample: str, counter: str) -> str:
-    """Return the canonical labels of a sample of the second counter, with ``ERRORS_LABEL`` in front."""
-    return f'{{{ERRORS_LABEL}="{counter}",{sample[1:]}'
+def with_errors_label(labels: str, counter: str) -> str:
+    """Put ``ERRORS_LABEL`` first among the labels of a sample of the second counter."""
+    return f'{_ERRORS_LABEL_START}="{counter}",{labels[1:]}'  # their own opening brace is dropped
 
 
-def is_error(sample: str) -> bool:
-    """Return whether :func:`as_error` has made these labels."""
-    return sample.startswith(ERRORS_LABEL, 1)
+def has_errors_label(labels: str) -> bool:
+    """Return whether these are the labels of a sample of the second counter."""
+    return labels.startswith(_ERRORS_LABEL_START)
 
 
 def undivided(parts: PartReadings) -> PartReadings:
@@ -54,7 +57,7 @@ def undivided(parts: PartReadings) -> PartReadings:
 
 
 def without_errors(readings: Iterable[PartReadings], before: Unmatched) -> tuple[tuple[PartReadings, ...], Unmatched]:
-    """Take the failures off the successes, for a ``total`` that holds both. Also return those that remain to be.
+    """Take the failures off the successes, for a ``total`` that holds both. Also return the errors that are left.
 
     Many programs count a request at its start and its error at its end, so the two may be in different scrapes. A quiet
     service that fails every request would otherwise seem to fail only half of them.
@@ -65,6 +68,7 @@ def without_errors(readings: Iterable[PartReadings], before: Unmatched) -> tuple
         for part, count in parts.counts.get(Outcome.SERVER_FAULT, {}).items():
             unmatched[parts.series, part] = [*unmatched.get((parts.series, part), ()), _Errors(parts.at, count)]
         successes = dict(parts.counts.get(Outcome.SUCCESS, {}))
+        # Every waiting error may expire now, but only those of this series can be matched.
         for series, part in list(unmatched):
             recent = [errors for errors in unmatched.pop((series, part)) if parts.at - errors.at <= UNMATCHED_SECONDS]
             if series == parts.series and part in successes:
@@ -73,7 +77,7 @@ def without_errors(readings: Iterable[PartReadings], before: Unmatched) -> tuple
                 unmatched[series, part] = recent
         counts = parts.counts | {Outcome.SUCCESS: {part: count for part, count in successes.items() if count}}
         counts = {outcome: by_part for outcome, by_part in counts.items() if by_part}
-        # The second counter may hold 4xx too, which are then no successes any more.
+        # A 4xx that the second counter holds is no success any more. ``&`` keeps the smaller count of each part.
         refused_successes = dict(Counter(parts.refused_successes) & Counter(successes))
         if counts or parts.latency:
             corrected.append(replace(parts, counts=counts, refused_successes=refused_successes))

@@ -22,7 +22,8 @@ from collector.scrape.prometheus_websockets import WebSockets
 from collector.scrape.series_tracker import SAME_SCRAPE_SECONDS, Process, SeriesTracker, Track, process_of
 from fivenines_core.wire.interval import interval_of
 
-SINCE, AT, REQUESTS = range(3)
+_COLUMN_COUNT = 3
+SINCE, AT, REQUESTS = range(_COLUMN_COUNT)
 """The columns of a table of increases: the times of two samples, and the requests between them."""
 
 
@@ -88,7 +89,7 @@ def increases_of(
     tracks = []
     for counter, is_judged in zip(counters, all_judged, strict=True):
         is_shown = is_judged.copy()
-        is_shown[:-1] |= is_judged[1:]
+        is_shown[:-1] |= is_judged[1:]  # and the sample before each judged one
         tracks.append(counter.where(is_shown).as_track())
 
     tracker = SeriesTracker(replica_labels)
@@ -101,9 +102,10 @@ def increases_of(
 
     tables = []
     for counter, is_judged, track in zip(counters, all_judged, tracks, strict=True):
-        tracked = np.array(by_track[id(track)], np.float64).reshape(-1, 3)
+        tracked = np.array(by_track[id(track)], np.float64).reshape(-1, _COLUMN_COUNT)
         # The tracker's other increases reach across the steady samples that it was not shown.
-        judged = tracked[is_judged[counter.times.searchsorted(tracked[:, AT])]]
+        ending_samples = counter.times.searchsorted(tracked[:, AT])
+        judged = tracked[is_judged[ending_samples]]
         steady = _differences(counter, ~is_judged & (counter.times > since))
         tables.append(np.concatenate([judged, steady]))
     return tables
@@ -119,6 +121,7 @@ def _judged_samples(
     events: defaultdict[Process, set[float]] = defaultdict(set)
     for counter in counters:
         events[process_of(counter.labels)] |= {counter.times[0], *(fall.at for fall in _falls(counter))}
+    # With infinity at the end, every sample has a next event.
     event_times = {process: np.array([*sorted(times), inf]) for process, times in events.items()}
     # It takes the time between two scrapes from the counter with the most samples.
     fullest = max(counters, key=lambda counter: len(counter.times), default=None)
@@ -129,7 +132,9 @@ def _judged_samples(
         next_events = own_events[own_events.searchsorted(counter.times)]
         is_judged = counter.times == next_events
         # The sample after a fall shows whether that was a dip.
-        is_judged[2:] |= counter.values[1:-1] < counter.values[:-2]
+        has_fallen = np.zeros(len(counter.values), bool)
+        has_fallen[1:] = counter.values[1:] < counter.values[:-1]
+        is_judged[1:] |= has_fallen[:-1]
         if counter is fullest or websockets.are_among(counter.labels):
             is_judged[:] = True
         all_judged.append(is_judged)

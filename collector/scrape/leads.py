@@ -42,19 +42,23 @@ class CounterTallies:
         return (self._tallying.tally(items, now),) if len(items.good) else ()
 
     def _items(self, growth: Growth) -> Items:
-        labelled = [(self._fields.of(each.sample), each.writer) for each in growth.series]
+        """Sum the requests in a row for each part and each combination of the chosen fields' values."""
+        # The origin of a series is the fields from its labels, and those of its writer. Many series share one.
+        origins = [(self._fields.of(each.sample), each.writer) for each in growth.series]
         incomparable = self._incomparable(growth)
-        fields = {each: _combined(*each, incomparable) for each in dict.fromkeys(labelled)}
+        fields = {
+            (labels, writer): _combined(labels, writer, incomparable) for labels, writer in dict.fromkeys(origins)
+        }
         names = self._chosen(fields.values())
-        values = {each: tuple(own.get(name, ABSENT) for name in names) for each, own in fields.items()}
+        values = {origin: tuple(own.get(name, ABSENT) for name in names) for origin, own in fields.items()}
         good = Counter[tuple[str, tuple[str, ...]]]()
         failed = Counter[tuple[str, tuple[str, ...]]]()
-        for series, each in zip(growth.series, labelled, strict=True):
+        for series, origin in zip(growth.series, origins, strict=True):
             part = OTHER if growth.is_undivided else series.meaning.part
             if series.meaning.outcome is Outcome.SUCCESS:
-                good[part, values[each]] += series.requests
+                good[part, values[origin]] += series.requests
             elif series.meaning.outcome is Outcome.SERVER_FAULT:
-                failed[part, values[each]] += series.requests
+                failed[part, values[origin]] += series.requests
         if not self._config.bad:  # the errors are among the requests of total
             good -= failed
         rows = list({**good, **failed})

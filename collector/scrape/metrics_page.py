@@ -14,7 +14,7 @@ from math import isfinite
 
 from collector.config.scrape import CountedRequests
 from collector.config.selector import match_all, parse_selector
-from collector.scrape.error_counter import as_error
+from collector.scrape.error_counter import with_errors_label
 from collector.scrape.exposition import SAMPLES_MAX, NotMetricsError, labels_of
 from collector.scrape.processes import ProcessSnapshot
 from collector.scrape.websockets import OPENED, STILL_OPEN, websocket_metrics
@@ -23,8 +23,11 @@ START, CPU = "process_start_time_seconds", "process_cpu_seconds_total"
 SAMPLES_PER_PART = 10
 _UNSELECTED = "unselected"
 """Stands for the labels of every sample that the ``total`` selector leaves out."""
-_LABELS = r'\{((?:[^"}\n]++|"(?:[^"\\\n]++|\\.)*+")*+)\}[ \t]*'
-_TIMESTAMP = r"(?:[ \t]+([0-9]+(?:\.[0-9]*)?(?:[eE]\+?[0-9]+)?))?"
+_QUOTED = r'"(?:[^"\\\n]++|\\.)*+"'
+_LABELS = r'\{(?P<labels>(?:[^"}\n]++|' + _QUOTED + r")*+)\}[ \t]*"
+"""All up to the first closing brace outside quotes. ``++`` and ``*+`` never backtrack, which is faster."""
+_VALUE = r"(?P<value>[^\s{]\S*)"
+_TIMESTAMP = r"(?:[ \t]+(?P<timestamp>[0-9]+(?:\.[0-9]*)?(?:[eE]\+?[0-9]+)?))?"
 _MILLISECONDS_FROM = 1e11
 """A timestamp this large is in milliseconds, as in the text format. A smaller one is in seconds, as in OpenMetrics."""
 _LABEL = re.compile(r'([a-zA-Z_][a-zA-Z0-9_]*)[ \t]*=[ \t]*"((?:[^"\\]|\\.)*)"')
@@ -109,7 +112,7 @@ class PageReader:
 
     def marked_as_errors(self, samples: dict[str, float]) -> dict[str, float]:
         """Return samples of this reader's counter with labels that set them apart from those of ``total``."""
-        return {as_error(labels, self._counter): value for labels, value in samples.items()}
+        return {with_errors_label(labels, self._counter): value for labels, value in samples.items()}
 
     def is_idle(self, text: str) -> bool:
         """Return True if the page has the counter, but so far no requests other than those that ``total`` rules out.
@@ -142,16 +145,16 @@ class PageReader:
                     pass  # more than a number follows the head
             if match := self._pattern.match(line):
                 name, labels = self._parse_head(match)
-                samples[name][labels] = parse_number(match[3])
-                if match[4] and name in self._counted_names:
-                    timestamps[labels] = _epoch_seconds(float(match[4]))
+                samples[name][labels] = parse_number(match["value"])
+                if match["timestamp"] and name in self._counted_names:
+                    timestamps[labels] = _epoch_seconds(float(match["timestamp"]))
         return samples, timestamps
 
     def _parse_head(self, sample: re.Match[str]) -> tuple[str, str]:
-        head = sample.string[: sample.start(3)].rstrip()
+        head = sample.string[: sample.start("value")].rstrip()
         if head not in self._heads:
-            name = sample[1]
-            labels = canonical_labels(sample[2] or "")
+            name = sample["name"]
+            labels = canonical_labels(sample["labels"] or "")
             if self._matchers and name in self._counted_names and not match_all(self._matchers, labels_of(labels)):
                 labels = _UNSELECTED
             self._heads[head] = (name, labels)
@@ -161,7 +164,7 @@ class PageReader:
 def _sample_pattern(names: Iterable[str]) -> re.Pattern[str]:
     """Return a pattern whose groups are a sample's name, labels, value and timestamp."""
     name = "|".join(map(re.escape, names))
-    return re.compile(rf"^[ \t]*({name})(?:[ \t]*{_LABELS}|[ \t]+)([^\s{{]\S*){_TIMESTAMP}", re.MULTILINE)
+    return re.compile(rf"^[ \t]*(?P<name>{name})(?:[ \t]*{_LABELS}|[ \t]+){_VALUE}{_TIMESTAMP}", re.MULTILINE)
 
 
 def samples_of(counter: str, text: str) -> list[tuple[dict[str, str], float]]:

@@ -1,6 +1,6 @@
 """Word the doubts about counters that cannot be believed, whatever the settings (pure).
 
-Each *doubt* is a sentence with the cause and the remedy. A direct scrape and Prometheus share them.
+A direct scrape and Prometheus share them.
 """
 
 from collections import defaultdict

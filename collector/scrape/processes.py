@@ -2,13 +2,18 @@
 
 from collections.abc import Mapping
 from functools import cached_property
+from typing import NamedTuple
 
 import msgspec
 
 from collector.scrape.exposition import ScrapedPage
 
-StartTime = tuple[str, float]
-"""The labels and the value of a process's start time, which together identify it."""
+
+class StartTime(NamedTuple):
+    """The labels and the value of a process's start time, which together identify it."""
+
+    labels: str
+    at: float
 
 
 class ProcessSnapshot(msgspec.Struct, frozen=True, array_like=True, dict=True):
@@ -33,7 +38,7 @@ class ProcessSnapshot(msgspec.Struct, frozen=True, array_like=True, dict=True):
     @property
     def start(self) -> StartTime:
         """The process's identity."""
-        return self.start_labels, self.started_at
+        return StartTime(self.start_labels, self.started_at)
 
     @cached_property
     def counts(self) -> ScrapedPage:

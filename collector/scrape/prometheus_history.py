@@ -15,6 +15,7 @@ import numpy as np
 from collector.config.scrape import ScrapeTarget, ServiceCounters
 from collector.ingest.named_parts import NamedParts
 from collector.ingest.shape import COUNT_MAX
+from collector.ledger.grouping import firsts_of_runs
 from collector.ledger.past_counts import FAILED, GOOD, SERIES, START, PastCounts
 from collector.ledger.slot_sums import SlotSums, totals_of
 from collector.scrape.error_counter import ERRORS_LABEL
@@ -40,6 +41,7 @@ from fivenines_core.wire.traffic import OTHER, VANTAGE_OF
 SCRAPE_SECONDS_MAX = 60
 QUIETEST_MINUTE_SHARE = 0.1
 """A minute is taken to have at least this share of its interval's requests, which is half of the average minute's."""
+_FIRST_AND_LAST = np.array([0, -1])
 _COLUMNS = {Outcome.SUCCESS: GOOD, Outcome.SERVER_FAULT: FAILED}
 _COVERED_SINCE, _COVERED_UNTIL = FAILED + 1, FAILED + 2
 """The row of a single sample has the columns of :class:`PastCounts`, and then the whole seconds that it covers."""
@@ -97,7 +99,7 @@ class HistoryCounter:
         """Return the distinct rows of ``keys`` that have requests, in order, with their good and failed requests."""
         order = np.lexsort(keys.T[::-1])
         keys = keys[order]
-        firsts = _firsts_of_runs(keys)
+        firsts = firsts_of_runs(keys)
         good = np.add.reduceat(rows[order, GOOD], firsts)
         failed = np.add.reduceat(rows[order, FAILED], firsts)
         if not self._config.bad:  # the errors are among the requests of total
@@ -114,9 +116,10 @@ class HistoryCounter:
         )
         keys = np.column_stack([samples[:, [_COVERED_SINCE, _COVERED_UNTIL]], part_of_series[samples[:, SERIES]]])
         keys, good, failed = self._added_up(keys, samples)
+        # A key is the covered time and the part's number. The keys are sorted, so the rows of one time lie together.
         times = keys[:, :-1]
         parts = names[keys[:, -1]]
-        for first, end in pairwise([*_firsts_of_runs(times), len(times)]):
+        for first, end in pairwise([*firsts_of_runs(times), len(times)]):
             counts = {}
             for outcome, requests in ((Outcome.SUCCESS, good), (Outcome.SERVER_FAULT, failed)):
                 rows = first + np.flatnonzero(requests[first:end])
@@ -141,11 +144,12 @@ class HistoryCounter:
 
         Series from before they got the labels in the settings are left out.
         """
-        # The rules that pick the series look only at their labels, and at their first and last samples.
+        # The rules that pick the series take a response, but look only at the labels and the first and last samples.
+        # So they get an outline of each series with just those, and ``by_outline`` leads back to the whole series.
         outlines = QueryResponse("success")
         by_outline = {}
         for series in all_series:
-            outline = QuerySeries(dict(series.labels), series.where(np.array([0, -1])).pairs())
+            outline = QuerySeries(dict(series.labels), series.where(_FIRST_AND_LAST).pairs())
             outlines.data.result.append(outline)
             by_outline[id(outline)] = series
         counters, errors = counters_and_errors(outlines, self._config)
@@ -239,6 +243,7 @@ class _Tally:
 
     def _add_samples(self, increases: Floats, series: int, column: int) -> None:
         until = np.ceil(increases[:, AT])
+        # A sample is booked in the interval of the last second that it covers.
         starts = (until - 1) // INTERVAL_SECONDS * INTERVAL_SECONDS
         # If a sample reached further back, its slots would book it in two intervals.
         since = np.ceil(np.maximum(increases[:, SINCE], starts - GAP_SECONDS))
@@ -251,13 +256,6 @@ class _Tally:
         self._of_samples.append(rows)
 
 
-def _firsts_of_runs(keys: Ints) -> Ints:
-    """Return the indexes of the rows that differ from the row before."""
-    is_first = np.ones(len(keys), bool)
-    is_first[1:] = (keys[1:] != keys[:-1]).any(axis=1)
-    return np.flatnonzero(is_first)
-
-
 def _intervals_near_failures(counts: PastCounts, kept_share: float) -> list[int]:
     """Return the intervals in which ``kept_share`` of a part's requests may have failed in one minute, in order.
 
@@ -265,9 +263,11 @@ def _intervals_near_failures(counts: PastCounts, kept_share: float) -> list[int]
     """
     rows = counts.rows
     _, parts = np.unique([series.table for series in counts.series], return_inverse=True)
+    # A cell is one part in one interval. Each row gets the number of its cell, by which the requests are summed.
     _, cells = np.unique(rows[:, START] * len(parts) + parts[rows[:, SERIES]], return_inverse=True)
     good, failed = (np.bincount(cells, rows[:, column]) for column in (GOOD, FAILED))
-    is_failing = (failed > 0) & (failed >= (kept_share * QUIETEST_MINUTE_SHARE * (good + failed)).round(6))
+    failed_min = (kept_share * QUIETEST_MINUTE_SHARE * (good + failed)).round(6)
+    is_failing = (failed > 0) & (failed >= failed_min)
     failing = set(rows[is_failing[cells], START].tolist())
     return [
         start

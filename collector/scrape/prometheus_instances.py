@@ -28,8 +28,11 @@ class InstanceWatch:
         self.has_begun = False
         """False until the first response, which must have the ``up`` of processes lost before the collector started."""
         self._present: set[Process] = set()
+        """The processes that belong to the service, whether they can be scraped or not."""
         self._in_doubt: set[Process] = set()
+        """The processes that are silent, down or missing, and whose ``up`` is therefore asked for."""
         self._removed: set[Process] = set()
+        """The processes that were shut down, and whose last samples are still in the responses."""
         self._newest = 0.0
         self._newest_seen_at = 0.0
 
@@ -49,7 +52,7 @@ class InstanceWatch:
         overdue = {process for process, at in due_at.items() if at + GRACE_SECONDS < newest}
         targets = {process_of(series.metric) for series in ups}
         # Of two redundant Prometheus servers, one may still reach a process.
-        scraped = {process_of(series.metric) for series in ups if series.values[-1][1]}
+        scraped = {process_of(series.metric) for series in ups if series.last_value}
         if not self.has_begun:
             self._in_doubt = targets
             self.has_begun = True
@@ -81,10 +84,11 @@ def _next_samples(counters: Iterable[QuerySeries]) -> tuple[dict[Process, float]
         if "instance" not in series.metric:
             continue
         process = process_of(series.metric)
-        at = series.values[-1][0]
+        at, _ = series.values[-1]
         latest[process] = max(at, latest.get(process, at))
         if len(series.values) > 1:
-            intervals[process] = at - series.values[-2][0]
+            previous_at, _ = series.values[-2]
+            intervals[process] = at - previous_at
     usual = max(intervals.values(), default=DEFAULT_INTERVAL_SECONDS)
     due_at = {process: at + intervals.get(process, usual) for process, at in latest.items()}
     return due_at, max(latest.values(), default=0.0)

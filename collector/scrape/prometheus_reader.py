@@ -13,7 +13,7 @@ from math import ceil, inf
 from collector.config.scrape import ScrapeTarget, ServiceCounters
 from collector.config.selector import matchers_in, parse_selector
 from collector.scrape import prometheus_query
-from collector.scrape.error_counter import ERRORS_LABEL, Unmatched, as_error, undivided, without_errors
+from collector.scrape.error_counter import ERRORS_LABEL, Unmatched, undivided, with_errors_label, without_errors
 from collector.scrape.exposition import NotMetricsError
 from collector.scrape.falling_processes import FallingProcesses
 from collector.scrape.latency import NATIVE_HINT, histogram_problem
@@ -138,7 +138,8 @@ class PrometheusReader:
         counters, errors = counters_and_errors(response, self._config)
         self._found_name = counters[0].name if counters else None
         # If total counts only responses, it is absent for as long as every request ends in an error.
-        if not counters and not (self._config.bad and any(series.values[-1][1] for series in errors)):
+        has_only_errors = not counters and self._config.bad and any(series.last_value for series in errors)
+        if not counters and not has_only_errors:
             return self._without_counter(response, at)
         buckets = response.named(bucket_sample_name(self._config.duration))
         builds = _builds(response.named(self._config.build_info or ""), self._config.version_label or "version")
@@ -151,8 +152,7 @@ class PrometheusReader:
         if tracks and (behind := self._tracker.newest - progress.newest) > prometheus_query.LOOKBACK_SECONDS:
             return ScrapeResult(problem="stale_page", detail=f"the samples' clock was set back by {behind:.0f} s")
 
-        # The caller runs this once the readings are stored. Until then, the next response counts the same requests
-        # again.
+        # The caller runs this once the readings are stored. Until then, each response counts the same requests again.
         def commit(unmatched: Unmatched = self._unmatched) -> None:
             self._tracker.commit(progress)
             self._adapt_to_size(len(counters), len(response.data.result))
@@ -166,6 +166,7 @@ class PrometheusReader:
         self._falling.update(tracks, counter_tracks(response.named(START)), progress)
         if progress.has_returned_series:
             self._series_returned_at = at
+        # Where several workers respond in turn at one address, the increases mean nothing and are withheld.
         withheld = self._falling.withheld
         # A deployment may have renamed the status label in some processes, whose requests then cannot be judged.
         renamed = with_renamed_status(self._rules, counters)
@@ -173,9 +174,7 @@ class PrometheusReader:
         instances = self._instances.update(counters, response.named("up"), uncounted, at)
         counted = counters
         if renamed:
-            left_out = {frozenset(series.metric.items()) for series in renamed}
-            increases = [each for each in increases if frozenset(each.track.labels.items()) not in left_out]
-            counted = [series for series in counters if frozenset(series.metric.items()) not in left_out]
+            counted, increases = _leave_out(renamed, counters, increases)
             missing = [label for label in self._rules.tested_labels if label not in renamed[0].metric]
             warning = f"processes without the label {', '.join(missing)} are not counted"
         problem = "partial_response" if response.warning else ""
@@ -223,27 +222,29 @@ class PrometheusReader:
     ) -> Growth:
         series = []
         for track, _, sampled_at, counts in increases:
-            if counts[0] and not track.bounds:
+            requests = counts[0]  # a counter has only this one count
+            if requests and not track.bounds:
                 meaning = self._meaning_of(_format_labels({each: track.labels.get(each, "") for each in self._labels}))
                 version = _version_at(builds.get(process_of(track.labels), []), sampled_at)
-                series.append(GrownSeries(_format_labels(track.labels), ((VERSION, version),), meaning, counts[0]))
+                series.append(GrownSeries(_format_labels(track.labels), ((VERSION, version),), meaning, requests))
         return Growth(series, (_format_labels(each.metric) for each in counters), is_undivided)
 
     def _resume(self, tracks: Iterable[Track]) -> None:
         """Go on from the collector's last run, if the first response reaches back that far."""
-        if self.counted_before is None or self._tracker.began_at < inf:
+        if self.counted_before is None or self._tracker.has_begun:
             return
-        newest = max((track.samples[-1][0] for track in tracks), default=inf)
+        newest = max((track.last_at for track in tracks), default=inf)
         if abs(newest - self.counted_before) <= RESUME_SECONDS:
             self._tracker.began_at = self.counted_before
 
     def _survey(
         self, counters: list[QuerySeries], errors: list[QuerySeries], websockets: WebSockets, now: float
     ) -> Survey:
-        samples = [(series.metric, series.values[-1][1]) for series in one_of_each_pair(counters, self._replica_labels)]
+        samples = [(series.metric, series.last_value) for series in one_of_each_pair(counters, self._replica_labels)]
         for series in one_of_each_pair(errors, self._replica_labels):
             at, value = series.values[-1]
-            samples.append((series.metric, failed_resets(value, 0.0, websockets.ended(series.metric, at))))
+            ended = websockets.ended(series.metric, at)
+            samples.append((series.metric, failed_resets(value, ended_before=0.0, ended=ended)))
         changes = doubts_about_changes(self._series_returned_at, now, instance_names(self._falling.restarting))
         return survey(self._config, samples).with_doubts(changes)
 
@@ -284,7 +285,7 @@ class PrometheusReader:
         by_version: dict[str, dict[str, int]] = {}
         for (version, bound, bounds, values), count in sums.items():
             labels = dict(values)
-            if bound:  # histograms with different bounds cannot be added
+            if bound:  # the label __bounds__ keeps apart histograms with different bounds, which cannot be added
                 labels |= {"le": bound, "__bounds__": " ".join(bounds)}
             by_version.setdefault(version, {})[_format_labels(labels)] = count
         return by_version
@@ -337,9 +338,9 @@ class SummedDurations:
             return ScrapeResult(problem="partial_response", detail=response.warning)
         by_version: dict[str, dict[str, int]] = {}
         for series in response.data.result:
-            if "le" in series.metric and series.value and 0 <= series.value[1] < inf:
+            if "le" in series.metric and series.value and 0 <= series.last_value < inf:
                 counts = by_version.setdefault(series.metric.get(self._version_label, ""), {})
-                counts[_format_labels(series.metric)] = round(series.value[1])
+                counts[_format_labels(series.metric)] = round(series.last_value)
         oldest_end = int(self._tracker.newest) - BACKLOG_MAX_SECONDS
         sampling = Sampling(self._service.observer, int(at), WINDOW_SECONDS)
         readings = self._service.readings(by_version, sampling) if self._period_end >= oldest_end else ()
@@ -382,13 +383,26 @@ class PrometheusSurvey(ServiceReader):
         counters = one_of_each_pair(counters, self._replica_labels)
         errors = one_of_each_pair(errors, self._replica_labels)
         values = _latest_values(counters)
-        values |= {as_error(sample, errors[0].name): value for sample, value in _latest_values(errors).items()}
+        values |= {with_errors_label(sample, errors[0].name): value for sample, value in _latest_values(errors).items()}
         websockets = WebSockets(response)
         ended = {
-            as_error(_format_labels(series.metric), series.name): websockets.ended(series.metric)
+            with_errors_label(_format_labels(series.metric), series.name): websockets.ended(series.metric)
             for series in filter(websockets.are_known, errors)
         }
-        return ProcessSnapshot("", values, _latest_values(buckets), timestamps={}, ended_websockets=ended)
+        return ProcessSnapshot(
+            start_labels="", counters=values, buckets=_latest_values(buckets), timestamps={}, ended_websockets=ended
+        )
+
+
+def _leave_out(
+    unwanted: Iterable[QuerySeries], counters: Iterable[QuerySeries], increases: Iterable[Increase]
+) -> tuple[list[QuerySeries], list[Increase]]:
+    """Return the counters and the increases of all other series."""
+    left_out = {frozenset(series.metric.items()) for series in unwanted}
+    return (
+        [series for series in counters if frozenset(series.metric.items()) not in left_out],
+        [increase for increase in increases if frozenset(increase.track.labels.items()) not in left_out],
+    )
 
 
 def _clock_correction(newest_sample_at: float, now: float) -> float:
@@ -408,7 +422,7 @@ def _native_histogram_problem(response: QueryResponse) -> str:
 
 
 def _latest_values(all_series: Iterable[QuerySeries]) -> dict[str, float]:
-    return {_format_labels(series.metric): series.values[-1][1] for series in all_series}
+    return {_format_labels(series.metric): series.last_value for series in all_series}
 
 
 def _meaningful_labels(config: ServiceCounters) -> list[str]:
@@ -433,12 +447,14 @@ def _with_known_build(tracks: list[Track], builds: _Builds) -> list[Track]:
     """Leave out the recent samples whose build info has not arrived yet. They may be a new version's first failures."""
     if not builds:
         return tracks
-    overdue = max((track.samples[-1][0] for track in tracks), default=0.0) - REPLICA_SKEW_SECONDS
+    overdue = max((track.last_at for track in tracks), default=0.0) - REPLICA_SKEW_SECONDS
     known = []
     for track in tracks:
-        process_builds = builds.get(process_of(track.labels))
-        until = max(process_builds[-1][0], overdue) if process_builds else inf
-        if track.samples[-1][0] <= until:
+        until = inf
+        if process_builds := builds.get(process_of(track.labels)):
+            last_build_at, _ = process_builds[-1]
+            until = max(last_build_at, overdue)  # older samples do not wait any longer
+        if track.last_at <= until:
             known.append(track)
         elif samples := [sample for sample in track.samples if sample[0] <= until]:
             known.append(track._replace(samples=samples))

@@ -30,6 +30,12 @@ class QuerySeries(msgspec.Struct, gc=False):
         return self.metric.get("__name__", "")
 
     @property
+    def last_value(self) -> float:
+        """The value of the newest sample."""
+        _, value = self.values[-1]
+        return value
+
+    @property
     def is_native_histogram(self) -> bool:
         """True if the samples are native histograms, which are not parsed."""
         return bool(self.histograms or self.histogram)

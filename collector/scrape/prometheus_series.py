@@ -32,8 +32,8 @@ def _selected(response: QueryResponse, selector: str) -> list[QuerySeries]:
 def one_of_each_pair(all_series: list[QuerySeries], replica_labels: Collection[str]) -> list[QuerySeries]:
     """Return each series once, from that one of two redundant Prometheus servers which has counted more."""
     kept = {}
-    for series in sorted(all_series, key=lambda each: each.values[-1][1]):
-        kept[frozenset(item for item in series.metric.items() if item[0] not in replica_labels)] = series
+    for series in sorted(all_series, key=lambda each: each.last_value):
+        kept[frozenset((name, value) for name, value in series.metric.items() if name not in replica_labels)] = series
     return all_series if len(kept) == len(all_series) else list(kept.values())
 
 

@@ -1,7 +1,6 @@
 """Write the results of scrapes to the ledger, and report what cannot be read (shell).
 
-The ledger is the collector's database. A server that does not respond is recorded as unobserved (neither good nor
-bad), not as healthy.
+A server that does not respond is recorded as unobserved, not as healthy.
 """
 
 import asyncio
@@ -39,8 +38,8 @@ _READABLE = ("", "partial_response", INDISTINCT)
 class ScrapeRecorder:
     """Records the scrapes of all targets.
 
-    ``sources`` maps each target of a service to the name under which its troubles (faults of the monitoring itself) are
-    reported. Every server is tried once in ``round_seconds``.
+    ``sources`` maps each target of a service to the name under which its troubles are reported.
+    Every server is tried once in ``round_seconds``.
     """
 
     def __init__(

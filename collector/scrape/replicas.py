@@ -29,6 +29,9 @@ FORGET_AFTER_SECONDS = 3600.0
 """A replica that has not responded for this long is forgotten."""
 LEAP_MIN = 1000
 """Counters that more than double between two pages, and grow by this much, may be those of an older replica."""
+WAVER_SECONDS_MAX = 2.5
+WAVER_FRACTION_MAX = 0.005
+"""One process's start time may waver by 0, 1 or 2 whole seconds, give or take this fraction of a second."""
 JUMP_FACTOR = 10
 """Without a start time, a counter that grows this many times faster than any before may be from a standby server."""
 
@@ -71,6 +74,7 @@ class Replicas:
         """For each value of a wavering start time, the one under which its process is known."""
         self._last_scrape_at = new_since
         self._strangers = 0
+        """The number of pages in a row whose start time was not known before."""
         self.series_returned_at = -inf
         """When a series was last back that its process had dropped from its page."""
 
@@ -102,7 +106,8 @@ class Replicas:
         """Return True if the page may be another replica's than its baseline, so that nothing can be counted."""
         replica = self._replica_of(page)
         recent = self._last_scrape_at - GONE_AFTER_SECONDS
-        if any(known.pages_to_skip and (known is replica or known.seen_at > recent) for known in self._known.values()):
+        confused = (known for known in self._known.values() if known.pages_to_skip)
+        if any(known is replica or known.seen_at > recent for known in confused):
             return True
         if replica is None:
             return self._strangers >= STRANGERS_MAX
@@ -151,7 +156,8 @@ class Replicas:
 
     def commit(self, page: ProcessSnapshot, at: float) -> None:
         """Make the page its replica's baseline, once its increases are stored."""
-        replica, is_indistinct = self._replica_of(page), self.is_indistinct(page)
+        replica = self._replica_of(page)
+        is_indistinct = self.is_indistinct(page)
         pages_to_skip = max(0, replica.pages_to_skip - 1) if replica else 0
         if is_indistinct and replica and (_has_fallen(replica.page, page) or _has_returned(replica, page)):
             pages_to_skip = STEADY_PAGES
@@ -182,12 +188,15 @@ class Replicas:
         Linux's boot time, from which Go computes the start, wavers by whole seconds. Others subtract the uptime from
         the clock, which wavers by milliseconds.
         """
-        distance = abs(known[1] - new[1])
-        # A start time is a pair of labels and seconds. The seconds may differ by 0, 1 or 2, give or take 5 ms.
-        is_close = known[0] == new[0] and distance < 2.5 and abs(distance - round(distance)) < 0.005
+        distance = abs(known.at - new.at)
+        is_close = distance < WAVER_SECONDS_MAX and abs(distance - round(distance)) < WAVER_FRACTION_MAX
+        if known.labels != new.labels or not is_close:
+            return False
         theirs = [page for page in pages if self._key(page) in (known, new)]
         last = self._known[known].page
-        return is_close and _never_fall(theirs if any(page is last for page in pages) else [last, *theirs])
+        if not any(page is last for page in pages):  # it is from before the burst
+            theirs.insert(0, last)
+        return _never_fall(theirs)
 
     def _baseline_for(self, page: ProcessSnapshot) -> ScrapedPage | None:
         """Return the counts to compare the page with, or None if its values are only a baseline.
@@ -199,12 +208,14 @@ class Replicas:
         if replica is None:
             return ScrapedPage() if page.started_at > self._last_scrape_at else None
         before = replica.baseline.counters
-        return None if before and before.keys().isdisjoint(page.counts.counters) else _without_expired(replica, page)
+        is_relabelled = before and before.keys().isdisjoint(page.counts.counters)
+        return None if is_relabelled else _without_expired(replica, page)
 
 
 def _returned_series(replica: _Replica, page: ProcessSnapshot) -> list[str]:
     """Return the samples that the last page lacked, and that an earlier one had with requests."""
-    known, last = replica.baseline.counters, replica.page.counts.counters
+    known = replica.baseline.counters
+    last = replica.page.counts.counters
     if len(known) <= len(last):  # none has vanished
         return []
     return [name for name in known.keys() - last.keys() if known[name] and name in page.counts.counters]
@@ -285,7 +296,8 @@ def _may_be_standby(replica: _Replica, page: ProcessSnapshot, at: float) -> bool
     if replica.peak_rate is None:
         return False
     plausible = JUMP_FACTOR * max(replica.peak_rate, 1.0) * (at - replica.seen_at)
-    return growth[max(growth, key=replica.page.counters.__getitem__)] > max(plausible, LEAP_MIN)
+    largest_counter = max(growth, key=replica.page.counters.__getitem__)
+    return growth[largest_counter] > max(plausible, LEAP_MIN)
 
 
 def _is_another_process(before: ProcessSnapshot, after: ProcessSnapshot) -> bool:

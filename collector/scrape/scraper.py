@@ -1,7 +1,4 @@
-"""Scrape every configured server periodically, and write its request counts to the ledger (shell).
-
-The ledger is the collector's database. It holds the servers' own counts beside those from canaries and clients.
-"""
+"""Scrape every configured server periodically, and write its request counts to the ledger (shell)."""
 
 import asyncio
 import time

@@ -28,6 +28,12 @@ Process = tuple[str | None, ...]
 Values = tuple[float, ...]
 Sample = tuple[float, ...]
 """A time followed by values. A counter's samples have this form as parsed, so they need not be copied."""
+TIME = 0
+FIRST_VALUE = 1
+VALUES = slice(FIRST_VALUE, None)
+"""The positions in a ``Sample``."""
+MISSED_SCRAPE_FACTOR = 1.5
+"""A series has missed a scrape if two of its samples are this many times further apart than is usual."""
 
 _Scrape = tuple[Process, float]
 """A process and the time of one of its scrapes."""
@@ -39,6 +45,16 @@ class Track(NamedTuple):
     labels: Mapping[str, str]
     samples: Sequence[Sample]
     bounds: tuple[str, ...] = ()
+
+    @property
+    def first_at(self) -> float:
+        """The time of the oldest sample."""
+        return self.samples[0][TIME]
+
+    @property
+    def last_at(self) -> float:
+        """The time of the newest sample."""
+        return self.samples[-1][TIME]
 
 
 class Increase(NamedTuple):
@@ -97,7 +113,8 @@ class _Response:
     def __init__(self, tracks: Sequence[Track]) -> None:
         self._tracks = tracks
         fullest = max((track.samples for track in tracks), key=len, default=())
-        self.gap_seconds = 1.5 * min((after[0] - before[0] for before, after in pairwise(fullest)), default=inf)
+        scrape_seconds = min((after[TIME] - before[TIME] for before, after in pairwise(fullest)), default=inf)
+        self.gap_seconds = MISSED_SCRAPE_FACTOR * scrape_seconds
         """A series whose samples are closer than this has missed no scrape."""
 
     @cached_property
@@ -117,8 +134,8 @@ class _Response:
         for track in self._tracks:
             process = process_of(track.labels)
             for before, after in pairwise(track.samples):
-                scrape = (process, after[0])
-                previous[scrape] = max(before[0], previous.get(scrape, -inf))
+                scrape = (process, after[TIME])
+                previous[scrape] = max(before[TIME], previous.get(scrape, -inf))
         return previous
 
     def was_absent(self, track: Track, since: float, at: float) -> bool:
@@ -136,7 +153,7 @@ def process_of(labels: Mapping[str, str]) -> Process:
 def counter_tracks(counters: Iterable[QuerySeries]) -> Iterator[Track]:
     """Yield a track for each counter that has a valid sample."""
     for series in counters:
-        if samples := [sample for sample in series.values if 0 <= sample[1] < inf]:
+        if samples := [sample for sample in series.values if 0 <= sample[FIRST_VALUE] < inf]:
             yield Track(series.metric, samples)
 
 
@@ -149,7 +166,7 @@ def histogram_tracks(buckets: Iterable[QuerySeries]) -> Iterator[Track]:
     histograms: dict[frozenset[tuple[str, str]], dict[str, dict[float, float]]] = {}
     for series in buckets:
         if "le" in series.metric:
-            labels = frozenset(item for item in series.metric.items() if item[0] != "le")
+            labels = frozenset((name, value) for name, value in series.metric.items() if name != "le")
             samples = {at: value for at, value in series.values if isfinite(value)}
             histograms.setdefault(labels, {})[series.metric["le"]] = samples
     for labels, by_bound in histograms.items():
@@ -173,12 +190,17 @@ class SeriesTracker:
         self._fell_at: dict[Process, float] = {}
         self.newest = 0.0
 
+    @property
+    def has_begun(self) -> bool:
+        """True once it is settled from which time requests count."""
+        return self.began_at < inf
+
     def advance(self, tracks: Sequence[Track], *, is_complete: bool = True) -> Progress:
         """Return the increases since the last commit. An incomplete response cannot prove that a series is new."""
-        newest = max((track.samples[-1][0] for track in tracks), default=0.0)
+        newest = max((track.last_at for track in tracks), default=0.0)
         progress = Progress(newest, is_complete, dict(self._resumed), dict(self._fell_at))
-        began_at = newest if self.began_at == inf else self.began_at
-        unproven: dict[str, Track] = {}
+        began_at = self.began_at if self.has_begun else newest
+        unproven: dict[str, Track] = {}  # the new series, whose first samples count only if they began at zero
         response = _Response(tracks)
         for track in tracks:
             key = self._identity(track)
@@ -190,9 +212,9 @@ class SeriesTracker:
                 # Histograms with different buckets cannot be compared, so counting begins anew.
                 baseline = _Baseline(track.samples[-1], track.bounds)
             elif self._was_complete and _resumes(track, baseline):
-                progress.resumed[process_of(track.labels), track.samples[0][0]] = baseline.last[0]
+                progress.resumed[process_of(track.labels), track.first_at] = baseline.last[TIME]
             progress.baselines[key] = _follow(track, baseline, began_at, response, progress)
-            if baseline.first_at == track.samples[0][0]:
+            if baseline.first_at == track.first_at:
                 unproven[key] = track
         if unproven and is_complete:
             _count_new_series(unproven, tracks, progress)
@@ -202,13 +224,14 @@ class SeriesTracker:
         """Adopt the baselines of a response whose increases are stored."""
         if not progress.baselines:
             return
-        if self.began_at == inf:
+        if not self.has_begun:
             self.began_at = progress.newest
-        self.newest, self._was_complete = progress.newest, progress.is_complete
+        self.newest = progress.newest
+        self._was_complete = progress.is_complete
         cutoff = progress.newest - FORGET_AFTER_SECONDS
-        self._resumed = {scrape: since for scrape, since in progress.resumed.items() if scrape[1] > cutoff}
+        self._resumed = {(process, at): since for (process, at), since in progress.resumed.items() if at > cutoff}
         self._fell_at = {process: at for process, at in progress.fell_at.items() if at > cutoff}
-        self._baselines = {key: baseline for key, baseline in self._baselines.items() if baseline.last[0] > cutoff}
+        self._baselines = {key: baseline for key, baseline in self._baselines.items() if baseline.last[TIME] > cutoff}
         self._baselines.update(progress.baselines)
 
     def _identity(self, track: Track) -> str:
@@ -218,10 +241,10 @@ class SeriesTracker:
 
 def _first_baseline(track: Track, began_at: float) -> _Baseline:
     """Return the baseline of an unknown series: its last sample before counting began, or else its first."""
-    history = [sample for sample in track.samples if sample[0] <= began_at]
+    history = [sample for sample in track.samples if sample[TIME] <= began_at]
     if history:
         return _Baseline(history[-1], track.bounds)
-    return _Baseline(track.samples[0], track.bounds, first_at=track.samples[0][0])
+    return _Baseline(track.samples[0], track.bounds, first_at=track.first_at)
 
 
 def _resumes(track: Track, baseline: _Baseline) -> bool:
@@ -229,33 +252,36 @@ def _resumes(track: Track, baseline: _Baseline) -> bool:
 
     A series with only one earlier sample does not qualify, because other series of that scrape may have been late.
     """
-    return baseline.last[0] < track.samples[0][0] and baseline.last[0] != baseline.first_at
+    return baseline.last[TIME] < track.first_at and baseline.last[TIME] != baseline.first_at
 
 
 def _note_earlier_falls(track: Track, baseline: _Baseline, progress: Progress) -> None:
     """Note the falls up to a first baseline, so that workers are recognised before anything of theirs is counted."""
     for before, after in pairwise(track.samples):
-        if after[1] < before[1] and after[0] <= baseline.last[0]:
-            progress.note_fall(track, after[0])
+        if after[FIRST_VALUE] < before[FIRST_VALUE] and after[TIME] <= baseline.last[TIME]:
+            progress.note_fall(track, after[TIME])
 
 
 def _follow(track: Track, baseline: _Baseline, began_at: float, response: _Response, progress: Progress) -> _Baseline:
     """Add the increases of the samples after the baseline to ``progress``, and return the new baseline."""
-    if track.samples[-1][0] <= baseline.last[0]:
+    if track.last_at <= baseline.last[TIME]:
         return baseline
-    counted_at, counted = baseline.last[0], baseline.last[1:]
+    counted_at = baseline.last[TIME]
+    counted = baseline.last[VALUES]
     for index, sample in enumerate(track.samples):
-        if sample[0] <= counted_at:
+        if sample[TIME] <= counted_at:
             continue
-        at, values = sample[0], sample[1:]
-        seen_at = max(counted_at, track.samples[index - 1][0]) if index else counted_at
+        at = sample[TIME]
+        values = sample[VALUES]
+        # The previous sample is newer than the counted one if it was skipped below.
+        seen_at = max(counted_at, track.samples[index - 1][TIME]) if index else counted_at
         if response.was_absent(track, seen_at, at):
             if any(counted):
                 progress.returns.append((process_of(track.labels), seen_at))
             if _has_dropped(counted, values):  # its exporter had forgotten it, and has begun at zero
                 counted = (0.0,) * len(values)
         elif _has_dropped(counted, values):
-            kept_rising = index > 0 and not _has_dropped(track.samples[index - 1][1:], values)
+            kept_rising = index > 0 and not _has_dropped(track.samples[index - 1][VALUES], values)
             is_close = at - counted_at < REPLICA_SKEW_SECONDS or 2 * sum(values) > sum(counted)
             if at - counted_at < SAME_SCRAPE_SECONDS or (kept_rising and is_close):
                 continue  # no restart: the other server of a pair is slightly behind, or its clock is ahead
@@ -264,7 +290,7 @@ def _follow(track: Track, baseline: _Baseline, began_at: float, response: _Respo
             # value.
             if is_dip(max(counted), max(values)) and (process_of(track.labels), at) not in response.restarts:
                 following = track.samples[index + 1 :]
-                if not following or not _has_dropped(counted, following[0][1:]):
+                if not following or not _has_dropped(counted, following[0][VALUES]):
                     continue  # it may come back, or has done so
                 counted = values
             else:
@@ -288,7 +314,7 @@ def _count_new_series(candidates: Mapping[str, Track], tracks: Iterable[Track], 
     """
     processes = {process_of(track.labels) for track in candidates.values()}
     previous_scrapes = {
-        (process, sample[0]): previous[0]
+        (process, sample[TIME]): previous[TIME]
         for track in tracks
         if (process := process_of(track.labels)) in processes
         for previous, sample in pairwise(track.samples)

@@ -1,8 +1,7 @@
 """Interpret the request counters of a user's own service, from its metrics page (pure).
 
 The configured label matchers sort requests into successes, failures and excluded requests. One label may also split
-them by part, such as a route. The results are readings (counts per label set and second) for the ledger, the
-collector's database.
+them by part, such as a route.
 """
 
 from collections import Counter, defaultdict
@@ -18,7 +17,7 @@ from collector.ingest.refusals import with_few_statuses
 from collector.ingest.shape import COUNT_MAX
 from collector.scrape import deltas
 from collector.scrape.checkpoint import Checkpoint, without_stored
-from collector.scrape.error_counter import Unmatched, is_error, undivided, without_errors
+from collector.scrape.error_counter import Unmatched, has_errors_label, undivided, without_errors
 from collector.scrape.exposition import NotMetricsError, ScrapedPage, labels_of
 from collector.scrape.latency import histogram_problem, is_countable, to_ledger_buckets, unit_ms
 from collector.scrape.lead_fields import CLIENT, SERVER, VERSION, ZONE
@@ -148,6 +147,7 @@ class ServiceReader:
         if requests and (missing := self.missing_labels(requests)):
             return ScrapeResult(problem="no_such_label", detail=", ".join(missing), commit=commit)
         since = self._replicas.counted_since(process, at)
+        # After a restart, the first increase reaches back to the checkpoint, and some of it is in the ledger already.
         stored = self._stored_since_checkpoint if self._replicas.is_resumed(process) else None
         if stored:
             scraped = Period(max(since, stored.at), at)
@@ -192,12 +192,12 @@ class ServiceReader:
     def _samples_of_total(self, process: ProcessSnapshot) -> Collection[str]:
         if not self._config.errors:
             return process.counters
-        return [sample for sample in process.counters if not is_error(sample)]
+        return [sample for sample in process.counters if not has_errors_label(sample)]
 
     def _do_errors_lack_the_part(self, process: ProcessSnapshot) -> bool:
         if not self._config.errors or not self._config.part:
             return False
-        errors = list(filter(is_error, process.counters))
+        errors = list(filter(has_errors_label, process.counters))
         return bool(errors) and not _has_label(errors, self._config.part)
 
     def _dated_readings(
@@ -260,7 +260,8 @@ class ServiceReader:
     def total(self, process: ProcessSnapshot) -> dict[str, dict[Outcome, int]]:
         """Return each part's counts since the process started."""
         counted = deltas.increases(ScrapedPage(), ScrapedPage(counters=values_without_websockets(process)))
-        by_part: tuple[PartReadings, ...] = (self._by_part(counted, Sampling(self.observer, 0, 1), None),)
+        any_time = Sampling(self.observer, at=0, covered_seconds=1)
+        by_part: tuple[PartReadings, ...] = (self._by_part(counted, any_time, version=None),)
         if self._do_errors_lack_the_part(process):
             by_part = tuple(map(undivided, by_part))
         if not self._config.bad:
@@ -304,7 +305,7 @@ class ServiceReader:
             if meaning.bound is None:  # a counter, and not a histogram's bucket
                 by_part = counts[meaning.outcome]
                 count = by_part.get(meaning.part, 0) + increase
-                by_part[meaning.part] = min(COUNT_MAX, count)  # much quicker than ``min``
+                by_part[meaning.part] = min(COUNT_MAX, count)
                 if meaning.status:
                     failed = statuses[meaning.status]
                     failed[meaning.part] = min(failed.get(meaning.part, 0) + increase, COUNT_MAX)

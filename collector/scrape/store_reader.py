@@ -1,8 +1,4 @@
-"""Turn the metrics page of one of the bundled store's servers into request counts for the ledger (pure).
-
-The bundled store is the demo database, whose servers are routers and storage nodes. The ledger is the collector's
-database. It stores readings: the counts of one series (set of labels) in one second.
-"""
+"""Turn the metrics page of one of the bundled store's servers into request counts for the ledger (pure)."""
 
 from collections.abc import Mapping
 from functools import partial
@@ -61,6 +57,7 @@ class StoreReader:
             if series_and_outcome is None:
                 skipped += 1
                 continue
-            counts = increases.setdefault(series_and_outcome[0], {})
-            counts[series_and_outcome[1]] = counts.get(series_and_outcome[1], 0) + increase
+            series, outcome = series_and_outcome
+            counts = increases.setdefault(series, {})
+            counts[outcome] = counts.get(outcome, 0) + increase
         return deltas.to_readings(increases, at), skipped

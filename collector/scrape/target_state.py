@@ -1,6 +1,6 @@
 """Combine the latest scrapes of a target's servers into the state that the collector publishes (pure).
 
-A *survey* checks the settings against a server's present counters, and yields warnings, which are called *doubts*.
+A *survey* checks the settings against a server's present counters, and yields doubts.
 """
 
 from dataclasses import dataclass
