@@ -105,6 +105,7 @@ class Tallying:
     def _summed(self, items: Items, columns: Sequence[Values], rows: _Ints) -> tuple[TallyRow, ...]:
         good = np.bincount(rows, items.good).astype(np.int64).tolist()
         failed = np.bincount(rows, items.failed).astype(np.int64).tolist()
+        # Each row takes its texts from one of its items: a failed one if it has any, for the sake of the request id.
         examples = np.zeros(len(good), np.int64)
         examples[rows] = np.arange(len(rows))
         examples[rows[items.failed > 0]] = np.flatnonzero(items.failed)

@@ -34,6 +34,7 @@ RECOVERED_SECONDS = 10
 WRITER_SECONDS = 600
 """A writer is forgotten after this long without a line."""
 HIDDEN_SHARE = 0.005
+"""If more than this share of the lines are unreadable and look like failures, the others prove no recovery."""
 UNCOUNTED_SECONDS = 86_400
 KEPT_SPANS = 20
 LATE_LINES = "late_lines"
@@ -83,10 +84,7 @@ class _Ahead(NamedTuple):
 
 
 class Condition(msgspec.Struct):
-    """The state of a log. It is saved with the counts, so that a restart is no all-clear.
-
-    A *writer* is one of its current files, or a shipper. Each may stand for a server of its own.
-    """
+    """The state of a log. It is saved with the counts, so that a restart is no all-clear."""
 
     lines: float = 0.0
     unreadable: float = 0.0
@@ -192,7 +190,9 @@ class Condition(msgspec.Struct):
 
     def stop_watching(self, now: float) -> Span:
         """Keep the next line from vouching for the time since the last trusted one, and return that time."""
-        since = self.watched[-1][1] if self.watched else self.arrived_at or now
+        since = self.arrived_at or now
+        if self.watched:
+            _, since = self.watched[-1]
         self.watched = []
         return min(since, now - 1), now
 

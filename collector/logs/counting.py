@@ -1,7 +1,7 @@
 """Turn the lines that arrive in a log into submissions for the ledger (pure).
 
-A *step* is a short time whose requests are summed together. A *part*, such as a tenant, is counted by name if it holds
-one of a limited number of *places*. A *bookmark* is state that the ledger stores together with the counts.
+A *step* is a short time whose requests are summed together. A part is counted by name if it holds one of a limited
+number of *places*.
 """
 
 from collections import Counter, defaultdict
@@ -16,7 +16,7 @@ from numpy.typing import NDArray
 
 from collector.config.logs import LoggedRequests
 from collector.ingest.submission import Bookmark, ScrapeSubmission
-from collector.logs import leads
+from collector.logs import leads, served_routes
 from collector.logs.absent_fields import AbsentFields
 from collector.logs.condition import Condition, Problem
 from collector.logs.judging import NO_TIME_LIMIT, Judge, Requests, TimeLimit
@@ -25,7 +25,7 @@ from collector.logs.lines.parsing import LogParser
 from collector.logs.part_places import PartPlaces, Place
 from collector.logs.reader import StreamReader, ValidTimes
 from collector.logs.readings import STEP_SECONDS, readings, series_of, status_counts, steps_of
-from collector.logs.served_routes import PLACES_MAX, Successes
+from collector.logs.served_routes import Successes
 from collector.logs.tally import UNREADABLE_SHARE, Tally
 from collector.logs.verdicts import FAILURES, Verdict
 from fivenines_core.model.late_counts import FRESH_SECONDS
@@ -54,14 +54,14 @@ WRITERS_MAX = 5_000
 _CONDITION, _PLACES, _SERVED, _ROUTES = "condition", "places", "served", "routes"
 """The names of the bookmarks."""
 _SavedPlaces = tuple[str, dict[str, Place]]
+"""The settings that named the parts, and each part's place."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Counted:
     """The result of some lines, and the state of the log after them. ``has_more`` means that further lines wait.
 
-    A *writer* is one of the log's files, or a shipper. ``lost_writers`` fell silent while their requests were failing.
-    ``left_writers`` are files that have been removed of late.
+    ``lost_writers`` fell silent while their requests were failing. ``left_writers`` are recently removed files.
     """
 
     submission: ScrapeSubmission
@@ -117,6 +117,7 @@ class LineCounter:
         self._statuses: StatusCounts | None = None
         self._requests: list[tuple[str, Requests]] = []
         self._only_for_alerts: list[tuple[str, Requests]] = []
+        """By writer, the requests that count from the past's files, and are only shown to the alerts."""
         self._newest_for_alerts: dict[str, float] = {}
         self._steps: set[tuple[str, float]] = set()
         self._absent = AbsentFields(log, self._judge.absent_fields)
@@ -163,7 +164,7 @@ class LineCounter:
     def _add_to_leads(self, lines: ParsedLines, requests: Requests, writer: str, now: float) -> None:
         try:
             self._leads.note(requests, now)
-            if lines.columns.keys() >= set(leads.FIELDS):
+            if lines.columns.keys() >= set(leads.FIELDS):  # they are read only while leads are wanted
                 self._field_tallies += self._leads.tally(lines, requests, list(self._judge.parts), writer, now)
         except Exception as error:  # noqa: BLE001 -- the counts must go on. Its message may quote a line
             self._fault_of_leads = type(error).__name__
@@ -239,7 +240,8 @@ class LineCounter:
 
     def _submission(self, by_writer: Mapping[str, Requests], now: float, *, is_doubtful: bool) -> ScrapeSubmission:
         requests = _joined(by_writer.values())
-        self._statuses = StatusCounts.summed([*filter(None, [self._statuses]), status_counts(requests)])
+        earlier = [self._statuses] if self._statuses else []
+        self._statuses = StatusCounts.summed([*earlier, status_counts(requests)])
         by_part = self._readings(by_writer, now)
         if is_doubtful:
             # The failures may be hidden in what is missing, so the rest proves no health. It may still prove an outage.
@@ -290,7 +292,7 @@ class LineCounter:
             yield f"recent lines that are not counted, since they have no known format or a wrong time: {lines:,}"
         if now - self._former_route_at < FORMER_ROUTE_SECONDS:
             yield "requests for a route that the proxy has lacked for over a day are left out, as if it had been removed"
-        if len(self._judge.routes.successes) >= PLACES_MAX:
+        if len(self._judge.routes.successes) >= served_routes.PLACES_MAX:
             yield "the proxy serves too many hosts and paths to remember; if it loses a further one, that is no failure"
         if self._fault_of_leads:
             yield f"some requests are missing from the leads, because fivenines has a fault: {self._fault_of_leads}"
@@ -310,12 +312,16 @@ def _not_from_the_future(times: NDArray[np.float64], now: float) -> NDArray[np.f
         return times
     distinct = np.unique(times[np.isfinite(times)])
     # Lines before a gap may be another server's, so they keep their times if those are possible.
-    after_gap = distinct[np.diff(distinct, prepend=-inf) > STEP_SECONDS][-1]
-    return np.where(times >= after_gap, times - (distinct[-1] - now), np.minimum(times, now))
+    after_gaps = distinct[np.diff(distinct, prepend=-inf) > STEP_SECONDS]
+    ahead_seconds = distinct[-1] - now
+    return np.where(times >= after_gaps[-1], times - ahead_seconds, np.minimum(times, now))
 
 
 def _timeout_seconds(requests: Requests) -> int:
-    """Return how much older one writer's failed lines usually are than the newest line before them."""
+    """Return how much older one writer's failed lines usually are than the newest line before them.
+
+    If a server dates its lines by their start, that is how long it waits before a request fails.
+    """
     has_failed = np.isin(requests.verdict, FAILURES)
     if not has_failed.any():
         return 0

@@ -1,7 +1,8 @@
 """Follow the files of one log through rotation and restarts, so that each line is read once (shell).
 
 A *position* says how far one file's content has been read (:mod:`collector.logs.positions`). Each is saved as a
-*bookmark*, which the ledger stores in the same transaction as the counts of those lines.
+bookmark, in the same transaction as the counts of those lines. A *twin* is a file that has the same lines as a longer
+one, its original. A *packed* file is a compressed one, and its offset is ``WHOLE`` once it needs no more reading.
 """
 
 from collections import deque

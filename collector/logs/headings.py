@@ -16,6 +16,7 @@ from collector.logs.lines.wrappers import LINE_LENGTH_MAX
 
 _FIELDS = b"\n#Fields:"
 _POSSIBLE_HEADER = re.compile(rf"\n(?!.*?(?:{SIGN_OF_A_REQUEST.pattern}))(?=(.+\n))".encode())
+"""A line without a sign of a request. It is only looked ahead at, because its line feed begins the next match."""
 _STEP_BYTES = 1024 * 1024
 
 
@@ -54,7 +55,9 @@ class Headings:
         for line in _POSSIBLE_HEADER.finditer(data):
             if line.start() < step and replaces(header_in(line[1]), first_header):
                 above = self._earlier + data[max(1, line.start() - LINE_LENGTH_MAX) : line.start()]
-                is_within_a_cell = above[-LINE_LENGTH_MAX:].partition(b"\n")[2].count(b'"') % 2 == 1
+                # After an odd number of quotes, the line is within a cell, where a stranger may have written it.
+                _, _, whole_lines = above[-LINE_LENGTH_MAX:].partition(b"\n")
+                is_within_a_cell = whole_lines.count(b'"') % 2 == 1
                 if not (self._latest and is_within_a_cell):
                     self._latest = line[1]
 

@@ -10,6 +10,7 @@ from typing import NamedTuple
 import numpy as np
 from numpy.typing import NDArray
 
+from collector.ledger.grouping import firsts_of_runs
 from collector.logs.judging import Requests
 from collector.logs.slot_counts import SlotCounts
 from collector.logs.strays import SILENCE_SECONDS, first_real_start
@@ -30,6 +31,8 @@ _CELLS_PER_DAY = DAY_SECONDS // INTERVAL_SECONDS * _PART_NUMBERS
 _SLOT_CELLS_PER_INTERVAL = _PART_NUMBERS * _COLUMNS
 _SLOT_CELLS_PER_HOUR = _HOUR_SECONDS // INTERVAL_SECONDS * _SLOT_CELLS_PER_INTERVAL
 
+_KEYS = 0
+"""The first row of a table has its sorted cells or slot cells. The other rows have their requests."""
 _Ints = NDArray[np.int64]
 
 
@@ -43,7 +46,7 @@ class Sums(NamedTuple):
 
 
 class IntervalSums:
-    """The sums of the good and the failed requests.
+    """The sums of the good and the failed requests. *Strays* are a few lines long before the log's real start.
 
     A *cell* packs an interval and a part into one integer: the interval's number times ``_PART_NUMBERS``, plus the
     part's number. A *slot cell* is a cell times ``_COLUMNS``, plus the column of a good or a failed slot.
@@ -61,6 +64,7 @@ class IntervalSums:
         self._slots_by_hour: defaultdict[int, list[bytes]] = defaultdict(list)
         """Each batch's compressed slot cells and their requests. All are kept, since a failure may be read last."""
         self._pending: list[_Ints] = []
+        """The slot cell of each request that is not summed yet."""
         self._pending_requests = 0
 
     def add(self, requests: Requests) -> None:
@@ -84,9 +88,9 @@ class IntervalSums:
     def between(self, start: float, end: float) -> Sums:
         """Return the intervals that begin in ``[start, end)``."""
         self._settle()
-        limits = np.ceil(np.array([start, end]) / INTERVAL_SECONDS) * _PART_NUMBERS
+        first_and_end_cell = np.ceil(np.array([start, end]) / INTERVAL_SECONDS) * _PART_NUMBERS
         days = [table for day, table in sorted(self._by_day.items()) if start - DAY_SECONDS < day < end]
-        inside = [table[:, slice(*table[0].searchsorted(limits))] for table in days]
+        inside = [table[:, slice(*table[_KEYS].searchsorted(first_and_end_cell))] for table in days]
         cells, good, failed = np.concatenate([np.zeros((3, 0), np.int64), *inside], axis=1)
         return Sums(_start_of(cells), _part_of(cells), good, failed)
 
@@ -120,7 +124,7 @@ class IntervalSums:
         """Return the start of each interval that has a request, in order."""
         self._settle()
         by_day = (_start_of(cells) for cells, _, _ in self._by_day.values())
-        return sorted(start for starts in by_day for start in starts[_firsts(starts)].tolist())
+        return sorted(start for starts in by_day for start in starts[firsts_of_runs(starts)].tolist())
 
     def begin_with_named_parts(self, unnamed: int | None) -> float:
         """Drop any strays, and then the first intervals as long as all their requests have the part number ``unnamed``.
@@ -135,7 +139,7 @@ class IntervalSums:
         first = max(first, self._first_real_start(without_part=unnamed))
         for day, table in self._by_day.items():
             if day < first:
-                self._by_day[day] = table[:, _start_of(table[0]) >= first]
+                self._by_day[day] = table[:, _start_of(table[_KEYS]) >= first]
         unnamed_seconds = max(0.0, first - self.first_at)
         self.first_at = max(first, self.first_at)
         return unnamed_seconds
@@ -151,7 +155,7 @@ class IntervalSums:
         """Return the first interval after the strays, or ``-inf`` if there is no request."""
         days = [np.zeros((3, 0), np.int64)]
         for _, table in sorted(self._by_day.items()):
-            cells, good, failed = table if without_part is None else table[:, _part_of(table[0]) != without_part]
+            cells, good, failed = table if without_part is None else table[:, _part_of(table[_KEYS]) != without_part]
             days.append(_summed(_start_of(cells), good, failed))
         intervals = np.concatenate(days, axis=1)
         return first_real_start(*intervals) if intervals.size else -inf
@@ -167,10 +171,11 @@ class IntervalSums:
         cells, columns = _divided(slot_cells, _COLUMNS)
         failed = np.where(columns >= FAILED_SLOTS.start, requests, 0)
         table = _summed(cells, requests - failed, failed)
-        for number, own in _groups(table[0] // _CELLS_PER_DAY):
+        for number, own in _groups(table[_KEYS] // _CELLS_PER_DAY):
             day = number * DAY_SECONDS
             joined = np.concatenate([self._by_day[day], table[:, own]], axis=1)
-            self._by_day[day] = _summed(*joined.take(joined[0].argsort(kind="stable"), axis=1))
+            order = joined[_KEYS].argsort(kind="stable")
+            self._by_day[day] = _summed(*joined.take(order, axis=1))
 
 
 def _divided(numbers: _Ints, divisor: int) -> tuple[_Ints, _Ints]:
@@ -187,22 +192,15 @@ def _part_of(cells: _Ints) -> _Ints:
     return cells & (_PART_NUMBERS - 1)  # the remainder, which takes far longer with %
 
 
-def _firsts(ordered: _Ints) -> _Ints:
-    """Return the index at which each distinct value of a sorted array begins."""
-    is_first = np.ones(len(ordered), np.bool_)
-    is_first[1:] = ordered[1:] != ordered[:-1]
-    return np.flatnonzero(is_first)
-
-
 def _groups(ordered: _Ints) -> Iterator[tuple[int, slice]]:
     """Yield each distinct value of a sorted array, with its indexes."""
-    for first, stop in pairwise([*_firsts(ordered).tolist(), len(ordered)]):
+    for first, stop in pairwise([*firsts_of_runs(ordered).tolist(), len(ordered)]):
         yield int(ordered[first]), slice(first, stop)
 
 
 def _summed(ordered: _Ints, good: _Ints, failed: _Ints) -> _Ints:
     """Return a row of a sorted array's distinct values, one of their good requests and one of their failed requests."""
-    firsts = _firsts(ordered)
+    firsts = firsts_of_runs(ordered)
     return np.array([ordered[firsts], np.add.reduceat(good, firsts), np.add.reduceat(failed, firsts)])
 
 
@@ -223,8 +221,8 @@ def _unpack(hour: int, packed: bytes) -> _Ints:
 def _in_intervals(table: _Ints, starts: _Ints) -> _Ints:
     """Return those of the sorted slot cells, with their requests, that lie in the intervals with these starts."""
     lowest = starts // INTERVAL_SECONDS * _SLOT_CELLS_PER_INTERVAL
-    firsts = table[0].searchsorted(lowest)
-    stops = table[0].searchsorted(lowest + _SLOT_CELLS_PER_INTERVAL)
+    firsts = table[_KEYS].searchsorted(lowest)
+    stops = table[_KEYS].searchsorted(lowest + _SLOT_CELLS_PER_INTERVAL)
     return np.concatenate([table[:, first:stop] for first, stop in zip(firsts, stops, strict=True)], axis=1)
 
 

@@ -113,7 +113,9 @@ class Judge:
         self.absent_fields = {field for field in self.absent_fields if not lines.has(field)}
         seconds = lines.seconds
         combinations, indexes = lines.combinations(self._deciding)
-        verdict, status = np.array(list(map(self._verdict_and_status, combinations))).T.take(indexes, axis=1)
+        # Each distinct combination of values is judged once, and then every line takes the result of its own.
+        of_combinations = np.array(list(map(self._verdict_and_status, combinations)))
+        verdict, status = of_combinations.T.take(indexes, axis=1)
         verdict[self.backends.requests_for_none(lines) & (verdict == Verdict.FAILED)] = Verdict.NO_BACKEND
         if routing := lines.conventions.routing:
             tenants = self._tenants_in_paths(lines)

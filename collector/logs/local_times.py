@@ -28,6 +28,7 @@ class LocalTimes:
             return ended_at
         quarters, indexes = np.unique(lines.logged_at[lines.is_local] // QUARTER_SECONDS, return_inverse=True)
         offsets = np.array([self._offsets(quarter * QUARTER_SECONDS) for quarter in quarters.tolist()])
+        # Each local time has two meanings, which differ only in the hour that repeats. ``repeated`` has the later one.
         times, repeated = ended_at[lines.is_local] - offsets[indexes].T
         if self._previous is None:
             self._previous = repeated[0] if _begin_after_the_change(times, repeated) else times[0]

@@ -11,8 +11,10 @@ from numpy.typing import NDArray
 
 from collector.config.logs import LoggedRequests
 from collector.ingest.refusals import with_few_statuses
+from collector.ledger.grouping import firsts_of_runs
 from collector.logs.judging import Requests
 from collector.logs.verdicts import FAILURES, LEFT_OUT, Verdict
+from collector.scrape.statuses import commonest
 from fivenines_core.model.late_counts import FRESH_SECONDS
 from fivenines_core.wire.counts import BUCKETS
 from fivenines_core.wire.observation import OperationClass, Outcome
@@ -25,7 +27,6 @@ STEP_SECONDS = 5
 """The requests of one *step* of time share a reading. For old ones, a step is a ten-second slot."""
 _VERDICTS = {Outcome.SUCCESS: (Verdict.GOOD,), Outcome.SERVER_FAULT: FAILURES, Outcome.CUSTOMER_FAULT: LEFT_OUT}
 _REFUSALS = (Verdict.CALLERS_FAULT, Verdict.NO_ROUTE)
-STATUSES_MAX = 8
 _STATUS_LIMIT = 1000
 """A status has three digits."""
 
@@ -60,7 +61,7 @@ def readings(requests: Requests, parts: Sequence[str], series: Series, now: floa
             at=steps.last_seconds[step],
             counts={outcome: own[step] for outcome, own in counts.items() if step in own},
             latency=latencies.get(step, {}),
-            statuses=_commonest({status: own[step] for status, own in statuses.items() if step in own}),
+            statuses=commonest({status: own[step] for status, own in statuses.items() if step in own}),
             refusals=with_few_statuses(refusals.get(step, {})),
             covered_seconds=steps.last_seconds[step] + 1 - steps.first_seconds[step],
         )
@@ -89,11 +90,6 @@ def _by_status(requests: Requests) -> dict[str, Requests]:
     return by_status
 
 
-def _commonest(statuses: dict[str, dict[str, int]]) -> dict[str, dict[str, int]]:
-    commonest = sorted(statuses, key=lambda status: -sum(statuses[status].values()))
-    return {status: statuses[status] for status in commonest[:STATUSES_MAX]}
-
-
 class _Steps:
     """Sums requests by their step's number and their part. A backlog has thousands of steps, so all are summed at once.
 
@@ -103,7 +99,7 @@ class _Steps:
     def __init__(self, requests: Requests, parts: Sequence[str], now: float) -> None:
         self._names = np.array(parts, object)
         times = np.unique(requests.ended_at)
-        firsts = np.flatnonzero(np.diff(steps_of(times, now), prepend=0))
+        firsts = np.flatnonzero(np.diff(steps_of(times, now), prepend=0))  # the first time of each step
         self._first_times = times[firsts]
         self.first_seconds: list[int] = times[firsts].astype(np.int64).tolist()
         self.last_seconds: list[int] = np.maximum.reduceat(times, firsts).astype(np.int64).tolist()
@@ -137,5 +133,5 @@ class _Steps:
     def _by_step_and_part(self, cells: NDArray[np.int64], values: list[_Value]) -> dict[int, dict[str, _Value]]:
         steps, parts = np.divmod(cells, len(self._names))
         named = list(zip(self._names[parts].tolist(), values, strict=True))
-        edges = [*np.flatnonzero(np.diff(steps, prepend=-1)).tolist(), len(steps)]
+        edges = [*firsts_of_runs(steps).tolist(), len(steps)]
         return {int(steps[first]): dict(named[first:end]) for first, end in pairwise(edges)}

@@ -37,7 +37,7 @@ class _GzipDecompressor:
     """Gives zlib the interface that the other decompressors share."""
 
     def __init__(self) -> None:
-        self._zlib = zlib.decompressobj(16 + zlib.MAX_WBITS)
+        self._zlib = zlib.decompressobj(16 + zlib.MAX_WBITS)  # adding 16 selects gzip's header
         self.eof = False
         self.needs_input = True
         self.unused_data = b""
@@ -149,11 +149,12 @@ class Unpacker:
     def _count_repeats(self, content: bytes) -> None:
         if len(content) < _COMPARED_BYTES:
             return
+        # If the end repeats itself, as in "abcabcabc", its first half is found again after one period, here 3.
         end = content[-_COMPARED_BYTES:]
         period = end.find(end[: _COMPARED_BYTES // 2], 1)
         if period < 0 or end[period:] != end[:-period] or not any(end[:period]):  # zeros have their own limit
             self.repeated_bytes = 0
-        elif content[period:] == content[:-period]:
+        elif content[period:] == content[:-period]:  # all of it repeats, and may continue the previous content
             self.repeated_bytes = len(content) + (self.repeated_bytes if end[:period] in self._latest_end else 0)
         else:
             self.repeated_bytes = content.count(end) * len(end)

@@ -10,6 +10,7 @@ from typing import Any, NamedTuple
 import numpy as np
 from numpy.typing import NDArray
 
+from collector.ledger.grouping import renumbered
 from collector.logs.lines.durations import seconds_in
 from collector.logs.lines.log_format import DURATION, STATUS, TIME, Conventions, Found, TimeOf
 from collector.logs.lines.times import parse_times
@@ -46,7 +47,7 @@ class Column(NamedTuple):
         indexes = self.indexes[is_kept]
         if len(self.values) == 1 and len(indexes):  # most formats lack several fields
             return Column(self.values, indexes)
-        kept, new_indexes = _renumbered(indexes)
+        kept, new_indexes = _distinct(indexes)
         return Column([self.values[index] for index in kept.tolist()], new_indexes.astype(np.int32))
 
 
@@ -83,10 +84,11 @@ class ParsedLines:
         """Return the distinct combinations of some fields' values, and for each line the index of its own."""
         columns = [self.columns[field] for field in fields]
         indexes = np.zeros(len(self), np.int64)
+        # Lines get the same index if they agree in all columns so far.
         for column in columns:
             if len(column.values) > 1:
-                _, indexes = _renumbered(indexes * len(column.values) + column.indexes)
-        example_lines = np.zeros(indexes.max() + 1, np.int64)
+                _, indexes = _distinct(indexes * len(column.values) + column.indexes)
+        example_lines = np.zeros(indexes.max() + 1, np.int64)  # one line of each combination
         example_lines[indexes] = np.arange(len(self))
         values = ([column.values[index] for index in column.indexes[example_lines].tolist()] for column in columns)
         return list(zip(*values, strict=True)), indexes
@@ -103,12 +105,11 @@ class ParsedLines:
         )
 
 
-def _renumbered(numbers: NDArray[np.integer]) -> tuple[NDArray[np.integer], NDArray[np.int64]]:
+def _distinct(numbers: NDArray[np.integer]) -> tuple[NDArray[np.integer], NDArray[np.int64]]:
     """Return the distinct numbers in ascending order, and for each of the ``numbers`` its index among them."""
     if numbers.max(initial=0) > _COUNTED_NUMBERS_MAX:
         return np.unique(numbers, return_inverse=True)
-    is_used = np.bincount(numbers) > 0
-    return np.flatnonzero(is_used), (is_used.cumsum() - 1)[numbers]
+    return renumbered(numbers)
 
 
 def as_columns(found: Found, fields: Sequence[str]) -> ParsedLines:

@@ -80,7 +80,7 @@ class Keys:
         values = {field: self._values(field, entries) for field in self._wanted(fields)}
         needed = [values[field] for field in (STATUS, *self._required)]
         own = {field: texts for field, texts in values.items() if any(texts)}
-        if all(map(all, needed)):
+        if all(map(all, needed)):  # every entry has every needed field
             return Parsed([self._found(own, entries[0])], [])
         are_own = list(map(all, zip(*needed, strict=True)))
         rest = [index for index, is_own in enumerate(are_own) if not is_own]
@@ -98,13 +98,15 @@ class Keys:
         return Found(self.conventions, values, [*shared, *first])
 
     def _values(self, field: str, entries: Entries) -> list[str]:
+        """Return each entry's text for a field, from the first of its keys that has one."""
         texts = [""] * len(entries)
         for path in self._paths(field, entries.names):
             if all(texts):
                 break
             further = _texts_at(path, entries)
             if _plain(path[-1]) in ("request", "req") and field in (METHOD, PATH):  # nginx's "GET /cart HTTP/1.1"
-                further = [f"{text} ".split(" ")[0 if field == METHOD else 1] for text in further]
+                word = (METHOD, PATH).index(field)
+                further = [f"{text} ".split(" ")[word] for text in further]
             if field == HOST and _plain(path[-1]).endswith(_URL_KEYS):
                 further = [_BESIDE_THE_HOST.sub("", text) for text in further]
             if field == STATUS:  # a shipper's record may have a status of its own, such as "info"
@@ -162,7 +164,8 @@ def _paths_to(field: str, own_keys: str | None, names: frozenset[str]) -> tuple[
     spellings = _by_plain_spelling(names)
     paths: list[KeyPath] = []
     for key in dict.fromkeys(keys):
-        paths += [(name,) for name in sorted(spellings.get(_plain(key), ()), key=key.__ne__)]
+        exact_first = sorted(spellings.get(_plain(key), ()), key=lambda name: name != key)
+        paths += [(name,) for name in exact_first]
         outer, *inner = key.split(".")
         if inner and " " not in key:
             paths += [(name, *inner) for name in spellings.get(_plain(outer), ())]

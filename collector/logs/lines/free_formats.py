@@ -29,6 +29,7 @@ _UWSGI_REQUEST = (
 )
 _OWN_FORMAT = Conventions("an application's own format", rank=3)
 _FORMATS = (
+    # The status stands before the request, and in the next format behind it.
     (_LIKE_COMMON, rf'{_COMMON_TIME} "?{_STATUS}"? {_IN_QUOTES}(?! [1-5]\d\d [\d-]){_AGENT}'),
     (
         _LIKE_COMMON,
@@ -68,7 +69,7 @@ def _entry(pattern: str, line: str) -> Entry:
         return {}
     entry = {field: value for field, value in match.groupdict().items() if value}
     if entry.pop("killed", ""):
-        entry[STATUS] = "000"
+        entry[STATUS] = "000"  # no response
     # The first time may be that of a wrapper, which has an offset where an application's own often has none.
     if time := _TIME.search(entry.pop("before", ""), 0, _SEARCHED_LENGTH):
         entry.setdefault(TIME, time[0])

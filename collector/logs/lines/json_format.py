@@ -75,7 +75,7 @@ class _RecordType:
     def decode(self, lines: Sequence[str]) -> tuple[list[msgspec.Struct], set[int]]:
         """Return a record for each line, and the indexes of the lines that were refused. Their records are empty."""
         # The decoder would pass over blanks at the start, which are a prefix to the other formats.
-        if min(lines, default="") < "{":
+        if min(lines, default="") < "{":  # a blank sorts before the brace
             lines = [line if line.startswith("{") else "" for line in lines]
         remaining = iter(lines)
         records: list[msgspec.Struct] = []

@@ -18,6 +18,7 @@ _HEROKU_ROUTER = re.compile(r'^[^"\n]{0,200}heroku[\[/ ]router\]?(?::| -) (?:at|
 """It reaches up to the line's first quote, which a stranger cannot write into another server's log."""
 _STATUS_CELL = re.compile(r"(?<![\w.:/-])[1-5]\d\d(?![\w:/-])")
 _OPEN_CELL = re.compile(r'(?<![^,;\t|]) ?"(?>(?:[^"]++|"")*)$')
+"""A cell of CSV that begins with a quote, and goes on in the next line."""
 
 
 class Block(NamedTuple):
@@ -81,7 +82,7 @@ class Stream:
             if is_next_row or len(open_row) > LINE_LENGTH_MAX:
                 rows.append(open_row)
                 open_row = ""
-            if open_row and has_lone_quote:
+            if open_row and has_lone_quote:  # the line closes the cell
                 rows.append(open_row.replace("\n", " ") + f"{line}\n")
                 open_row = ""
             elif open_row or (has_lone_quote and _OPEN_CELL.search(line)):
@@ -154,7 +155,10 @@ def _lines_apart_from_headers(text: str, header: str) -> Iterator[str]:
 
 
 def _start_of_joined_header(line: str, header: str, spellings: Sequence[str]) -> int:
-    """Return where the header's names begin, in any order, behind a whole row. Return 0 if they do not."""
+    """Return where the header's names begin, in any order, behind a whole row. Return 0 if they do not.
+
+    For the header ``time,status``, they begin after the 200 in ``12:00:01,200time,status``.
+    """
     delimiter = delimiter_of(header)
     delimiters = header.count(delimiter)
     joined, *others = line.rsplit(delimiter, delimiters)

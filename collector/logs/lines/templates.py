@@ -105,6 +105,7 @@ def custom_format(text: str) -> TextFormat:
     """Return the format for a template, or for a whole directive."""
     template, conventions = as_template(text)
     # A template that begins with a variable would take the start of syslog or of JSON for a part of its value.
+    # So ``start`` looks ahead, and refuses such lines.
     start = "" if template.startswith("{") else rf'(?!{SYSLOG}|\{{")'
     # Another wrapper may be what the template describes, but it is no part of a host.
     if host := re.match(r"\$\{?(?:http_)?host\b\}?+(?P<end>[^ $])", template):

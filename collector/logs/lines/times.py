@@ -60,10 +60,12 @@ def _parse_each_minute_once(texts: Sequence[str]) -> Times | None:
     place = _SECONDS.search(texts[0])
     if place is None or not joined.isascii() or len(set(map(len, texts))) > 1:
         return None
+    # The table has a row for each time, and a column for each character.
     characters = np.frombuffer(joined.encode(), np.uint8).reshape(len(texts), -1)
     digit_places = [*range(*place.span("whole")), *range(*place.span("fraction"))]
     digits = characters[:, digit_places] - ord("0")
-    seconds = (digits * 10.0 ** (1 - np.arange(len(digit_places)))).sum(axis=1)
+    place_values = 10.0 ** (1 - np.arange(len(digit_places)))  # 10, 1, 0.1 and so on
+    seconds = (digits * place_values).sum(axis=1)
     if digits.max() > 9 or seconds.max() >= 60 or (characters[:, place.start()] != ord(":")).any():
         return None
 

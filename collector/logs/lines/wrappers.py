@@ -106,7 +106,8 @@ def innermost(line: str) -> Unwrapped:
 def without_wrapper(line: str) -> Unwrapped:
     """Remove a line's outermost wrapper, or else its colours."""
     if prefix := _PREFIX.match(line):
-        return Unwrapped(prefix[0], line[prefix.end() :], prefix["stream"] or "", prefix["tag"] == "P")
+        is_partial = prefix["tag"] == "P"  # Kubernetes' runtimes tag the last piece of a line with F
+        return Unwrapped(prefix[0], line[prefix.end() :], prefix["stream"] or "", is_continued=is_partial)
     if row := _CLOUDWATCH_ROW.fullmatch(line):
         return Unwrapped("", (row["quoted"] or row["bare"] or UNREADABLE_LINE).replace('""', '"'))
     if "\x1b" in line:
