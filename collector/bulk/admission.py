@@ -1,8 +1,7 @@
 """Validate incoming bulk counters and apply them to the collector's in-memory state (pure).
 
-Bulk counters are request counts for very many tables. A *sender* is a process, such as a server, that posts them in
-binary messages called *frames*. A names frame registers series (combinations of table, operation and so on), and a
-counts frame carries one numbered batch of increments. Each frame is accepted, recognised as a duplicate or rejected.
+A names frame registers series, and a counts frame carries one numbered batch of increments. Each frame is accepted,
+recognised as a duplicate or rejected.
 
 Ingestion has two steps. :meth:`Admission.admit` makes the decision, records the new series or the batch's sequence
 number, and returns a record for the write-ahead log. Once the caller has synced that record, :meth:`Admission.count`
@@ -99,8 +98,7 @@ def read(body: bytes) -> Frame:
 class Admission:
     """The bulk counters' in-memory state: series dictionary, senders and the counts of open intervals.
 
-    A five-minute interval is *open* until it is *sealed*, that is, written to a Parquet file. Accepted frames are
-    numbered sequentially: ``cursor`` is the newest number, and ``received_at`` the time of that frame.
+    Accepted frames are numbered sequentially: ``cursor`` is the newest number, and ``received_at`` that frame's time.
     ``through[start]`` is the cursor of the last frame included in the sealed file of the interval that begins at
     ``start``.
     """
@@ -246,7 +244,8 @@ def _check_section(n: int, section: Increments) -> None:
         raise BulkRejectedError(
             BulkRejectionReason.NOT_ASCENDING, f"sections[{n}]: series numbers must ascend strictly"
         )
-    if values.dtype.itemsize >= 4 and len(values) and int(values.max()) > COUNT_MAX:
+    may_be_too_large = values.dtype.itemsize >= 4  # fewer bytes cannot exceed the limit
+    if may_be_too_large and len(values) and int(values.max()) > COUNT_MAX:
         raise BulkRejectedError(
             BulkRejectionReason.COUNT_TOO_LARGE,
             f"sections[{n}]: an increment of {int(values.max())}, at most {COUNT_MAX} (a negative one looks like this, too)",

@@ -17,6 +17,7 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.parquet as pq
 
+from collector.audit.ledger import Senders
 from collector.audit.report import Audit, find_gaps
 from collector.bulk import checkpoint
 from collector.bulk.admission import Admission, AdmissionLimits
@@ -28,9 +29,6 @@ _NAME = re.compile(r"(\d+)-v(\d+)-(\d+)\.parquet")
 """A sealed file's name: the interval's start, the version, and the number of the last log entry included."""
 TRIES = 3
 """The number of attempts to read the checkpoint, which a running collector may replace at any moment."""
-
-Senders = dict[tuple[str, str], list[tuple[int, int]]]
-"""The ranges of batch numbers that were received, by host and ``boot`` (its process run)."""
 
 
 def audit_counters(folder: Path, audit: Audit, senders: Senders) -> None:
@@ -46,7 +44,7 @@ def audit_counters(folder: Path, audit: Audit, senders: Senders) -> None:
             audit.checked["counter_records"] += 1
             try:
                 decoded = decode(frame)
-                if admission is not None and int(path.stem[4:]) >= first:
+                if admission is not None and int(path.stem.removeprefix("log-")) >= first:
                     admission.replay(decoded, frame)
             except (FrameError, ValueError, KeyError, IndexError) as error:
                 audit.add_finding("damaged_row", str(path), f"a record that cannot be read: {error}")

@@ -1,7 +1,5 @@
 """Serialise the bulk counters' state, so that a restart need not replay the whole write-ahead log (pure).
 
-Bulk counters are request counts for very many tables, posted to the collector by processes called *senders*.
-
 A checkpoint consists of two files, each ending with its CRC32. The *names* file holds the dictionary of all series, and
 is rewritten only when the dictionary has grown. The *state* file holds the senders and the counts of the five-minute
 intervals that are still in memory, because they have not yet been *sealed* (written to a Parquet file).

@@ -1,7 +1,5 @@
 """In-memory request counts of one five-minute interval of the bulk counters (pure).
 
-Bulk counters are request counts for very many tables, which servers send to ``POST /v1/counters``.
-
 There is one numpy array, called a column, for each outcome or latency bucket that has occurred, indexed by series id.
 For example, ``columns["timeout"][7]`` is the number of timeouts of series 7. The wire format calls a column's name its
 ``place``.

@@ -1,9 +1,6 @@
 """Map the millions of series of the bulk counters to integer ids, using little memory (pure).
 
-Bulk counters are request counts for very many tables, which servers send to ``POST /v1/counters``.
-
-A series is one combination of dimensions (table, host, zone, operation, …). As a Python object it takes half a
-kilobyte; here it takes tens of bytes.
+As a Python object, a series takes half a kilobyte; here it takes tens of bytes.
 
 Each series is split into its table name and its *shape*, the tuple of all its other dimensions. Each distinct name and
 shape is stored once and given a number. A series is then a single 64-bit *key*, ``table << 32 | shape``. The keys are
@@ -86,7 +83,8 @@ class SeriesDictionary:
         ids = self.find(distinct)
         is_new = ids < 0
         new = np.flatnonzero(is_new)
-        ids[new[np.argsort(firsts[new])]] = np.arange(self._size, self._size + len(new))
+        in_order_of_appearance = new[np.argsort(firsts[new])]
+        ids[in_order_of_appearance] = np.arange(self._size, self._size + len(new))
         self._append(distinct[is_new], ids[is_new].astype(np.uint32))
         return ids.astype(np.uint32)[inverse]
 

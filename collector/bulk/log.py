@@ -1,9 +1,6 @@
 """The write-ahead log of the bulk counters, which the alarm engine also reads as its feed (shell).
 
-Bulk counters are request counts for very many tables, which servers send to ``POST /v1/counters``.
-
-The log stores *frames*, the binary messages in which senders post request counts. Each frame of counts is also a feed
-entry, and has a sequential number, its *cursor*.
+Each frame of counts is also a feed entry, and has a sequential number, its *cursor*.
 
 The log is split into segment files, ``log-<number>.bin``. Each is a sequence of records: ``magic "5NL1", u32 crc, u64
 length, u64 durable``, followed by one frame. ``durable`` is the number of bytes of the segment that were already synced
@@ -190,8 +187,10 @@ def is_damage(data: bytes, at: int) -> bool:
     """Return whether an intact later record shows that the bytes at ``at`` were already durable, so not torn."""
     offset = data.find(MAGIC, at + 1)
     while offset >= 0:
-        if read_record_length(data, offset) is not None and RECORD.unpack_from(data, offset)[3] > at:
-            return True
+        if read_record_length(data, offset) is not None:
+            *_, durable = RECORD.unpack_from(data, offset)
+            if durable > at:
+                return True
         offset = data.find(MAGIC, offset + 1)
     return False
 

@@ -1,7 +1,4 @@
-"""Prometheus metrics about bulk counters: request counts posted in binary messages called frames (shell).
-
-A *sender* is a process that posts frames. A five-minute interval is *sealed* when its counts are written to a file.
-"""
+"""Prometheus metrics about bulk counters: request counts posted in binary messages called frames (shell)."""
 
 from typing import TYPE_CHECKING
 

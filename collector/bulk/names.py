@@ -1,7 +1,5 @@
 """Validate a "names" frame, the message in which a sender of bulk counters declares its series (pure).
 
-Bulk counters are request counts for very many tables, which servers send to ``POST /v1/counters``.
-
 To keep messages small, a sender refers to each series by a number. It first sends a names frame that says, for example,
 "number 7 is table ``orders``, zone ``az1``, operation ``write``". The whole frame is checked before anything is stored.
 

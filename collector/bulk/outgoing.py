@@ -1,8 +1,5 @@
 """The sender's buffer for bulk counters: it counts, builds numbered batches and keeps them until acknowledged (pure).
 
-Bulk counters are request counts for very many tables. A *sender* is a process, such as a server, that posts them to a
-collector in binary messages called *frames*.
-
 Count with :meth:`Outgoing.add`; :meth:`Outgoing.cut` turns the counts so far into batches. Then, as long as
 :meth:`Outgoing.next` returns a frame, post it and pass the response to :meth:`Outgoing.handle_response`.
 :mod:`collector.bulk.sender` does that over HTTP.
@@ -143,10 +140,8 @@ class Outgoing:
             self._range_in_flight = self._ranges_to_reregister[0]
         elif self._batches[0].highest >= self._registered_count:
             # Later series wait for their own batch, so that a name which is rejected cannot cost this one.
-            self._range_in_flight = (
-                self._registered_count,
-                min(self._batches[0].highest, self._registered_count + MAX_NAMES - 1),
-            )
+            last = min(self._batches[0].highest, self._registered_count + MAX_NAMES - 1)
+            self._range_in_flight = (self._registered_count, last)
         if self._range_in_flight is None:
             return self._batches[0].body
         return self._encode_names_frame(*self._range_in_flight)
@@ -175,7 +170,8 @@ class Outgoing:
         elif self._ranges_to_reregister:
             self._ranges_to_reregister.popleft()
         else:
-            self._registered_count = self._range_in_flight[1] + 1
+            _, last = self._range_in_flight
+            self._registered_count = last + 1
 
     def _on_rejected(self, at: float) -> None:
         """Replace a batch whose counts or names were permanently rejected with an empty one that reports the loss.

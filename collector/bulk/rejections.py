@@ -1,7 +1,4 @@
-"""The reasons for rejecting a posted message (a *frame*) of bulk counters, with their HTTP statuses (pure).
-
-Bulk counters are request counts for very many tables, which servers send to ``POST /v1/counters``.
-"""
+"""The reasons for rejecting a posted message (a *frame*) of bulk counters, with their HTTP statuses (pure)."""
 
 from enum import StrEnum
 from typing import Any

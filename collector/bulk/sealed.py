@@ -1,9 +1,7 @@
 """Write and read finished five-minute intervals of bulk counters as Parquet files (shell).
 
-Bulk counters are request counts for very many tables, which servers send to ``POST /v1/counters``.
-
-Writing an interval to a file is called *sealing* it. A file is never changed: if counts arrive late, the interval is
-written again as a new file with the next *version* number.
+A file is never changed: if counts arrive late, the interval is written again as a new file with the next *version*
+number.
 
 Files are named ``sealed/<start>-v<version>-<cursor>.parquet``, where the cursor is the number of the last log entry
 included. They spell out each series' dimensions, so that any tool can read them. Rows are sorted by series id in row
@@ -24,6 +22,7 @@ from numpy.typing import NDArray
 from collector.bulk.counts import IntervalCounts
 from collector.bulk.dictionary import DIMENSIONS, SeriesDictionary, split_keys
 from collector.ledger.arrow_arrays import from_numpy, from_strings, to_numpy
+from collector.ledger.grouping import renumbered
 from fivenines_core.io.durable_files import make_folder, replacing
 from fivenines_core.wire.column_batch import PLACES
 from fivenines_core.wire.counts import OUTCOMES
@@ -164,10 +163,8 @@ def build_arrow_table(
 
 def _to_string_column(codes: NDArray[np.uint32], texts: list[str]) -> "pa.Array":
     """Return a plain string column; dictionary-encoded, every row group would hold the names of all tables."""
-    used = np.flatnonzero(np.bincount(codes, minlength=len(texts)))
-    ranks = np.zeros(len(texts) + 1, np.int32)
-    ranks[used] = np.arange(len(used))
-    return from_strings([texts[code] for code in used.tolist()]).take(from_numpy(ranks[codes]))
+    used, indexes = renumbered(codes)
+    return from_strings([texts[code] for code in used.tolist()]).take(from_numpy(indexes))
 
 
 def _to_dictionary_column(codes: NDArray[np.uint32], texts: list[str | None]) -> "pa.DictionaryArray":

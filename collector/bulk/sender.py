@@ -1,7 +1,5 @@
 """Client that sends bulk counters to a collector over HTTP, retrying until they are acknowledged (shell).
 
-Bulk counters are request counts for very many tables, which servers send to ``POST /v1/counters``.
-
 ::
 
     async with CounterSender("http://127.0.0.1:8081", host="lb-7", zone="az1") as sender:

@@ -1,10 +1,7 @@
 """Durable storage of the bulk counters, and recovery of their in-memory state after a restart (shell).
 
-Bulk counters are request counts for very many tables, which servers send to ``POST /v1/counters``.
-
 Accepted counts are first appended to a write-ahead log (``log-*.bin``). A checkpoint (``state-<segment>.bin`` and
-``names-*.bin``) saves the in-memory state, so that a restart replays only the newer part of the log. A finished
-five-minute interval is *sealed*: its counts move from memory to a Parquet file in ``sealed/``.
+``names-*.bin``) saves the in-memory state, so that a restart replays only the newer part of the log.
 
 All methods block. :mod:`collector.bulk.writer` calls each either on the writer's thread or on the housekeeping thread,
 as marked below.

@@ -1,11 +1,7 @@
 """Async interface to the storage of bulk counters, and its background housekeeping (shell).
 
-Bulk counters are request counts for very many tables, which servers send to ``POST /v1/counters``.
-
-The HTTP handler submits each posted message (a *frame*) here. One thread writes them, and frames that arrive together
-share one fsync. A background loop *seals* finished five-minute intervals, which means writing them to Parquet files. It
-also writes checkpoints and deletes expired files. Counts that arrive late reopen an interval, which is then sealed
-again as a new version.
+One thread writes the frames, and those that arrive together share one fsync. A background loop seals finished
+intervals, writes checkpoints and deletes expired files. Late counts reopen an interval for a new version.
 """
 
 import asyncio
@@ -171,11 +167,8 @@ class CounterWriter:
     def _resolve(self, jobs: list[_CounterJob], results: list[Any], seconds: float | None, newest: int) -> None:
         """Hand the results to their callers. ``seconds`` is the duration of a successful write of frames, else None."""
         self._thread.resolve(jobs, results, lambda _error: True)
-        failed = [
-            r
-            for r in results
-            if isinstance(r, BulkRejectedError) and r.reason is BulkRejectionReason.STORAGE_UNAVAILABLE
-        ]
+        rejections = (result for result in results if isinstance(result, BulkRejectedError))
+        failed = [each for each in rejections if each.reason is BulkRejectionReason.STORAGE_UNAVAILABLE]
         if failed or seconds is not None:
             self._thread.record_health(failed[0].detail if failed else "")
         if seconds is not None:

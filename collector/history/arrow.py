@@ -1,12 +1,10 @@
 """Convert the ledger's finished intervals to Arrow tables and Parquet bytes for the history, and back (pure).
 
-The ledger holds a five-minute interval as a numpy array (``Table``) of series ids, flags and counts. The Parquet files
-replace each id with the series' dimensions (table, host, operation, …), so that any tool can read them.
+The Parquet files replace each series id with the series' dimensions (table, host, operation, …), so that any tool can
+read them.
 
-Two kinds of Arrow table are built. An interval table has one row for each series and interval. A *roll-up* sums those
+Two kinds of Arrow table are built. An interval table has one row for each series and interval. A roll-up sums those
 rows into groups, either by table or by zone and endpoint.
-
-A ``Table`` is stored by column: ``table[0]`` holds the ids, ``table[1]`` the flags, and ``table[2:]`` the counts.
 """
 
 from collections.abc import Iterable, Mapping, Sequence
@@ -19,7 +17,7 @@ from numpy.typing import NDArray
 
 from collector.history.layout import COUNT_COLUMNS, DIMENSIONS, ROLLUPS, SUMMED
 from collector.ledger.arrow_arrays import from_numpy, from_strings, split_dictionary_column, to_numpy
-from collector.ledger.columns import COLUMNS, EXCLUDED, RECUSED, Table, regroup
+from collector.ledger.columns import COLUMNS, EXCLUDED, FIRST_COUNT, FLAG_BITS, ID, RECUSED, Table, regroup
 from fivenines_core.wire.counts import OUTCOME_COLUMNS
 from fivenines_core.wire.observation import Vantage
 from fivenines_core.wire.series import Series
@@ -151,14 +149,13 @@ def build_interval_tables(
 
 
 def _select_zone(dimensions: DimensionCodes, interval: IntervalSlice, code: int) -> IntervalSlice:
-    return IntervalSlice(
-        interval.start, interval.version, interval.table[:, dimensions.codes("zone")[interval.table[0]] == code]
-    )
+    zones = dimensions.codes("zone")[interval.table[ID]]
+    return IntervalSlice(interval.start, interval.version, interval.table[:, zones == code])
 
 
 def _build_interval_table(dimensions: DimensionCodes, ledger: str, slices: Sequence[IntervalSlice]) -> pa.Table:
     rows = _merge_slices(slices, dimensions.ranks())
-    series_ids = rows.table[0]
+    series_ids = rows.table[ID]
     arrays = {name: dimensions.column(name, dimensions.codes(name)[series_ids]) for name in DIMENSIONS}
     return _assemble_table(arrays, ledger, rows, COUNT_COLUMNS)
 
@@ -167,11 +164,13 @@ def build_rollup_table(dimensions: DimensionCodes, ledger: str, kind: str, slice
     """Return the rows of all slices, summed by the roll-up's dimensions."""
     groups = dimensions.codes(kind)
     rolled = [
-        IntervalSlice(interval.start, interval.version, regroup(interval.table[: 2 + len(OUTCOME_COLUMNS)], groups))
+        IntervalSlice(
+            interval.start, interval.version, regroup(interval.table[: FIRST_COUNT + len(OUTCOME_COLUMNS)], groups)
+        )
         for interval in slices
     ]
     rows = _merge_slices(rolled, dimensions.ranks(kind))
-    group_numbers = rows.table[0]
+    group_numbers = rows.table[ID]
     arrays = {
         name: dimensions.column(name, dimensions.group_codes(kind, name)[group_numbers])
         for name in ROLLUPS[kind]
@@ -206,7 +205,7 @@ def _merge_slices(slices: Sequence[IntervalSlice], ranks: Ints) -> _SortedRows:
     """Merge slices, which must be ordered by time and version, and sort by rank, time and version with one key."""
     slice_indices = np.repeat(np.arange(len(slices)), [interval.table.shape[1] for interval in slices])
     table = np.concatenate([interval.table for interval in slices], axis=1)
-    order = np.argsort(ranks[table[0]] * len(slices) + slice_indices, kind="stable")
+    order = np.argsort(ranks[table[ID]] * len(slices) + slice_indices, kind="stable")
     sorted_slice_indices = slice_indices[order]
     starts = np.array([interval.start for interval in slices], dtype=np.int64)[sorted_slice_indices]
     versions = np.array([interval.version for interval in slices], dtype=np.int64)[sorted_slice_indices]
@@ -214,13 +213,13 @@ def _merge_slices(slices: Sequence[IntervalSlice], ranks: Ints) -> _SortedRows:
 
 
 def _assemble_table(arrays: dict[str, pa.Array], ledger: str, rows: _SortedRows, counts: Sequence[str]) -> pa.Table:
-    flags = rows.table[1]
+    flags = rows.table[FLAG_BITS]
     arrays["start"] = from_numpy(rows.starts * 1000, kind=pa.timestamp("ms", "UTC"))
     arrays["version"] = from_numpy(rows.versions.astype(np.int32))
     arrays["recused"] = from_numpy((flags & RECUSED) > 0)
     arrays["excluded"] = from_numpy((flags & EXCLUDED) > 0)
     for index, name in enumerate(counts):
-        arrays[name] = from_numpy(rows.table[2 + index])
+        arrays[name] = from_numpy(rows.table[FIRST_COUNT + index])
     source = from_numpy(np.zeros(len(flags), dtype=np.int32))
     arrays["ledger"] = pa.DictionaryArray.from_arrays(source, from_strings([ledger]))
     return pa.table(arrays)
@@ -257,15 +256,13 @@ def filter_rows(table: pa.Table, rows: NDArray[np.bool_]) -> pa.Table:
 
 def add_place_columns(table: pa.Table, zone: str) -> pa.Table:
     """Add to one zone's per-series rows the two columns that only roll-ups store: ``zone`` and ``at_node``."""
-    (nodes, node_names), (vantages, vantage_names) = (
-        split_dictionary_column(table[name]) for name in ("node", "vantage")
-    )
+    nodes, node_names = split_dictionary_column(table["node"])
+    vantages, vantage_names = split_dictionary_column(table["vantage"])
     is_server = np.array([name == Vantage.SERVER for name in vantage_names])[vantages]
     zones = pa.DictionaryArray.from_arrays(from_numpy(np.zeros(table.num_rows, np.int32)), from_strings([zone]))
     # A null has the code after the last name, so any lower code means that the row names a node.
-    return table.append_column("zone", zones).append_column(
-        "at_node", from_numpy(is_server & (nodes < len(node_names)))
-    )
+    at_node = from_numpy(is_server & (nodes < len(node_names)))
+    return table.append_column("zone", zones).append_column("at_node", at_node)
 
 
 def read_starts(table: pa.Table) -> Ints:
@@ -302,7 +299,8 @@ def argsort_rows(table: pa.Table, names: Sequence[str]) -> Ints:
         if pa.types.is_dictionary(table[name].type):
             codes, texts = split_dictionary_column(table[name])
             ranks = np.zeros(len(texts) + 1, dtype=np.int64)
-            ranks[np.argsort(np.array(texts or [""]))[: len(texts)]] = np.arange(1, len(texts) + 1)
+            if texts:  # null has the last code, which keeps the rank 0
+                ranks[np.argsort(np.array(texts))] = np.arange(1, len(texts) + 1)
             keys.append(ranks[codes])
         else:
             keys.append(to_numpy(table[name]).astype(np.int64))

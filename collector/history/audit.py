@@ -1,10 +1,8 @@
 """Check the integrity of the Parquet history, the long-term store of the ledger's request counts (shell).
 
-Each hour or day written has a *manifest*, a JSON file that lists its Parquet files with checksums and sums. The audit
-checks that the files match their manifests, that no manifest is missing or altered, and that no file is unlisted. It
-also checks that the pre-summed files (*roll-ups*) and the SQLite index agree with the detailed rows.
-
-A five-minute interval gets a new *version* with each correction; every version must be present exactly once.
+The audit checks that the files match their manifests, that no manifest is missing or altered, and that no file is
+unlisted. It also checks that the roll-ups and the SQLite index agree with the detailed rows, and that every version is
+present exactly once.
 """
 
 import hashlib
@@ -14,6 +12,7 @@ from collections.abc import Mapping, Sequence
 from itertools import groupby
 from operator import itemgetter
 from pathlib import Path
+from typing import NamedTuple
 
 import msgspec
 import numpy as np
@@ -72,8 +71,7 @@ def _load_manifests(storage: HistoryStorage, paths: set[str], audit: Audit) -> t
         except (ManifestError, HistoryUnavailable, FileNotFoundError) as error:
             audit.add_finding("damaged_manifest", path, str(error))
             continue
-        build_path = layout.day_manifest_path if entry.seconds == DAY_SECONDS else layout.hour_manifest_path
-        if path != build_path(entry.start, entry.ledger, entry.number):
+        if path != entry.path:
             audit.add_finding("manifest_misplaced", path, "it names another hour, ledger or number")
         manifests[path] = entry
     return manifests, removed
@@ -86,13 +84,19 @@ def _check_chains(manifests: Mapping[str, Manifest], audit: Audit) -> None:
         for first, last in find_gaps(chain):
             audit.add_finding("manifest_missing", f"ledger {ledger}", f"manifests {first}–{last} are missing")
         for serial, (path, entry) in sorted(chain.items()):
-            before = chain.get(serial - 1)
-            if before is not None and entry.previous != before[1].digest:
-                audit.add_finding("manifest_changed", before[0], f"{path} does not follow this manifest")
+            if serial - 1 in chain:
+                previous_path, previous = chain[serial - 1]
+                if entry.previous != previous.digest:
+                    audit.add_finding("manifest_changed", previous_path, f"{path} does not follow this manifest")
 
 
-Sums = dict[tuple[int, int], tuple[int, list[int]]]
-"""``(start, version)`` → the number of rows and the sum of each outcome."""
+class _Sum(NamedTuple):
+    rows: int
+    outcomes: list[int]
+
+
+Sums = dict[tuple[int, int], _Sum]
+"""The sums by an interval's start and version."""
 
 
 class _FileChecker:
@@ -117,7 +121,7 @@ class _FileChecker:
             return
         interval_sums = _add_sums([sums for file, sums in file_sums if file.kind == "intervals" and sums])
         for (start, version), rows in expected_rows.items():
-            actual_rows = interval_sums.get((start, version), (0, []))[0]
+            actual_rows = interval_sums.get((start, version), _Sum(0, [])).rows
             if actual_rows != rows:
                 self._audit.add_finding(
                     "rows_differ", path, f"interval {start} version {version}: {actual_rows} rows, not {rows}"
@@ -148,7 +152,7 @@ class _FileChecker:
         if sums is None or None in hourly_sums:
             return
         wanted_sums = [
-            {key: value for key, value in (piece or {}).items() if wanted.get(key[0]) == key[1]}
+            {(start, version): own for (start, version), own in (piece or {}).items() if wanted.get(start) == version}
             for piece in hourly_sums
         ]
         if _drop_row_counts(sums) != _drop_row_counts(_add_sums(wanted_sums)):
@@ -186,8 +190,8 @@ def _add_sums(all_sums: Sequence[Sums]) -> Sums:
     total: Sums = {}
     for sums in all_sums:
         for key, (rows, counts) in sums.items():
-            current = total.get(key, (0, [0] * len(counts)))
-            total[key] = (current[0] + rows, [a + b for a, b in zip(current[1], counts, strict=True)])
+            current = total.get(key, _Sum(0, [0] * len(counts)))
+            total[key] = _Sum(current.rows + rows, [a + b for a, b in zip(current.outcomes, counts, strict=True)])
     return total
 
 
@@ -203,7 +207,8 @@ def _sum_by_version(table: pa.Table) -> Sums:
         if name in table.column_names:  # slots have no outcomes
             np.add.at(counts[row], key_index, table[name].to_numpy())
     return {
-        (int(start), int(version)): (int(rows[i]), counts[:, i].tolist()) for i, (start, version) in enumerate(keys.T)
+        (int(start), int(version)): _Sum(int(rows[i]), counts[:, i].tolist())
+        for i, (start, version) in enumerate(keys.T)
     }
 
 
@@ -211,8 +216,9 @@ def _check_versions(live: Mapping[str, Manifest], audit: Audit) -> None:
     """Check that each interval's versions count from 1 without gaps, and that none is in two files."""
     versions: dict[tuple[str, int], list[int]] = {}
     for path, entry in live.items():
-        # A day's manifest repeats the versions of its hours, so it is skipped.
-        for sealed in entry.versions if entry.seconds != DAY_SECONDS else ():
+        if entry.seconds == DAY_SECONDS:  # it repeats the versions of its hours
+            continue
+        for sealed in entry.versions:
             present = versions.setdefault((entry.ledger, sealed.start), [])
             if sealed.version in present:
                 audit.add_finding(

@@ -1,8 +1,6 @@
 """Track in the ledger's SQLite file which intervals have been exported to the Parquet history (shell).
 
-A finished five-minute interval is *sealed* as version 1, and each later correction makes a further version. The
-``exports`` table lists the versions that have been exported. The ``manifests`` table lists the history's manifests, the
-JSON files that name the Parquet files written for an hour or a day.
+The ``exports`` table lists the versions that have been exported, and the ``manifests`` table the history's manifests.
 """
 
 import sqlite3
@@ -56,7 +54,8 @@ def find_hour_to_export(
             "SELECT 1 FROM exports WHERE start BETWEEN ? AND ?", (hour, hour + HOUR_SECONDS - 1)
         )
         is_late = exported.fetchone() is not None
-        if is_over and (newest + gather <= at if is_late else hour not in open_hours):
+        is_ready = newest + gather <= at if is_late else hour not in open_hours
+        if is_over and is_ready:
             return hour
     return None
 

@@ -1,13 +1,15 @@
 """The manifest format: a checksummed list of the history's Parquet files for one hour or day (pure).
 
-The history is the long-term store of the ledger's request counts. A ledger's manifests are numbered, and each holds the
-digest of the previous one. This hash chain reveals any manifest that was changed, removed or inserted.
+A ledger's manifests are numbered, and each holds the digest of the previous one. This hash chain reveals any manifest
+that was changed, removed or inserted.
 """
 
 import hashlib
 from typing import Self
 
 import msgspec
+
+from collector.history import layout
 
 FORMAT = 1
 
@@ -59,6 +61,12 @@ class Manifest(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=
     versions: tuple[SealedVersion, ...]
     parts: tuple[ManifestFile, ...]
     digest: str = ""
+
+    @property
+    def path(self) -> str:
+        """The path under which it belongs in the history."""
+        build_path = layout.day_manifest_path if self.seconds == layout.DAY_SECONDS else layout.hour_manifest_path
+        return build_path(self.start, self.ledger, self.number)
 
     def with_digest(self) -> Self:
         """Return a copy with its digest set, computed after a JSON round trip that turns integer times into floats."""

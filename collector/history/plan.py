@@ -5,8 +5,7 @@ version in a new file. A query must read each interval exactly once: at its newe
 requested one. For example, if 13:05 was corrected, it is read from the second file of that hour, and the other
 intervals from the first.
 
-The choice is made from *manifests*, which list the files of an hour or a day and the versions in them. Daily roll-ups
-(pre-summed files) are preferred to hourly ones where they are up to date.
+Daily roll-ups are preferred to hourly ones where they are up to date.
 """
 
 from collections.abc import Iterable
@@ -105,10 +104,9 @@ class ManifestCatalog:
             if first <= day and day + DAY_SECONDS <= end and leave.isdisjoint(wanted):
                 in_span = wanted
             else:
-                in_span = {s: v for s, v in wanted.items() if first <= s < end and s not in leave}
-            daily = next(
-                (m for m, day_versions in reversed(self._days.get((ledger, day), ())) if day_versions == wanted), None
-            )
+                in_span = {start: wanted[start] for start in wanted if first <= start < end and start not in leave}
+            newest_first = reversed(self._days.get((ledger, day), ()))
+            daily = next((manifest for manifest, held in newest_first if held == wanted), None)
             if daily is None:
                 reads += self.plan_hours(ledger, in_span)
             elif in_span:
@@ -154,6 +152,5 @@ class ManifestCatalog:
 
 def _covers_whole_manifest(read: PlannedRead) -> bool:
     """Return whether all of a manifest's versions are wanted. The lengths differ if it has two of one interval."""
-    return {s.start: s.version for s in read.manifest.versions} == read.wanted and len(read.manifest.versions) == len(
-        read.wanted
-    )
+    held = read.manifest.versions
+    return len(held) == len(read.wanted) and {sealed.start: sealed.version for sealed in held} == read.wanted

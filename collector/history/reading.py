@@ -1,11 +1,9 @@
 """Query the Parquet history, the long-term store of the ledger's request counts (shell).
 
 It serves the rows of one five-minute interval, totals over a time span, and availability counts. Totals come from
-*roll-ups*, files that are pre-summed by table or by zone and endpoint. Availability comes from a SQLite index of the
-roll-ups where possible.
+roll-ups. Availability comes from a SQLite index of the roll-ups where possible.
 
-The files are found through *manifests*, JSON files that list what was written for an hour or a day. An interval that
-was corrected exists in several *versions*; :mod:`collector.history.plan` chooses the one to read.
+:mod:`collector.history.plan` chooses the files to read.
 """
 
 import logging
@@ -88,8 +86,10 @@ class History:
         """
         if self._is_loaded:
             return
-        if self._last_failure is not None and time.monotonic() - self._last_failure[0] < RETRY_SECONDS:
-            raise HistoryUnavailable(self._last_failure[1])
+        if self._last_failure is not None:
+            failed_at, cause = self._last_failure
+            if time.monotonic() - failed_at < RETRY_SECONDS:
+                raise HistoryUnavailable(cause)
         try:
             self.refresh()
         except (HistoryUnavailable, ManifestError) as error:
@@ -191,8 +191,7 @@ class History:
 
     def add(self, written: Manifest) -> None:
         """Add a manifest that this process has just written."""
-        build_path = layout.day_manifest_path if written.seconds == DAY_SECONDS else layout.hour_manifest_path
-        path = build_path(written.start, written.ledger, written.number)
+        path = written.path
         with self._lock:
             if path not in self._loaded_paths:
                 self.catalog.add(path, written)
@@ -247,7 +246,9 @@ class History:
         ]
         if kind == "slots":
             return self._sum_rollups(kind, self._by_hour(reads), {})
-        return (self._sum_rollups if kind in ROLLUPS else self._sum_series)(kind, reads, where or {})
+        if kind in ROLLUPS:
+            return self._sum_rollups(kind, reads, where or {})
+        return self._sum_series(kind, reads, where or {})
 
     def _by_hour(self, reads: Sequence[PlannedRead]) -> list[PlannedRead]:
         """Replace the reads of whole days by those of their hours."""
@@ -272,17 +273,21 @@ class History:
         indexed = self._use_index(lambda index: index.read_partial_counts(where, first - DAY_SECONDS, end)) or {}
         unindexed = [read for read in reads if not read.whole or read.manifest.digest not in indexed]
         from_index = [counts for read in reads if read.whole for counts in indexed.get(read.manifest.digest, ())]
-        return from_index + (
-            compute_partial_counts(self._sum_rollups(choose_rollup(where), unindexed, where)).get(0, [])
-            if unindexed
-            else []
-        )
+        if not unindexed:
+            return from_index
+        totals = self._sum_rollups(choose_rollup(where), unindexed, where)
+        return from_index + compute_partial_counts(totals).get(0, [])  # without a list of subjects, all have number 0
 
     def _sum_rollups(self, kind: str, reads: Sequence[PlannedRead], where: Mapping[str, str]) -> Totals:
         jobs = [(file.path, read) for read in reads for file in read.manifest.files_of_kind(kind)]
         readers = self._quick_readers if where else self._readers
         read_all = readers.map if len(jobs) > 1 else map
-        tables = list(read_all(lambda job: self._read(job[0], _COLUMNS[kind], where, job[1]), jobs))
+
+        def read_file(job: tuple[str, PlannedRead]) -> pa.Table:
+            path, read = job
+            return self._read(path, _COLUMNS[kind], where, read)
+
+        tables = list(read_all(read_file, jobs))
         non_empty = [table for table in tables if table.num_rows]
         if not non_empty:
             return Totals.empty(kind)
@@ -295,13 +300,16 @@ class History:
         """
         # These files lack ``zone`` and ``at_node``. The first comes from the file's path, and the second from ``node``.
         by_place = "zone" in layout.SUMMED[kind]
-        columns = [name for name in _COLUMNS[kind] if name not in ("zone", "at_node")] + ["node"] * by_place
+        columns = [name for name in _COLUMNS[kind] if name not in ("zone", "at_node")]
+        if by_place:
+            columns.append("node")
 
         def sum_file(job: tuple[str, PlannedRead]) -> Totals:
-            table = self._read(job[0], columns, where, job[1])
+            path, read = job
+            table = self._read(path, columns, where, read)
             if not table.num_rows:
                 return Totals.empty(kind)
-            table = arrow.add_place_columns(table, layout.parse_zone(job[0])) if by_place else table
+            table = arrow.add_place_columns(table, layout.parse_zone(path)) if by_place else table
             totals = merge_totals([table_to_totals(kind, table)])
             return failing_traffic(totals) if kind == "hosts" else totals
 

@@ -1,8 +1,7 @@
 """Background task that moves the ledger's older counts from SQLite into the Parquet history (shell).
 
-It exports each finished hour, writes pre-summed files (*roll-ups*) for each finished day, deletes exported rows from
-SQLite, deletes expired files and updates the history's index. Each export ends with a *manifest*, a JSON file that
-lists the files written. An interval that is corrected after its export gets a new *version*, which is exported too.
+It exports each finished hour, writes roll-ups for each finished day, deletes exported rows from SQLite, deletes expired
+files and updates the history's index. An interval that is corrected after its export is exported again.
 """
 
 import asyncio
@@ -121,8 +120,15 @@ class HistoryMaintainer:
             return True
         return await self._remove_expired(at) or await self._delete_local_copies(at) or await self._index_next()
 
+    async def _in_transaction(self, work: Callable[[sqlite3.Connection], T]) -> T:
+        def run(ledger: Ledger) -> T:
+            with ledger.transaction() as database:
+                return work(database)
+
+        return await self._writer.work(run)
+
     async def _index_next(self) -> bool:
-        name = await self._writer.work(lambda ledger: _run_in_transaction(ledger, read_ledger_name))
+        name = await self._in_transaction(read_ledger_name)
         return await asyncio.to_thread(self._history.index_next, name)
 
     async def close(self) -> None:
@@ -133,15 +139,10 @@ class HistoryMaintainer:
     async def _adopt_unrecorded_manifests(self) -> None:
         """Record the manifests that were written to the history, but not noted in the ledger, before a crash."""
         await asyncio.to_thread(self._history.refresh)
-        recorded_digests = await self._writer.work(
-            lambda ledger: _run_in_transaction(ledger, bookkeeping.read_manifest_digests)
-        )
-        name = await self._writer.work(lambda ledger: _run_in_transaction(ledger, read_ledger_name))
-        unrecorded = [
-            m
-            for m in self._history.catalog.manifests.values()
-            if m.ledger == name and _manifest_path(m) not in recorded_digests
-        ]
+        recorded_digests = await self._in_transaction(bookkeeping.read_manifest_digests)
+        name = await self._in_transaction(read_ledger_name)
+        own = (manifest for manifest in self._history.catalog.manifests.values() if manifest.ledger == name)
+        unrecorded = [manifest for manifest in own if manifest.path not in recorded_digests]
         for manifest in sorted(unrecorded, key=lambda entry: entry.serial):
             await self._record(manifest)
         self._has_adopted_manifests = True
@@ -149,8 +150,8 @@ class HistoryMaintainer:
 
     async def _record(self, manifest: Manifest) -> None:
         self._history.add(manifest)
-        work = partial(bookkeeping.record_manifest, path=_manifest_path(manifest), manifest=manifest)
-        await self._writer.work(lambda ledger: _run_in_transaction(ledger, work))
+        work = partial(bookkeeping.record_manifest, path=manifest.path, manifest=manifest)
+        await self._in_transaction(work)
 
     def _unexported_until(self, at: float) -> float:
         """Return a time in the last hour to leave out. The demo's sample stays local, because a history may be shared."""
@@ -197,7 +198,7 @@ class HistoryMaintainer:
         An operator may exclude a time span from the statistics months later, when its rows have already left SQLite.
         """
         for start, version in (await self._writer.work(Ledger.find_versions_to_restore))[:ROWS_PER_ROUND]:
-            name = await self._writer.work(lambda ledger: _run_in_transaction(ledger, read_ledger_name))
+            name = await self._in_transaction(read_ledger_name)
             series_list, table = await asyncio.to_thread(self._history.read_interval, name, start, version)
             await self._writer.work(
                 partial(_restore_if_needed, start=start, version=version, names=series_list, table=table, at=at)
@@ -210,17 +211,15 @@ class HistoryMaintainer:
             self._config.history.local_seconds, self._config.late_seconds + self._config.seal_after_seconds
         )
         work = partial(bookkeeping.delete_exported, before=before, limit=ROWS_PER_ROUND)
-        return await self._writer.work(lambda ledger: _run_in_transaction(ledger, work)) > 0
+        return await self._in_transaction(work) > 0
 
     async def _remove_expired(self, at: float) -> bool:
         """Delete the files of expired manifests. Each manifest stays, as proof that its files existed."""
         before = at - self._config.interval_retention_seconds
-        name = await self._writer.work(lambda ledger: _run_in_transaction(ledger, read_ledger_name))
+        name = await self._in_transaction(read_ledger_name)
         manifests = self._history.catalog.manifests
-        expired = [m for m in manifests.values() if m.ledger == name and m.start + m.seconds <= before][
-            :REMOVED_AT_ONCE
-        ]
-        for manifest in expired:
+        expired = [each for each in manifests.values() if each.ledger == name and each.start + each.seconds <= before]
+        for manifest in expired[:REMOVED_AT_ONCE]:
             await self._remove(manifest, at)
         if expired:
             await asyncio.to_thread(self._history.refresh)
@@ -230,7 +229,7 @@ class HistoryMaintainer:
         """Delete the files that a crash left behind a removal marker. The catalog no longer has their manifests."""
         storage = self._history.storage
         stored = set(await asyncio.to_thread(storage.list, "manifests"))
-        kept = await self._writer.work(lambda ledger: _run_in_transaction(ledger, bookkeeping.read_kept_manifests))
+        kept = await self._in_transaction(bookkeeping.read_kept_manifests)
         for path in kept:
             if path in stored and layout.removal_marker_path(path) in stored:
                 manifest = decode(await asyncio.to_thread(storage.read, path))
@@ -238,26 +237,16 @@ class HistoryMaintainer:
 
     async def _remove(self, manifest: Manifest, at: float) -> None:
         await asyncio.to_thread(remove_files, self._history, manifest, at)
-        work = partial(bookkeeping.record_removal, path=_manifest_path(manifest), at=at)
-        await self._writer.work(lambda ledger: _run_in_transaction(ledger, work))
+        work = partial(bookkeeping.record_removal, path=manifest.path, at=at)
+        await self._in_transaction(work)
 
 
 def remove_files(history: History, manifest: Manifest, at: float) -> None:
     """Delete a manifest's files. A marker is written first, so that a crash cannot make them look lost."""
     marker = b'{"removed_at": %d, "why": "retention"}\n' % int(at)
-    history.storage.write(layout.removal_marker_path(_manifest_path(manifest)), marker)
+    history.storage.write(layout.removal_marker_path(manifest.path), marker)
     for file in manifest.parts:
         history.storage.delete(file.path)
-
-
-def _manifest_path(manifest: Manifest) -> str:
-    build_path = layout.day_manifest_path if manifest.seconds == DAY_SECONDS else layout.hour_manifest_path
-    return build_path(manifest.start, manifest.ledger, manifest.number)
-
-
-def _run_in_transaction(ledger: Ledger, work: Callable[[sqlite3.Connection], T]) -> T:
-    with ledger.transaction() as database:
-        return work(database)
 
 
 def _restore_if_needed(ledger: Ledger, **arguments: object) -> None:

@@ -1,8 +1,5 @@
 """Convert the history's roll-up files to totals, and compute availability counts from them (pure).
 
-A roll-up is a Parquet file of pre-summed request counts. The ``tables`` roll-up sums them by table, and the ``cells``
-roll-up by zone and endpoint.
-
 A *subject* is something whose availability can be queried, such as ``{"table": "orders"}`` or ``{"zone": "az1"}``. It
 can be a table, a zone, an endpoint, a zone and endpoint together, or everything.
 """

@@ -1,7 +1,7 @@
 """Write finished five-minute intervals of the ledger to its long-term history as Parquet files (shell).
 
-Each file is read back and verified. Then a *manifest* is written, a JSON file that lists the new files with their
-checksums. Readers ignore files that no manifest lists, so an interrupted write has no effect.
+Each file is read back and verified. Then the manifest is written. Readers ignore files that no manifest lists, so an
+interrupted write has no effect.
 """
 
 import hashlib
