@@ -89,9 +89,8 @@ class Leases:
         new_epoch = epoch if epoch and epoch >= last_epoch else max(last_epoch + 1, int(wall * 1000))
         if held is not None or self._has_capacity(claim, at):
             self._held[name, claim] = _HeldLease(holder, new_epoch, at + seconds)
-        elif (
-            not claim.key
-        ):  # with a key, grant even if other readers filled the table: a duplicate page is better than none
+        # With a key, grant even if other readers filled the table: a duplicate page is better than none.
+        elif not claim.key:
             return Grant(False, "", 0, LEASE_SECONDS_MAX)
         return Grant(True, holder, new_epoch, seconds)
 

@@ -1,6 +1,6 @@
 """HTTP routes for the ledger's totals, availability, graph points and exclusions (shell).
 
-An *exclusion* takes a time span out of the availability statistics; an *undoing* is a record that cancels one.
+An *undoing* is a record that cancels an exclusion.
 ``kind=cells`` means summed by zone and endpoint, and ``kind=checks`` by table too. ``version`` asks for the counts as
 they were before later corrections. ``parts`` is a :data:`fivenines_core.model.part_detail.PartDetail`.
 
@@ -93,7 +93,7 @@ class LedgerApi:
         return json_response(await self._points.read(kind, request.query.getall("service", ()), starts))
 
     async def get_revision(self, request: web.Request) -> web.Response:
-        """Handle ``GET /v1/revision``."""
+        """Handle ``GET /v1/revision``. The response is ``{"revision": TEXT}``. The text also changes at a restart."""
         span = query.parse_span(request.query)
         return json_response({"revision": await self._reader.revision(span.start, span.end)})
 

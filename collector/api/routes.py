@@ -1,7 +1,6 @@
 """The collector's HTTP application: accepts batches of results, and serves the feed and the ledger's data (shell).
 
-The feed is the ordered log of accepted batches that the alarm engine reads. The routes for bulk counters, clients'
-metrics, confirmation requests, totals and leases are mounted here too.
+The routes for bulk counters, clients' metrics, confirmation requests, totals and leases are mounted here too.
 """
 
 import asyncio
@@ -271,21 +270,18 @@ class CollectorApi:
         self._feed_polled_at = self._clock()
         self._metrics.feed_lag.set(max(0, self._writer.status.newest - params.after))
         if params.after > self._writer.status.issued and params.after > await self._read_issued_cursor():
-            return self._gone_response(
-                await self._reader.feed.read(0, 1),
-                "the cursor is beyond the end of this feed, so it belongs to another ledger",
-            )
+            oldest, _ = await self._reader.feed.read(0, 1)
+            detail = "the cursor is beyond the end of this feed, so it belongs to another ledger"
+            return self._gone_response(oldest, detail)
         if params.wait:
             try:
                 async with asyncio.timeout(params.wait):
                     await self._writer.wait_for_entry(params.after)
             except TimeoutError:
                 pass
-        page = await self._reader.feed.read(params.after, params.limit)
-        # ``page[0]`` is the oldest cursor that the feed still has, or None if the feed is empty.
-        if page[0] is not None and params.after < page[0] - 1:
-            return self._gone_response(page, "older entries are not kept any more")
-        _, entries = page
+        oldest, entries = await self._reader.feed.read(params.after, params.limit)
+        if oldest is not None and params.after < oldest - 1:
+            return self._gone_response(oldest, "older entries are not kept any more")
         # A reader without this header gets a reading for each tenant or route, in place of the compact ``by_part``.
         if codec.BY_PART_HEADER not in request.headers:
             entries = await asyncio.to_thread(expand_entries, entries)
@@ -300,8 +296,9 @@ class CollectorApi:
         """
         return await self._writer.work(lambda ledger: ledger.issued)
 
-    def _gone_response(self, page: tuple[int | None, list[bytes]], detail: str) -> web.Response:
-        oldest = page[0] if page[0] is not None else self._writer.status.newest + 1
+    def _gone_response(self, oldest: int | None, detail: str) -> web.Response:
+        if oldest is None:  # the feed is empty
+            oldest = self._writer.status.newest + 1
         return _error_response(410, "gone", f"after: {detail}", oldest=oldest)
 
     async def _get_intervals(self, request: web.Request) -> web.StreamResponse:
@@ -344,10 +341,9 @@ class CollectorApi:
         self._metrics.clock_held.set(max(0.0, status.received_at - now))
         if self._feed_polled_at is not None:
             self._metrics.feed_lag_seconds.set(max(0.0, now - self._feed_polled_at))
-        extra_collectors = (
-            () if self._totals_collector is None or not self._access.may_read(request) else (self._totals_collector,)
-        )
-        return render_metrics(request, self._registry, *extra_collectors)
+        if self._totals_collector is not None and self._access.may_read(request):
+            return render_metrics(request, self._registry, self._totals_collector)
+        return render_metrics(request, self._registry)
 
 
 async def _get_troubles(request: web.Request) -> web.StreamResponse:

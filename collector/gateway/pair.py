@@ -117,7 +117,8 @@ class Pair:
         if state.run == self._run:
             raise ValueError("that is this gateway itself; set gateway.peer to the other machine")
         await self._merge(state)
-        if state.url is not None and state.url == self._identity()[0]:
+        own_url, _ = self._identity()
+        if state.url is not None and state.url == own_url:
             raise ValueError("both have the same gateway.url; canaries must be able to dial each machine separately")
         if (peer := GatewayAddress(state.url or self._peer_url, state.pin)) != self.peer:
             await asyncio.to_thread(self._folder.write_peer, peer)
@@ -161,10 +162,8 @@ class Pair:
 
     def _seal(self, context: bytes, location: str | None) -> bytes:
         grants = tuple(self._board.grants.of(location, time.time())) if location else ()
-        nonce, state = (
-            os.urandom(_NONCE_BYTES),
-            _State(self._registry(), self._run, *self._identity(), location, grants),
-        )
+        nonce = os.urandom(_NONCE_BYTES)
+        state = _State(self._registry(), self._run, *self._identity(), location, grants)
         return nonce + self._cipher().encrypt(nonce, msgspec.json.encode(state), context)
 
     def _open(self, message: bytes, context: bytes) -> _State:

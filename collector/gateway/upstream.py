@@ -62,7 +62,9 @@ class Upstream:
         reply = _decode_reply(text)
         if status == 401:
             raise self._unavailable("busy", "refuses the gateway's token; check collector.token_file")
-        if reply.status in ("accepted", "duplicate") if status == 200 else reply.error in _VERDICTS:
+        is_stored = status == 200 and reply.status in ("accepted", "duplicate")
+        is_rejected = status != 200 and reply.error in _VERDICTS
+        if is_stored or is_rejected:
             return web.Response(body=text, status=status, content_type="application/json")
         raise self._unavailable("collector_unavailable", f"responded with status {status}: {text[:100]!r}")
 

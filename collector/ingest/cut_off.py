@@ -8,8 +8,6 @@ those failures are stored and page as usual. They are retracted when the other h
 * A silent host saw a check succeed after it had begun to fail for the centre, and before the centre's last failure.
 
 This is the rule of :mod:`collector.ingest.uplink`, for the case in which the evidence arrives after the failures.
-
-The *centre* is the machine that runs the collector. A *spool* holds a canary's results until it can send them.
 """
 
 import math
@@ -93,7 +91,8 @@ class _Suspicion:
             if self.cut_off.since <= reading.at < self.cut_off.until and reading.series.endpoint in self.failing_since
         ]
         for reading in relevant:
-            check, self.changed_at = reading.series.endpoint, now
+            check = reading.series.endpoint
+            self.changed_at = now
             if reading.series.level is Level.ATTEMPT:
                 self.probed.add(reading.at)
                 self.checks.add(check)
@@ -163,7 +162,9 @@ class CutOffDetector:
 
     def find_retraction(self) -> Retraction | None:
         """Return the cut-off that the latest batch has proven, if any. It is returned only once."""
-        suspicion, has_news, self._has_news = self._suspicion, self._has_news, False
+        suspicion = self._suspicion
+        has_news = self._has_news
+        self._has_news = False
         if suspicion is None or not has_news or not suspicion.is_proven():
             return None
         self.record_proven(suspicion.cut_off)

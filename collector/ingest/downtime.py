@@ -1,9 +1,8 @@
 """Record the gap in clients' data that results from the collector being down (pure).
 
-Clients' SDKs send monitoring events as UDP datagrams without sequence numbers, so the number lost is unknown. But if
-a customer was sending just before the collector stopped and just after it restarted, it is assumed to have been sending
-in between. Each five-minute interval of the downtime then gets one *unobserved* count, a marker for missing data that
-is neither good nor bad.
+Clients' SDKs send monitoring events as UDP datagrams without sequence numbers, so the number lost is unknown. But if a
+customer was sending just before the collector stopped and just after it restarted, it is assumed to have been sending
+in between. Each five-minute interval of the downtime then gets one unobserved count.
 """
 
 from collections.abc import Mapping

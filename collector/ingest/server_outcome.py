@@ -73,14 +73,11 @@ def select_traceable_failures(batch: Batch) -> Iterator[Observation]:
     """Yield the failures that can be looked up at a router: canary attempts with a request id and a known router."""
     for reading in batch.readings:
         if reading.series.vantage is Vantage.CANARY and reading.series.level is Level.ATTEMPT:
-            failures = (
-                failure for failure in reading.failures if failure.outcome is not Outcome.SUCCESS
-            )  # a successful attempt is listed here only if it carries a warning
-            yield from (
-                failure
-                for failure in failures
-                if failure.request_id and failure.router and _is_valid_request_id(failure.request_id)
-            )
+            for failure in reading.failures:
+                is_traceable = failure.router and failure.request_id and _is_valid_request_id(failure.request_id)
+                # A successful attempt is listed too if it carries a warning.
+                if is_traceable and failure.outcome is not Outcome.SUCCESS:
+                    yield failure
 
 
 def _is_valid_request_id(request_id: str) -> bool:

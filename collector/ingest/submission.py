@@ -1,7 +1,6 @@
 """The inputs and results of a ledger write, and the conversion of an input to a feed entry (pure).
 
-A submission is either a batch from a canary or client, or the result of the collector's own scrape of servers. The
-feed is the ordered log of accepted submissions that the alarm engine reads.
+A submission is either a batch from a canary or client, or the result of the collector's own scrape of servers.
 """
 
 from dataclasses import dataclass, field
