@@ -1,7 +1,6 @@
 """Save how far the export to one remote-write receiver has got, so that it resumes after a restart (shell).
 
-The export reads the feed, the collector's ordered log of counts. It sends the counts in frames: a frame is a position
-in the feed (a cursor) with the timestamp under which the totals up to there are sent.
+A frame is a position in the feed (a cursor) with the timestamp under which the totals up to there are sent.
 
 Each receiver has an SQLite file, ``<data_dir>/remote_write/<name>.db``. Frames are recorded before they are sent, and
 the totals after they are accepted, each in one durable transaction. After a crash in between, the same samples are sent

@@ -1,7 +1,6 @@
 """Aggregate ledger counts over the dimensions that a query does not group by (pure).
 
-A series is one combination of dimensions (host, zone, table, …). To group by zone, for example, the other dimensions
-are blanked, and the series that have become equal are summed.
+To group by zone, for example, the other dimensions are blanked, and the series that have become equal are summed.
 
 Each finished interval is also stored with a *summary*, which is already grouped by the dimensions in ``SUMMARY``. Most
 queries read only that.
