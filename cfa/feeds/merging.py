@@ -1,8 +1,8 @@
 """Merge several collectors' feeds into one order that can be reproduced after a restart (pure).
 
-A *feed* is a collector's ordered stream of results, and a *cursor* is a position in it. The merger always takes the
-entry with the earliest ``received_at``. If a feed has nothing buffered, the merger waits up to :data:`HOLD_SECONDS` in
-case that feed delivers an earlier entry. It does not wait for a feed that is down, so evaluation continues.
+A *cursor* is a position in a feed. The merger always takes the entry with the earliest ``received_at``. If a feed has
+nothing buffered, the merger waits up to :data:`HOLD_SECONDS` in case that feed delivers an earlier entry. It does not
+wait for a feed that is down, so evaluation continues.
 
 The order therefore depends on network timing, and must be recorded to be reproducible. The order A1 A2 B1 is journaled
 as two :class:`FeedRun` records: "feed A up to cursor 2" and "feed B up to cursor 1". They are stored in the same
@@ -27,7 +27,7 @@ REPLAY_TIMEOUT_SECONDS = 10.0
 
 @dataclass(slots=True)
 class _FeedBuffer:
-    """One feed's entries that are ``waiting`` to be merged, each with its arrival time.
+    """One feed's entries that are ``waiting`` to be merged, each with the time at which it arrived here.
 
     ``position`` and ``received_at`` are the cursor and the time of the last entry that was merged.
     """
@@ -41,7 +41,16 @@ class _FeedBuffer:
     @property
     def read_cursor(self) -> int:
         """The cursor after which to continue reading."""
-        return self.waiting[-1][0].cursor if self.waiting else self.position
+        if not self.waiting:
+            return self.position
+        last_entry, _ = self.waiting[-1]
+        return last_entry.cursor
+
+    @property
+    def held_until(self) -> float:
+        """The time until which the first waiting entry is held back for an idle feed."""
+        _, arrived_at = self.waiting[0]
+        return arrived_at + HOLD_SECONDS
 
 
 class FeedMerger:
@@ -125,8 +134,7 @@ class FeedMerger:
         """Return when to try merging again even if nothing more arrives, or None if that would be pointless."""
         if self._runs_to_replay:
             return self._replay_deadline
-        arrivals = [source.waiting[0][1] for source in self._sources.values() if source.waiting]
-        return min(arrivals) + HOLD_SECONDS if arrivals else None
+        return min((source.held_until for source in self._sources.values() if source.waiting), default=None)
 
     def drain_journal(self) -> tuple[int | None, tuple[FeedRun, ...]]:
         """Return and clear the journal changes since the last call.
@@ -150,12 +158,14 @@ class FeedMerger:
             source = self._next_replay_source(at)
             if self._runs_to_replay:
                 return source
-        heads = [source for source in self._sources.values() if source.waiting]
-        if not heads:
+        with_entries = [source for source in self._sources.values() if source.waiting]
+        if not with_entries:
             return None
-        first = min(heads, key=lambda source: (source.waiting[0][0].received_at, source.name))
-        silent = any(source.up and not source.waiting for source in self._sources.values())
-        return None if silent and at < first.waiting[0][1] + HOLD_SECONDS else first
+        first = min(with_entries, key=_merge_order)
+        is_another_feed_idle = any(source.up and not source.waiting for source in self._sources.values())
+        if is_another_feed_idle and at < first.held_until:
+            return None
+        return first
 
     def _next_replay_source(self, at: float) -> _FeedBuffer | None:
         """Return the feed that came next before the restart; end the replay if it is complete or cannot continue."""
@@ -165,8 +175,10 @@ class FeedMerger:
             return None
         run = self._runs_to_replay[0]
         source = self._sources.get(run.feed)
-        if source is not None and source.waiting and source.waiting[0][0].cursor <= run.cursor:
-            return source
+        if source is not None and source.waiting:
+            next_entry, _ = source.waiting[0]
+            if next_entry.cursor <= run.cursor:
+                return source
         # Give up if the feed is no longer configured, its next entry lies beyond the run, or it has not delivered in
         # time.
         if source is None or source.waiting or at >= self._replay_deadline:
@@ -176,3 +188,9 @@ class FeedMerger:
     def _abandon_replay(self) -> None:
         self._runs_to_replay.clear()
         self._replay_abandoned_after = self.index
+
+
+def _merge_order(source: _FeedBuffer) -> tuple[float, str]:
+    """Return the key by which feeds take turns: the collector's time of the next entry, and then the feed's name."""
+    next_entry, _ = source.waiting[0]
+    return next_entry.received_at, source.name

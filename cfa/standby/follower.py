@@ -15,7 +15,7 @@ import msgspec
 
 from cfa.config.destinations import Pair
 from cfa.state.database import EngineDatabase
-from cfa.state.replica_rows import Changes, ReplicaPosition
+from cfa.state.replica_rows import Changes, ReplicaPosition, Row
 from fivenines_core.io.client_tls import client_tls
 from fivenines_core.io.http_client import http_session
 from fivenines_core.io.secret_file import bearer_header
@@ -25,6 +25,7 @@ logger = logging.getLogger("cfa.pair.follower")
 WAIT_SECONDS = 1.0
 MAX_RESPONSE_BYTES = 64 * 1024 * 1024
 MAX_COPY_BYTES = 1024 * 1024 * 1024
+ESTIMATED_ROW_BYTES = 1024
 
 
 class ReplicationClient:
@@ -67,12 +68,13 @@ class ReplicationClient:
     async def sync(self) -> None:
         """Fetch and apply the new changes, or a full copy if the peer's database is not the one replicated so far."""
         position = await self._database.run(self._database.position)
-        changes = await self._fetch_changes(
-            position.seq if position.source else 0, wait=WAIT_SECONDS if position.source else 0.0
-        )
+        if position.source:
+            changes = await self._fetch_changes(position.seq, wait=WAIT_SECONDS)
+        else:
+            changes = await self._fetch_changes(0, wait=0.0)
         # Both engines may be standbys, as after a start. Within one epoch, only the active one's data is taken.
-        newer = changes.epoch > position.epoch or (changes.active and changes.epoch == position.epoch)
-        if not newer:
+        is_newer = changes.epoch > position.epoch or (changes.active and changes.epoch == position.epoch)
+        if not is_newer:
             await asyncio.sleep(0.2)  # the peer has nothing newer
         elif changes.store == position.source and position.seq >= changes.pruned:
             # It is the same database, and its log still has every deletion that this copy lacks.
@@ -90,17 +92,17 @@ class ReplicationClient:
 
         Applying only some could store a snapshot without the notifications that were committed with it.
         """
-        rows, size = list(changes.rows), 0
-        while changes.rows and changes.rows[-1][0] < changes.newest:
-            changes = await self._fetch_more(changes, after=changes.rows[-1][0])
+        rows = list(changes.rows)
+        size = 0
+        while changes.rows and _last_number(changes.rows) < changes.newest:
+            changes = await self._fetch_more(changes, after=_last_number(changes.rows))
             rows += changes.rows
-            size += 1024 * len(changes.rows)  # a rough estimate of 1 KiB a row
+            size += ESTIMATED_ROW_BYTES * len(changes.rows)
             if size > MAX_COPY_BYTES:
                 raise ValueError("the other alarm engine's state is too large")
         if rows or full_copy:
-            position = ReplicaPosition(
-                source=changes.store, seq=rows[-1][0] if rows else changes.newest, epoch=changes.epoch
-            )
+            last_applied = _last_number(rows) if rows else changes.newest
+            position = ReplicaPosition(source=changes.store, seq=last_applied, epoch=changes.epoch)
             await self._database.run(self._database.apply_changes, rows, position, full_copy=full_copy)
 
     async def _fetch_more(self, earlier: Changes, *, after: int) -> Changes:
@@ -126,6 +128,12 @@ class ReplicationClient:
     async def close(self) -> None:
         """Close the HTTP connections."""
         await self._session.close()
+
+
+def _last_number(rows: list[Row]) -> int:
+    """Return the sequence number of the last of these changes."""
+    number, *_ = rows[-1]
+    return number
 
 
 async def _read_body(response: aiohttp.ClientResponse) -> bytes:

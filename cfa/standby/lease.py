@@ -25,6 +25,9 @@ from fivenines_core.io.secret_file import bearer_header, read_token
 logger = logging.getLogger("cfa.pair.lease")
 
 RUN_MARK = " run "
+"""Separates the engine's name from the random id of its run, in the name of a lease's holder."""
+NO_EPOCH = 0
+"""A lease's *epoch* grows with each new holder. An engine that does not hold the lease sends this instead."""
 MAX_NAME_CHARS = 100
 MARGIN = 0.9
 """Fraction of the lease period that is relied on, because the collector's clock may run slightly faster."""
@@ -53,15 +56,19 @@ class Lease:
         monotonic: Callable[[], float] = time.monotonic,
     ) -> None:
         self._urls = sorted(urls)
-        self._name, self._seconds, self._engine_name = name, seconds, holder[:MAX_NAME_CHARS]
+        self._name = name
+        self._seconds = seconds
+        self._engine_name = holder[:MAX_NAME_CHARS]
         self._holder = f"{self._engine_name}{RUN_MARK}{secrets.token_hex(6)}"
         """Unique to this run, because two engines may have been given the same name."""
         self._namesake_since: float | None = None
-        self._token_file, self._pair_token_file = token_file, pair_token_file
+        """Since when the lease has been refused because another engine of the same name holds it."""
+        self._token_file = token_file
+        self._pair_token_file = pair_token_file
         self._monotonic = monotonic
         self._until = float("-inf")
         self._session = http_session(tls)
-        self.epoch = 0
+        self.epoch = NO_EPOCH
         self.other_holder = ""
         """The name of the other engine, if it holds the lease."""
 
@@ -84,10 +91,11 @@ class Lease:
 
         Collectors are always contacted in the same order, so that two competing engines cannot each win a part of them.
         """
-        began, held = self._monotonic(), self.remaining() > 0
+        began = self._monotonic()
+        is_held = self.remaining() > 0
         granted: list[_Grant] = []
         for url in self._urls:
-            grant = await self._post(url, self._seconds, self.epoch if held else 0)
+            grant = await self._post(url, self._seconds, self.epoch if is_held else NO_EPOCH)
             if grant is None:
                 continue
             if not grant.granted:
@@ -100,13 +108,14 @@ class Lease:
         if granted:
             self.epoch = max(grant.epoch for grant in granted)
             self._until = began + MARGIN * self._seconds
-            self.other_holder, self._namesake_since = "", None
+            self.other_holder = ""
+            self._namesake_since = None
         return bool(granted)
 
     async def release(self) -> None:
         """Release the lease at every collector, so that the peer need not wait for it to expire."""
         self._until = float("-inf")
-        await asyncio.gather(*(self._post(url, 0.0, 0) for url in self._urls))
+        await asyncio.gather(*(self._post(url, seconds=0.0, epoch=NO_EPOCH) for url in self._urls))
 
     async def _post(self, url: str, seconds: float, epoch: int) -> _Grant | None:
         """Send a lease request to one collector. Return None if it gives no valid response."""

@@ -25,7 +25,7 @@ from yarl import URL
 from cfa.config import CfaConfig
 from cfa.delivery.metrics import ACTIVE
 from cfa.delivery.sending.heartbeat import HeartbeatSender
-from cfa.engine.background import BackgroundTasks
+from cfa.engine.background import BackgroundTasks, Work
 from cfa.messages.view import incident_view
 from cfa.standby.follower import ReplicationClient
 from cfa.standby.lease import Lease
@@ -59,7 +59,8 @@ class PairMember(Collector):
         self, config: CfaConfig, database: EngineDatabase, tls: ssl.SSLContext | None, access: AccessPolicy
     ) -> None:
         assert config.pair is not None
-        self._config, self._access = config, access
+        self._config = config
+        self._access = access
         self._pair = config.pair
         self._database = database
         self._lease = Lease(
@@ -108,16 +109,17 @@ class PairMember(Collector):
 
     async def _follow(self, ready: asyncio.Event | None) -> None:
         """Run as the standby until the lease is acquired."""
-        self._follower = follower = ReplicationClient(self._pair, self._database)
+        follower = ReplicationClient(self._pair, self._database)
+        self._follower = follower
         heartbeat = self._build_heartbeat(follower)
         try:
             async with listening(self._build_standby_app(), self._config.host, self._config.port):
                 logger.info("%s follows %s", self._pair.name, self._pair.peer)
                 if ready is not None:
                     ready.set()
-                jobs = {"follower": follower.run} | ({} if heartbeat is None else {"heartbeat": heartbeat.run})
-                supervise = self._background.supervise
-                tasks = [asyncio.create_task(supervise(name, work), name=f"cfa-{name}") for name, work in jobs.items()]
+                tasks = [self._start_task("follower", follower.run)]
+                if heartbeat is not None:
+                    tasks.append(self._start_task("heartbeat", heartbeat.run))
                 try:
                     while not await self._may_lead(follower):
                         await asyncio.sleep(self._lease.pause_seconds)
@@ -130,6 +132,9 @@ class PairMember(Collector):
             if heartbeat is not None:
                 await heartbeat.close()
             self._follower = None
+
+    def _start_task(self, name: str, work: Work) -> asyncio.Task[None]:
+        return asyncio.create_task(self._background.supervise(name, work), name=f"cfa-{name}")
 
     def _note_namesake(self, *, is_taken: bool) -> None:
         """Report or clear the mistake that both engines are configured with the same name."""
@@ -161,7 +166,8 @@ class PairMember(Collector):
                 "%s is not the active alarm engine any more; %s is", self._pair.name, self._lease.other_holder or "none"
             )
         finally:
-            self._is_leader, self.is_healthy = False, lambda: True
+            self._is_leader = False
+            self.is_healthy = lambda: True
             task.cancel()
             await asyncio.gather(task, return_exceptions=True)
 
@@ -175,7 +181,8 @@ class PairMember(Collector):
         """Serve ``GET /v1/changes?after=SEQ&wait=SECONDS``, a long poll for database changes, to the peer only."""
         AccessPolicy(read=Token("cfa.pair.token_file", self._pair.token_file)).check(request)
         try:
-            after, wait = int(request.query["after"]), float(request.query.get("wait", "0"))
+            after = int(request.query["after"])
+            wait = float(request.query.get("wait", "0"))
         except (KeyError, ValueError):
             return web.json_response(
                 {"error": "after must be the number of a change, and wait a number of seconds"}, status=400
@@ -261,8 +268,11 @@ class PairMember(Collector):
 
     def _peer_console_url(self) -> str | None:
         """Return the URL of the peer's console, assuming that both machines are configured alike."""
-        own, host = URL(self._config.console_url or ""), URL(self._pair.peer).host
-        return str(own.with_user(None).with_host(host)) if host and own.host not in (None, host) else None
+        own_url = URL(self._config.console_url or "")
+        peer_host = URL(self._pair.peer).host
+        if not peer_host or own_url.host in (None, peer_host):
+            return None
+        return str(own_url.with_user(None).with_host(peer_host))
 
     def _build_heartbeat(self, follower: ReplicationClient) -> HeartbeatSender | None:
         """Build the standby's own heartbeat. It stops when replication stalls, so that an external monitor notices."""

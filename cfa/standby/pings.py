@@ -17,10 +17,11 @@ async def relay_ping(pair: Pair, request: web.Request) -> web.Response:
     """Forward a ping to the peer and return its response, so that a job may use either machine's console."""
     body = await json_body(request, PingRequest)
     no_active_engine = RequestRejected(503, "standby", "no alarm engine is active; send the ping again")
-    if body.is_relayed:
+    if body.is_relayed:  # the peer is a standby too
         raise no_active_engine
     relayed = msgspec.json.encode(msgspec.structs.replace(body, is_relayed=True))
-    url, tls = pair.peer.rstrip("/") + PING_PATH, client_tls(pair.ca_file) if pair.ca_file else True
+    url = pair.peer.rstrip("/") + PING_PATH
+    tls = client_tls(pair.ca_file) if pair.ca_file else True  # True checks the certificate against the system's CAs
     try:
         async with (
             http_session(timeout=TIMEOUT) as session,

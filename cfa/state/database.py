@@ -1,7 +1,6 @@
 """The alarm engine's durable state in one SQLite file: feed cursor, incidents, outbox and snapshots (shell).
 
-The feed is the collector's ordered stream of results, and the cursor is the engine's position in it. The outbox holds
-the notifications to send.
+The cursor is the engine's position in the feed. The outbox holds the notifications to send.
 
 All effects of one batch of feed entries are written in one transaction. The file uses WAL with ``synchronous=NORMAL``:
 kill -9 loses nothing. A power cut may lose the newest transactions, and the feed is then read again from the older
@@ -18,7 +17,7 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
 from functools import partial
 from pathlib import Path
-from typing import Any, ParamSpec, Self, TypeVar
+from typing import Any, NamedTuple, ParamSpec, Self, TypeVar
 
 import msgspec
 
@@ -30,6 +29,7 @@ from cfa.incidents.incident import Incident
 from cfa.incidents.notification import Notification, PendingNotification
 from cfa.state.action_rows import SCHEMA as _ACTIONS
 from cfa.state.action_rows import ActionRows
+from cfa.state.columns import column_names
 from cfa.state.customer_rows import SCHEMA as _CUSTOMERS
 from cfa.state.customer_rows import CustomerRows
 from cfa.state.feature_rows import SCHEMA as _FEATURES
@@ -51,7 +51,6 @@ __all__ = ["Commit", "EngineDatabase", "PendingNotification", "Snapshot"]
 ALL = -1
 """The ``LIMIT`` value that selects every row (https://www.sqlite.org/lang_select.html#the_limit_clause)."""
 SNAPSHOTS_KEPT = 3
-_NOT_POLLED: tuple[object, Any] = (None, None)
 
 _SCHEMA = """
 CREATE TABLE IF NOT EXISTS meta (key TEXT PRIMARY KEY, value REAL NOT NULL) WITHOUT ROWID;
@@ -81,6 +80,14 @@ CREATE INDEX IF NOT EXISTS incidents_over ON incidents (COALESCE(closed_at, 9e18
 
 P = ParamSpec("P")
 T = TypeVar("T")
+
+
+class _PolledResult(NamedTuple):
+    """The result of a query, which holds for the same ``arguments`` while the database has the same ``revision``."""
+
+    arguments: tuple[float, ...]
+    revision: tuple[sqlite3.Connection, int]
+    result: Any
 
 
 @dataclass(frozen=True, slots=True)
@@ -134,8 +141,7 @@ class EngineDatabase(OutboxRows, ActionRows, FeatureRows, PeopleRows, Subscripti
         self._thread = ThreadPoolExecutor(max_workers=1, thread_name_prefix="cfa-state")
         self._file = StateFile(path, _create_schema)
         self._db = self._file.db
-        self._polled: dict[Callable[..., Any], tuple[object, Any]] = {}
-        """For each polled query, ``((arguments, revision), result)`` of its latest run."""
+        self._polled: dict[Callable[..., Any], _PolledResult] = {}
 
     @property
     def is_in_memory(self) -> bool:
@@ -159,29 +165,33 @@ class EngineDatabase(OutboxRows, ActionRows, FeatureRows, PeopleRows, Subscripti
         While nothing has been written, the previous result is returned without waking the thread.
         """
         result: T
-        valid_for, result = self._polled.get(query, _NOT_POLLED)
+        last = self._polled.get(query)
         with contextlib.suppress(sqlite3.ProgrammingError):  # the thread has just replaced the connection
             # The copy in memory is always queried, because only a call on the thread tries to write it to the disk.
-            if valid_for == (args, self._revision()) and not self.is_in_memory:
+            if last and last.arguments == args and last.revision == self._revision() and not self.is_in_memory:
+                result = last.result
                 return result
         result, revision = await self.run(lambda: (query(*args), self._revision()))
-        self._polled[query] = (args, revision), result
+        self._polled[query] = _PolledResult(args, revision, result)
         return result
 
     def _revision(self) -> tuple[sqlite3.Connection, int]:
+        """Return a value that changes with every write, and whenever the connection is replaced."""
         return self._db, self._db.total_changes
 
     def _call(self, work: Callable[[], T], retries: int = 2) -> T:
+        """Do some work, and repeat it on a working database if the storage fails."""
         self._file.write_back()
-        self._db, repairs = self._file.db, self.repairs
+        self._db = self._file.db  # writing back, like recovering, may replace the connection
+        repairs_before = self.repairs
         try:
             return work()
         except UNREADABLE as error:
             if not retries or not self._file.recover(error):
                 raise
         self._db = self._file.db
-        if self.repairs > repairs:
-            self._resume_tracking()
+        if self.repairs > repairs_before:
+            self._resume_tracking()  # of changes, for the standby
         return self._call(work, retries - 1)
 
     def close(self) -> None:
@@ -234,6 +244,7 @@ class EngineDatabase(OutboxRows, ActionRows, FeatureRows, PeopleRows, Subscripti
         rows = [(run.index, run.feed, run.cursor) for run in commit.runs]
         self._db.executemany("INSERT OR REPLACE INTO merged VALUES (?, ?, ?)", rows)
         if commit.snapshot is not None:
+            # Of the rows before the oldest snapshot, only each feed's last is kept. It gives that feed's position.
             self._db.execute(
                 "DELETE FROM merged WHERE number < (SELECT MIN(cursor) FROM snapshots) AND number NOT IN (SELECT MAX(number) "
                 "FROM merged WHERE number <= (SELECT MIN(cursor) FROM snapshots) GROUP BY feed)"
@@ -288,7 +299,7 @@ class EngineDatabase(OutboxRows, ActionRows, FeatureRows, PeopleRows, Subscripti
     def snapshots(self) -> list[Snapshot]:
         """Return the stored snapshots, newest first, so that the caller can fall back on an older one."""
         rows = self._db.execute("SELECT cursor, received_at, judgement, answered FROM snapshots ORDER BY number DESC")
-        return [Snapshot(cursor, at, _decompress(judgement), *rest) for cursor, at, judgement, *rest in rows]
+        return [Snapshot(cursor, at, _decompress(judgement), answered) for cursor, at, judgement, answered in rows]
 
     def incidents(self, since: float = 0.0, until: float = 1e18, limit: int = 1000) -> list[Incident]:
         """Return the incidents that were open at any time in ``[since, until)``, newest first, without fire drills."""
@@ -352,13 +363,15 @@ class EngineDatabase(OutboxRows, ActionRows, FeatureRows, PeopleRows, Subscripti
 
     def set_missed_entries(self, *, has_missed: bool) -> None:
         """Record the value of :meth:`has_missed_entries`."""
-        add, remove = "INSERT OR IGNORE INTO meta VALUES ('missed', 1)", "DELETE FROM meta WHERE key = 'missed'"
-        self._db.execute(add if has_missed else remove)
+        if has_missed:
+            self._db.execute("INSERT OR IGNORE INTO meta VALUES ('missed', 1)")
+        else:
+            self._db.execute("DELETE FROM meta WHERE key = 'missed'")
 
 
 def _create_schema(database: sqlite3.Connection) -> None:
     database.executescript(_SCHEMA)
-    if "origin" not in {row[1] for row in database.execute("PRAGMA table_info(outbox)")}:
+    if "origin" not in column_names(database, "outbox"):
         database.execute("ALTER TABLE outbox ADD COLUMN origin TEXT")
     database.executescript(_LATER_INDEXES + _ACTIONS + _FEATURES + _PEOPLE + _SUBSCRIPTIONS + _CUSTOMERS)
     create_outages(database)

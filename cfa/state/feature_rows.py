@@ -25,6 +25,8 @@ CREATE TABLE IF NOT EXISTS tables_causes (at REAL PRIMARY KEY, body BLOB NOT NUL
 CREATE TABLE IF NOT EXISTS jobs (service TEXT PRIMARY KEY, body BLOB NOT NULL) WITHOUT ROWID;
 """
 REPORT_PREFIX = "report:"
+_DRILL_ID_RANGE = (FIRE_DRILL_PREFIX, f"{FIRE_DRILL_PREFIX}~")
+"""The ids of all fire drills sort between these two. Unlike ``LIKE``, such a range can use the table's index."""
 
 
 class FeatureRows:
@@ -51,7 +53,7 @@ class FeatureRows:
         """Return the latest drills, newest first, each with the delivery status of its page at every destination."""
         bodies = self._db.execute(
             "SELECT body FROM incidents WHERE id >= ? AND id < ? ORDER BY id DESC LIMIT ?",
-            (FIRE_DRILL_PREFIX, f"{FIRE_DRILL_PREFIX}~", limit),
+            (*_DRILL_ID_RANGE, limit),
         )
         drills = [msgspec.json.decode(body, type=Incident) for (body,) in bodies]
         return [(drill, self._drill_deliveries(drill)) for drill in drills]
@@ -68,7 +70,7 @@ class FeatureRows:
         self._db.execute(
             "UPDATE outbox SET abandoned_at = ? WHERE delivered_at IS NULL AND abandoned_at IS NULL AND notify = 'trigger' "
             "AND incident IN (SELECT id FROM incidents WHERE id >= ? AND id < ? AND closed_at IS NOT NULL)",
-            (now, FIRE_DRILL_PREFIX, f"{FIRE_DRILL_PREFIX}~"),
+            (now, *_DRILL_ID_RANGE),
         )
 
     def reports_sent(self) -> dict[str, int]:
@@ -77,7 +79,7 @@ class FeatureRows:
         return {key.removeprefix(REPORT_PREFIX): int(period) for key, period in rows}
 
     def set_report_marks(self, marks: dict[str, int]) -> None:
-        """Replace all marks. The old ones go last, because new ones are derived from them."""
+        """Replace the result of :meth:`reports_sent`. Old keys are deleted last, as new ones are derived from them."""
         known = self.reports_sent()
         for key, period in marks.items() - known.items():
             self.mark_reported([key], period)
@@ -92,7 +94,7 @@ class FeatureRows:
         )
 
     def _save_table_inputs(self, inputs: TableInputs) -> None:
-        if inputs.reached:  # it goes back with the clock
+        if inputs.reached:  # unlike the cursor, this may fall, because the clock may have been set back
             self._db.execute("INSERT OR REPLACE INTO meta VALUES ('tables_at', ?)", (inputs.reached,))
         self._db.executemany("INSERT OR IGNORE INTO tables_placed VALUES (?, ?)", inputs.placed)
         rows = [(at, msgspec.json.encode(causes)) for at, causes in inputs.causes]

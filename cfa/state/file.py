@@ -40,7 +40,8 @@ class StateFile:
     """The connection ``db`` to the file or to its copy. ``create_schema`` adds whatever tables a database lacks."""
 
     def __init__(self, path: Path, create_schema: Callable[[sqlite3.Connection], None]) -> None:
-        self._path, self._create_schema = path, create_schema
+        self._path = path
+        self._create_schema = create_schema
         self.is_in_memory = False
         self.repairs = 0
         """The number of times that the database was rebuilt from its readable rows."""
@@ -80,13 +81,17 @@ class StateFile:
 
     def recover(self, error: Exception) -> bool:
         """Switch to a working database after a call has failed. Return False if the storage is not to blame."""
-        if _code(error) in _UNWRITABLE and not self.is_in_memory:
+        code = _code(error)
+        if code in _UNWRITABLE:
+            if self.is_in_memory:
+                return False
             self._copy_to_memory(self.db, error)
-        elif _code(error) in _DAMAGED or (_code(error) not in _UNWRITABLE and not is_intact(self.db, with_bodies=True)):
+            return True
+        # Damage can also show as another error, such as a row whose JSON cannot be decoded.
+        is_damaged = code in _DAMAGED or not is_intact(self.db, with_bodies=True)
+        if is_damaged:
             self._repair(self.db, str(error))
-        else:
-            return False
-        return True
+        return is_damaged
 
     def _copy_to_memory(self, source: sqlite3.Connection, error: Exception) -> None:
         memory = _connect()
@@ -109,11 +114,13 @@ class StateFile:
             source.execute("PRAGMA writable_schema = ON")  # also reads a file that is shorter than its header says
         copy_readable_rows(source, memory)
         self._use_memory(memory, source)
-        self._damage, self._retry_at = damage, 0.0
+        self._damage = damage
+        self._retry_at = 0.0  # the new file is written at the next call
         self.repairs += 1
 
     def _use_memory(self, memory: sqlite3.Connection, source: sqlite3.Connection) -> None:
-        self.db, self.is_in_memory = memory, True
+        self.db = memory
+        self.is_in_memory = True
         source.close()
 
     def write_back(self, *, is_final: bool = False) -> None:
@@ -127,11 +134,14 @@ class StateFile:
                 raise OSError(f"it needs {needed / 1e6:.1f} MB of free space")  # noqa: TRY301 -- handled like any other
             database = self._overwrite() if self._damage is None else self._replace_damaged()
         except (*UNREADABLE, OSError) as error:
-            self._damage = str(error) if _code(error) in _DAMAGED else self._damage
+            if _code(error) in _DAMAGED:
+                self._damage = str(error)
             self._retry_at = time.monotonic() + RETRY_SECONDS
             TROUBLES.report(TroubleKind.CANNOT_STORE, COMPONENT, f"{self._path}: {error}")
             return
-        memory, self.db, self.is_in_memory = self.db, database, False
+        memory = self.db
+        self.db = database
+        self.is_in_memory = False
         memory.close()
         TROUBLES.clear(TroubleKind.CANNOT_STORE, COMPONENT)
 
@@ -154,7 +164,7 @@ class StateFile:
             make_database_private(new)
             with contextlib.closing(_connect(new)) as database:
                 self.db.backup(database)
-            for suffix in ("-wal", ""):
+            for suffix in ("-wal", ""):  # the write-ahead log, and then the file itself
                 with contextlib.suppress(FileNotFoundError):
                     Path(f"{self._path}{suffix}").replace(f"{aside}{suffix}")
             Path(f"{self._path}-shm").unlink(missing_ok=True)
@@ -163,7 +173,9 @@ class StateFile:
             new.unlink(missing_ok=True)
         TROUBLES.report(TroubleKind.DATA_DAMAGED, COMPONENT, f"{self._damage}; the file is now {aside}")
         self._damage = None
-        for old in sorted(self._path.parent.glob(f"{self._path.name}.damaged-*[0-9]"))[:-DAMAGED_FILES_KEPT]:
+        # The pattern leaves out the write-ahead logs, whose names do not end in a digit.
+        oldest_first = sorted(self._path.parent.glob(f"{self._path.name}.damaged-*[0-9]"))
+        for old in oldest_first[:-DAMAGED_FILES_KEPT]:
             old.unlink()
             Path(f"{old}-wal").unlink(missing_ok=True)
         return _connect_for_writing(self._path)
@@ -225,4 +237,4 @@ def _pragma(database: sqlite3.Connection, name: str) -> int:
 
 def _code(error: Exception) -> int:
     """Return SQLite's primary result code, or 0 for any other error."""
-    return int(getattr(error, "sqlite_errorcode", 0)) & 0xFF
+    return int(getattr(error, "sqlite_errorcode", 0)) & 0xFF  # the higher bits only add detail

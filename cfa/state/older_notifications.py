@@ -3,9 +3,9 @@
 Release 0.1.0 did not record what a message does in a pager, or what the destination knows
 afterwards. Release 0.2.0 had one key in a pager for all pages of an incident, and one alert in Alertmanager.
 
-A *pager* is a destination such as PagerDuty, which keeps alerts open under keys. A key's *suffix* tells a ticket from a
-page. A notification's ``events`` are what it does in a pager, ``told`` is each alert as the destination knows it
-afterwards, and ``held`` lists the suffixes that are then still open.
+A pager keeps alerts open under keys. A key's *suffix* tells a ticket from a page. A notification's ``events`` are what
+it does in a pager, ``told`` is each alert as the destination knows it afterwards, and ``held`` lists the suffixes that
+are then still open.
 """
 
 from dataclasses import replace

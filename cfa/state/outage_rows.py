@@ -3,7 +3,6 @@
 import contextlib
 import sqlite3
 from collections.abc import Iterable, Iterator
-from math import inf
 
 import msgspec
 
@@ -66,21 +65,23 @@ def _from_incidents(database: sqlite3.Connection) -> Iterator[RecordedOutage]:
 
 def _total_outages(incident: Incident, last_at: float) -> Iterator[RecordedOutage]:
     """Yield each service's first outage if it was total. Other shares, and the healthy times of a return, are unknown."""
-    episode, reason = incident.episodes[0], incident.timeline[0].reason if incident.timeline else incident.reason
+    episode = incident.episodes[0]
+    reason = incident.timeline[0].reason if incident.timeline else incident.reason
     if reason not in ("down", BLIP, LEARNED_LATE) or episode.closed_reason == CENTRE_CUT_OFF:
         return
     for affected in episode.affected:
+        # Any other key, such as a zone, means that only some of the service's addresses have failed.
         if affected.since is not None and affected.scope.keys() <= {"service", "endpoint"}:
-            start, end = (
-                affected.earlier[0]
-                if affected.earlier
-                else (affected.since, affected.until or episode.closed_at or inf)
-            )
+            if affected.earlier:
+                start, end = affected.earlier[0]
+            else:
+                start = affected.since
+                end = affected.until or episode.closed_at or last_at  # an open outage lasts until the latest result
             yield RecordedOutage(
                 id=f"{incident.id} {affected.service}",
                 service=affected.service,
                 started_at=start,
-                stretches=(Stretch(round(start), round(last_at if end == inf else end)),),
+                stretches=(Stretch(round(start), round(end)),),
                 incident=incident.id,
                 summary=affected.summary,
                 is_blip=reason == BLIP,

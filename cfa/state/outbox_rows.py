@@ -22,6 +22,7 @@ from fivenines_core.model.faults import start_before_page
 from fivenines_core.wire.incident import TimelineEntry
 
 _IS_PENDING = "delivered_at IS NULL AND abandoned_at IS NULL"
+_IS_OPEN_PAGE = "notify = 'trigger' AND incident IN (SELECT id FROM incidents WHERE closed_at IS NULL)"
 _PENDING_COLUMNS = "number, created_at, attempts, next_at, body, last_error"
 _UNANSWERED = "no answer yet"
 _COUNT_ATTEMPT = f"attempts = attempts + (last_error IS NOT '{_UNANSWERED}')"
@@ -64,12 +65,16 @@ class OutboxRows:
         is returned without its address, because it will go to whichever address its destination has by then.
         """
         rows = self._db.execute(
-            "SELECT body, MAX(number), delivered_at FROM outbox WHERE incident = ? AND abandoned_at IS NULL AND (delivered_at IS NOT NULL "
-            "OR destination IN (SELECT value FROM json_each(?))) GROUP BY destination ORDER BY 2",
+            "SELECT body, MAX(number), delivered_at FROM outbox WHERE incident = ? AND abandoned_at IS NULL "
+            "AND (delivered_at IS NOT NULL OR destination IN (SELECT value FROM json_each(?))) "
+            "GROUP BY destination ORDER BY MAX(number)",
             (incident, msgspec.json.encode(destinations).decode()),
         )
-        latest = ((decode_notification(body), at) for body, _, at in rows)
-        return [each if delivered_at else replace(each, address="") for each, delivered_at in latest]
+        latest = []
+        for body, _, delivered_at in rows:
+            notification = decode_notification(body)
+            latest.append(notification if delivered_at else replace(notification, address=""))
+        return latest
 
     def delivered_pager_events(self, incident: str) -> list[tuple[float, Notification]]:
         """Return the delivery time and the content of an incident's notifications with ``events``, in order."""
@@ -86,16 +91,20 @@ class OutboxRows:
         A restored database does not know which numbers were used after its backup. So that none is used twice, the
         numbers of an older incident continue from the Unix time of the restore, which is far above any of them.
         """
+        restore = self._db.execute(
+            "SELECT value FROM meta WHERE key = 'restored_at' "
+            "AND value > (SELECT MIN(created_at) FROM outbox WHERE incident = ?)",
+            (incident,),
+        ).fetchone()
+        lowest = int(restore[0]) if restore else 0
         rows = self._db.execute(
-            "SELECT destination, notify, MAX(n), (SELECT value FROM meta WHERE key = 'restored_at' AND value > "
-            "(SELECT MIN(created_at) FROM outbox WHERE incident = ?1)) FROM outbox WHERE incident = ?1 GROUP BY 1, 2",
+            "SELECT destination, notify, MAX(n) FROM outbox WHERE incident = ? GROUP BY destination, notify",
             (incident,),
         )
         counts: dict[str, Counter[str]] = {}
-        for destination, kind, n, restored_at in rows:
-            skipped = Counter(dict.fromkeys(get_args(NotificationKind), int(restored_at or 0)))
-            highest = counts.setdefault(destination, skipped)
-            highest |= Counter({kind: n})
+        for destination, kind, n in rows:
+            highest = counts.setdefault(destination, Counter(dict.fromkeys(get_args(NotificationKind), lowest)))
+            highest |= Counter({kind: n})  # ``|`` keeps the higher number
         return counts
 
     def waiting(self, destination: str, limit: int = 200) -> list[PendingNotification]:
@@ -113,7 +122,9 @@ class OutboxRows:
 
     def mark_delivered(self, numbers: Iterable[int] | int, now: float, remark: str | None = None) -> None:
         """Mark notifications as accepted by their destination. ``remark`` records a problem despite the success."""
-        rows = [(now, remark, number) for number in ([numbers] if isinstance(numbers, int) else numbers)]
+        if isinstance(numbers, int):
+            numbers = [numbers]
+        rows = [(now, remark, number) for number in numbers]
         with self._db:
             self._db.execute("BEGIN IMMEDIATE")
             self._db.executemany(
@@ -136,11 +147,12 @@ class OutboxRows:
         A page is never abandoned while its incident is open. ``left`` replaces the notification with the part of it
         that still has to be sent.
         """
+        new_body = msgspec.json.encode(left) if left else None
         self._db.execute(
             f"UPDATE outbox SET {_COUNT_ATTEMPT}, last_error = ?, next_at = ?, body = COALESCE(?, body), "  # noqa: S608
-            "abandoned_at = CASE WHEN created_at < ? AND NOT (notify = 'trigger' AND incident IN (SELECT id FROM incidents "
-            "WHERE closed_at IS NULL)) THEN ? ELSE abandoned_at END WHERE number = ?",
-            (error[:500], next_at, left and msgspec.json.encode(left), now - ABANDON_AFTER_SECONDS, now, number),
+            f"abandoned_at = CASE WHEN created_at < ? AND NOT ({_IS_OPEN_PAGE}) THEN ? ELSE abandoned_at END "
+            "WHERE number = ?",
+            (error[:500], next_at, new_body, now - ABANDON_AFTER_SECONDS, now, number),
         )
         row = self._db.execute("SELECT abandoned_at IS NOT NULL FROM outbox WHERE number = ?", (number,)).fetchone()
         return bool(row and row[0])
@@ -168,6 +180,7 @@ class OutboxRows:
         The items are pairs of delivery time and notification. One is left out if its address has since been notified
         under another name, as after a reload.
         """
+        # ``INDEXED BY`` and ``CROSS JOIN`` make SQLite begin with the few recent incidents, and not with the outbox.
         rows = self._db.execute(
             "SELECT told.body, MAX(number), i.closed_at, delivered_at "
             "FROM incidents i INDEXED BY incidents_over CROSS JOIN outbox AS told "
@@ -178,6 +191,7 @@ class OutboxRows:
         latest = []
         for body, number, closed_at, delivered_at in rows.fetchall():
             notification = decode_notification(body)
+            # An all-clear matters for a while after it was sent, and any other message while its incident is open.
             is_current = notification.at >= since if notification.is_end else closed_at is None
             if is_current and not self._is_superseded(notification, number):
                 latest.append((delivered_at, notification))
@@ -196,16 +210,19 @@ class OutboxRows:
 
         ``told`` maps each destination other than the log to the time of its first delivery, or to None.
         """
-        names = (msgspec.json.encode([incident["id"] for incident in incidents]).decode(),)
-        selected = "FROM outbox WHERE destination != 'log' AND incident IN (SELECT value FROM json_each(?))"
+        ids = msgspec.json.encode([incident["id"] for incident in incidents]).decode()
+        from_outbox = "FROM outbox WHERE destination != 'log' AND incident IN (SELECT value FROM json_each(?))"
         by_id = {each["id"]: {**each, "told": {}, "timeline": list(each["timeline"])} for each in incidents}
-        told = f"SELECT incident, destination, MIN(delivered_at) {selected} GROUP BY 1, 2 ORDER BY MIN(number)"
-        for name, destination, at in self._db.execute(told, names):
-            by_id[name]["told"][destination] = at
-        detours = f"SELECT incident, destination, at, origin {selected} AND origin IN ('escalation', 'fallback')"
-        for name, destination, at, origin in self._db.execute(detours, names):
+        first_deliveries = (
+            f"SELECT incident, destination, MIN(delivered_at) {from_outbox} "
+            "GROUP BY incident, destination ORDER BY MIN(number)"
+        )
+        for incident_id, destination, at in self._db.execute(first_deliveries, (ids,)):
+            by_id[incident_id]["told"][destination] = at
+        rerouted = f"SELECT incident, destination, at, origin {from_outbox} AND origin IN ('escalation', 'fallback')"
+        for incident_id, destination, at, origin in self._db.execute(rerouted, (ids,)):
             entry = TimelineEntry(at=at, event="updated", severity="page", reason=origin, note=f"sent to {destination}")
-            insort(by_id[name]["timeline"], msgspec.to_builtins(entry), key=lambda each: each["at"])
+            insort(by_id[incident_id]["timeline"], msgspec.to_builtins(entry), key=lambda each: each["at"])
         return list(by_id.values())
 
     def last_delivery_times(self, kind: NotificationKind | None = None) -> dict[str, float]:
@@ -244,8 +261,8 @@ class OutboxRows:
         )
         names = ("incident", "event", "n", "destination", "at", "created_at", "delivered_at", "attempts", "last_error")
         return [
-            {**dict(zip(names, row, strict=False)), "severity": "page", "abandoned": row[-1] is not None}
-            for row in rows
+            {**dict(zip(names, values, strict=True)), "severity": "page", "abandoned": abandoned_at is not None}
+            for *values, abandoned_at in rows
         ]
 
     def pages_by_event(self) -> dict[str, int]:

@@ -13,7 +13,9 @@ CREATE TABLE IF NOT EXISTS credentials (
     hash TEXT PRIMARY KEY, kind TEXT NOT NULL, name TEXT NOT NULL COLLATE NOCASE, expires_at REAL NOT NULL) WITHOUT ROWID;
 CREATE TABLE IF NOT EXISTS signing_keys (key TEXT PRIMARY KEY) WITHOUT ROWID;
 """
-LINK_SECONDS, IDLE_SECONDS = 86_400.0, 30 * 86_400.0
+LINK_SECONDS = 86_400.0
+IDLE_SECONDS = 30 * 86_400.0
+"""A session ends once it has not been used for this long."""
 SEEN_STEP_SECONDS = 60.0
 """A session in use is renewed this seldom, because an open console asks every second."""
 
@@ -47,8 +49,10 @@ class PeopleRows:
         kind, expires_at, user = self._look_up(link)
         if user is None or kind == "session":
             return "unknown"
-        if kind == "used" or expires_at <= now:
-            return "used" if kind == "used" else "expired"
+        if kind == "used":
+            return "used"
+        if expires_at <= now:
+            return "expired"
         if not confirm:
             return user, ""
         self._db.execute("UPDATE credentials SET kind = 'used' WHERE hash = ?", (_hash(link),))
@@ -60,7 +64,8 @@ class PeopleRows:
         kind, expires_at, user = self._look_up(session)
         if user is None or kind != "session" or expires_at <= now:
             return None
-        if abs(now + IDLE_SECONDS - expires_at) >= SEEN_STEP_SECONDS:
+        seconds_since_renewal = now + IDLE_SECONDS - expires_at  # negative if the clock was set back
+        if abs(seconds_since_renewal) >= SEEN_STEP_SECONDS:
             self._db.execute(
                 "UPDATE credentials SET expires_at = ? WHERE hash = ?", (now + IDLE_SECONDS, _hash(session))
             )
@@ -75,7 +80,8 @@ class PeopleRows:
         """Return the key for acknowledgement links, which is made at first use."""
         if row := self._db.execute("SELECT key FROM signing_keys").fetchone():
             return str(row[0])
-        self._db.execute("INSERT INTO signing_keys VALUES (?)", (key := secrets.token_hex(32),))
+        key = secrets.token_hex(32)
+        self._db.execute("INSERT INTO signing_keys VALUES (?)", (key,))
         return key
 
     def _end_all_access(self) -> None:
@@ -88,9 +94,13 @@ class PeopleRows:
         return secret
 
     def _look_up(self, secret: str) -> tuple[str, float, User | None]:
+        """Return a secret's kind (``link``, ``used`` or ``session``), expiry and user. An unknown one has no user."""
         query = "SELECT kind, expires_at, name, role, seen_at FROM credentials JOIN users USING (name) WHERE hash = ?"
         row = self._db.execute(query, (_hash(secret),)).fetchone()
-        return (row[0], row[1], User(*row[2:])) if row else ("", 0.0, None)
+        if row is None:
+            return "", 0.0, None
+        kind, expires_at, name, role, seen_at = row
+        return kind, expires_at, User(name, role, seen_at)
 
 
 def _hash(secret: str) -> str:

@@ -11,8 +11,12 @@ from typing import Any
 
 import msgspec
 
-MAX_ROWS, MAX_BYTES = 500, 4 * 1024 * 1024
-PRUNE_EVERY, PRUNE_BEHIND = 20_000, 10_000
+from cfa.state.columns import column_names, key_columns
+
+MAX_ROWS = 500
+MAX_BYTES = 4 * 1024 * 1024
+PRUNE_EVERY = 20_000
+PRUNE_BEHIND = 10_000
 """Every ``PRUNE_EVERY`` changes, entries for deleted rows are dropped, except in the last ``PRUNE_BEHIND`` changes."""
 _UNTRACKED_TABLES = ("changes", "local")
 _SCHEMA = """
@@ -54,6 +58,7 @@ class ReplicaRows:
 
     _db: sqlite3.Connection
     _keys: dict[str, str]
+    """The name of each tracked table's key column."""
     _epoch = 0
     """The epoch in which this process last became the primary."""
 
@@ -64,8 +69,7 @@ class ReplicaRows:
         names = [row[0] for row in self._db.execute("SELECT name FROM sqlite_master WHERE type = 'table'")]
         self._keys = {}
         for name in names:
-            # In a row of ``table_info``, field 1 is the column's name, and field 5 is non-zero for the primary key.
-            keys = [row[1] for row in self._db.execute(f"PRAGMA table_info({name})") if row[5]]
+            keys = key_columns(self._db, name)
             if name.startswith("sqlite_") or name in _UNTRACKED_TABLES or len(keys) != 1:
                 continue
             self._keys[name] = keys[0]
@@ -109,8 +113,9 @@ class ReplicaRows:
                 break
             cursor = self._db.execute(f"SELECT * FROM {name} WHERE {self._keys[name]} = ?", (key,))  # noqa: S608
             values = cursor.fetchone()
-            row = None if values is None else dict(zip((c[0] for c in cursor.description), values, strict=True))
-            size += 64 if row is None else sum(len(v) if isinstance(v, (bytes, str)) else 8 for v in row.values())
+            columns = [column for column, *_ in cursor.description]
+            row = None if values is None else dict(zip(columns, values, strict=True))
+            size += _estimated_bytes(row)
             rows.append((seq, name, key, row))
         newest = self._db.execute("SELECT COALESCE(MAX(seq), 0) FROM changes").fetchone()[0]
         pruned = self._prune(newest)
@@ -166,7 +171,7 @@ class ReplicaRows:
             self._db.execute(f"DELETE FROM {name} WHERE {self._keys[name]} = ?", (key,))  # noqa: S608
             return
         # The peer may run another release, so columns that this file lacks are dropped.
-        known = {column[1] for column in self._db.execute(f"PRAGMA table_info({name})")}
+        known = column_names(self._db, name)
         columns = [column for column in row if column in known]
         marks = ", ".join("?" * len(columns))
         names = ", ".join(f'"{column}"' for column in columns)
@@ -181,3 +186,10 @@ class ReplicaRows:
 
     def _write_local(self, **values: Any) -> None:
         self._db.executemany("INSERT OR REPLACE INTO local VALUES (?, ?)", list(values.items()))
+
+
+def _estimated_bytes(row: dict[str, Any] | None) -> int:
+    """Return roughly how much a change adds to a response: 64 bytes for a deletion, and 8 for each number."""
+    if row is None:
+        return 64
+    return sum(len(value) if isinstance(value, (bytes, str)) else 8 for value in row.values())

@@ -11,6 +11,7 @@ import msgspec
 from cfa.incidents.actions import OperatorAction
 from cfa.incidents.incident import Incident
 from cfa.incidents.notification import Notification
+from cfa.state.columns import column_names, key_columns
 from cfa.uptime.record import FailingTime, RecordedOutage
 
 UNREADABLE = (sqlite3.DatabaseError, msgspec.DecodeError, UnicodeDecodeError)
@@ -26,9 +27,10 @@ _BODY_TYPES: dict[str, type] = {
 def is_intact(database: sqlite3.Connection, *, with_bodies: bool = False) -> bool:
     """Check the database's structure and, on request, the JSON in its rows, for which SQLite has no checksum."""
     try:
-        for table, body_type in _BODY_TYPES.items() if with_bodies else ():
-            for (body,) in database.execute(f"SELECT CAST(body AS BLOB) FROM {table}"):  # noqa: S608 -- constants
-                msgspec.json.decode(body, type=body_type)
+        if with_bodies:
+            for table, body_type in _BODY_TYPES.items():
+                for (body,) in database.execute(f"SELECT CAST(body AS BLOB) FROM {table}"):  # noqa: S608 -- constants
+                    msgspec.json.decode(body, type=body_type)
         return database.execute("PRAGMA quick_check(1)").fetchall() == [("ok",)]
     except UNREADABLE:
         return False
@@ -38,9 +40,8 @@ def copy_readable_rows(source: sqlite3.Connection, target: sqlite3.Connection) -
     """Fill the empty tables of ``target`` with all rows that can still be read from ``source``."""
     tables = target.execute("SELECT name FROM sqlite_master WHERE type = 'table' AND name NOT LIKE 'sqlite%'")
     for (table,) in tables.fetchall():
-        info = target.execute(f"PRAGMA table_info({table})").fetchall()
-        # In a row of ``table_info``, field 1 is the column's name, and field 5 is non-zero for the primary key.
-        columns, key = [column[1] for column in info], next(column[1] for column in info if column[5])
+        columns = column_names(target, table)
+        key = key_columns(target, table)[0]
         insert = f"INSERT OR IGNORE INTO {table} VALUES ({', '.join('?' * len(columns))})"  # noqa: S608 -- our own tables
         for row in _readable_rows(source, table, columns, key):
             with contextlib.suppress(*UNREADABLE, TypeError):
@@ -58,13 +59,15 @@ def _readable_rows(source: sqlite3.Connection, table: str, columns: list[str], k
     select = f"SELECT {', '.join(columns)} FROM {table}"  # noqa: S608 -- our own tables
     select_keys = f"SELECT {key} FROM {table}"  # noqa: S608 -- our own tables
     keys = {row[0] for order in ("ASC", "DESC") for row in _scan(source, f"{select_keys} ORDER BY 1 {order}")}
-    for index in list(_scan(source, f"PRAGMA index_list({table})")):
-        # ``index[1]`` is the index's name, and ``column[2]`` a column's name, or None for an expression.
-        first = [column[2] for column in _scan(source, f"PRAGMA index_info({index[1]})")][:1]
-        order = f"ORDER BY {first[0]}" if first and first[0] else ""
-        keys |= {row[0] for row in _scan(source, f"{select_keys} INDEXED BY {index[1]} {order}")}
+    for _, index, *_ in list(_scan(source, f"PRAGMA index_list({table})")):
+        # An indexed expression has None in place of a column's name.
+        indexed_columns = [name for _, _, name in _scan(source, f"PRAGMA index_info({index})")]
+        order = f"ORDER BY {indexed_columns[0]}" if indexed_columns and indexed_columns[0] else ""
+        keys |= {row[0] for row in _scan(source, f"{select_keys} INDEXED BY {index} {order}")}
     # A scan reads one row ahead, and so loses the last row before the damage. Trying each key's neighbours finds it.
-    keys |= {each + step for each in keys if isinstance(each, int) and abs(each) < 2**62 for step in (-1, 1)}
+    # A damaged key may be so large that its neighbour would not fit into SQLite's 64 bits.
+    numbers = [each for each in keys if isinstance(each, int) and abs(each) < 2**62]
+    keys |= {number + step for number in numbers for step in (-1, 1)}
     for each in keys:
         yield from _scan(source, f"{select} WHERE {key} = ?", each)
 
