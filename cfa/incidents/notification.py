@@ -107,7 +107,7 @@ class Reported(msgspec.Struct, frozen=True):
     """How many pages the alert had called for when it was last reported. If it has more now, another page is owed."""
     changes: int = 0
     """How often the alert had changed when it was last reported. If it has changed since, an update is owed."""
-    failing_at: str = msgspec.field(default="", name="extent")
+    where_it_fails: str = msgspec.field(default="", name="extent")
     """The checks, zone and address that were reported as failing. The field is stored under the name ``extent``."""
     woken_for: int | None = None
     """The failure for which a pager last woke somebody, so that it does not wake them twice for the same one.

@@ -114,7 +114,7 @@ def worse_since(seen: Notification, tracked: TrackedIncident, renames: Renames) 
 def _has_news(alert: AlertStatus, known: Reported, where_it_fails: str) -> bool:
     """Return whether something has happened since ``known`` that would have ended an acknowledgement given then."""
     # Until a return pages, nothing records whether it has got worse. So any change in where it fails counts as news.
-    has_return_changed = known.stage == "returned" and where_it_fails != known.failing_at
+    has_return_changed = known.stage == "returned" and where_it_fails != known.where_it_fails
     if has_return_changed:
         return True
     # Whoever acknowledges a return knows that it may last, so the one page which says that it has lasted is no news.

@@ -52,8 +52,10 @@ class ConfirmationBoard:
 
     def create_requests(self, batch: Batch, at: float) -> tuple[ConfirmationRequest, ...]:
         """Create and return the confirmation requests for the failures in a batch received at ``at``."""
-        if batch.health is not None:
-            (self._untrusted_hosts.add if batch.health.recused else self._untrusted_hosts.discard)(batch.host)
+        if batch.health is not None and batch.health.recused:
+            self._untrusted_hosts.add(batch.host)
+        elif batch.health is not None:
+            self._untrusted_hosts.discard(batch.host)
         if not self._per_minute:
             return ()
         readings = trusted_readings(batch.readings, host_is_recused=batch.host in self._untrusted_hosts)

@@ -14,6 +14,7 @@ FEED_LIMIT = 500
 FEED_LIMIT_MAX = 5000
 WAIT_SECONDS_MAX = 60.0
 STEPS_MAX = 400
+_INTEGER_MAX = 2**62
 
 
 class QueryError(ValueError):
@@ -70,7 +71,7 @@ def parse_feed(parameters: Mapping[str, str]) -> FeedQuery:
     """Parse the parameters of ``/v1/feed``; raises :class:`QueryError`."""
     _reject_unknown(parameters, "after", "limit", "wait")
     return FeedQuery(
-        after=_parse_integer(parameters, "after", 0, 2**62),
+        after=_parse_integer(parameters, "after", 0, _INTEGER_MAX),
         limit=parse_limit(parameters, FEED_LIMIT, FEED_LIMIT_MAX),
         wait=min(_parse_seconds(parameters, "wait", 0.0), WAIT_SECONDS_MAX),
     )
@@ -78,7 +79,7 @@ def parse_feed(parameters: Mapping[str, str]) -> FeedQuery:
 
 def parse_limit(parameters: Mapping[str, str], default: int, maximum: int) -> int:
     """Parse ``limit`` and clamp it between 1 and ``maximum``; raises :class:`QueryError`."""
-    return min(max(1, _parse_integer(parameters, "limit", default, 2**62)), maximum)
+    return min(max(1, _parse_integer(parameters, "limit", default, _INTEGER_MAX)), maximum)
 
 
 def parse_span(parameters: Mapping[str, str]) -> SpanQuery:
@@ -94,7 +95,7 @@ def parse_span(parameters: Mapping[str, str]) -> SpanQuery:
 def parse_counters_feed(parameters: Mapping[str, str], wait_max: float) -> tuple[int, float]:
     """Parse ``after`` and ``wait`` of ``/v1/counters/feed``; raises :class:`QueryError`."""
     _reject_unknown(parameters, "after", "wait")
-    return _parse_integer(parameters, "after", 0, 2**62), min(_parse_seconds(parameters, "wait", 0.0), wait_max)
+    return _parse_integer(parameters, "after", 0, _INTEGER_MAX), min(_parse_seconds(parameters, "wait", 0.0), wait_max)
 
 
 def parse_counters_page(parameters: Mapping[str, str], maximum: int) -> tuple[int, int]:

@@ -17,9 +17,12 @@ from collector.ingest.submission import ScrapeSubmission, Submission
 from collector.ledger.running_totals import (
     BOUNDS,
     CELL_LABELS,
+    LABEL_VALUES,
+    LEVEL,
     MISSED,
     MISSED_LABELS,
     NAMES,
+    VANTAGE,
     Cell,
     ExportTotals,
     cell_of,
@@ -86,8 +89,9 @@ class TotalsCollector(Collector):
         self.totals.settle_parts()
         cells = dict(self.totals.cells)
         for (vantage, level), (counter, histogram) in NAMES.items():
-            # A cell is the level, followed by the label values, of which the vantage is the first.
-            family_cells = {cell: counts for cell, counts in cells.items() if (cell[1], cell[0]) == (vantage, level)}
+            family_cells = {
+                cell: counts for cell, counts in cells.items() if cell[VANTAGE] == vantage and cell[LEVEL] == level
+            }
             if family_cells:
                 yield self._counter_family(
                     f"{counter}",
@@ -118,7 +122,7 @@ class TotalsCollector(Collector):
         for cell, counts in cells.items():
             for outcome, count in zip(OUTCOMES, counts, strict=False):
                 exemplar = self._exemplars.get((cell, outcome))
-                family.add_metric([*cell[1:], outcome.value], count, exemplar=exemplar)
+                family.add_metric([*cell[LABEL_VALUES], outcome.value], count, exemplar=exemplar)
         return family
 
 
@@ -132,5 +136,5 @@ def _histogram_family(name: str, description: str, cells: dict[Cell, tuple[int, 
         latency = counts[len(OUTCOMES) :]
         if any(latency):
             cumulative = [sum(latency[: i + 1]) for i in range(len(latency))]
-            family.add_metric(list(cell[1:]), list(zip(BOUNDS, cumulative, strict=True)), None)
+            family.add_metric(list(cell[LABEL_VALUES]), list(zip(BOUNDS, cumulative, strict=True)), None)
     return family

@@ -16,6 +16,7 @@ from collector.ledger import columns
 from collector.ledger.columns import COUNTS, FLAG_BITS, ID
 from collector.ledger.file import database_path
 from collector.ledger.slot_tables import add_up, has_slots
+from fivenines_core.io.read_only_database import connect_read_only
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 
 Senders = dict[tuple[str, str], list[tuple[int, int]]]
@@ -32,9 +33,8 @@ def audit_file(folder: Path, audit: Audit, senders: Senders) -> dict[str, str]:
     path = database_path(folder)
     if not path.exists():
         raise FileNotFoundError(f"{path} does not exist: give the collector's folder with --data-dir")
-    database = sqlite3.connect(f"{path.absolute().as_uri()}?mode=ro", uri=True, isolation_level=None)
+    database = connect_read_only(path)
     try:
-        database.execute("PRAGMA busy_timeout = 5000")
         database.execute("BEGIN")  # one snapshot
         _check_integrity(database, path, audit)
         _check_sealed_rows(database, path, audit)

@@ -1,7 +1,6 @@
 """Queries of the bulk counters: one table's intervals, totals by table, pages of series, and senders (shell).
 
-A finished five-minute interval is *sealed*: it is read from a Parquet file and has a version number from 1 on. An
-interval that is still open is read from memory and reported as version 0.
+A sealed interval is read from its Parquet file. An open one is read from memory, and reported as version 0.
 
 The queries run on their own thread while the writer keeps adding counts. An increment that is being added at that
 moment is either seen fully or not at all.
@@ -13,7 +12,7 @@ from numpy.typing import NDArray
 
 from collector.bulk.counts import IntervalCounts
 from collector.bulk.dictionary import DIMENSIONS, build_series, make_keys, split_keys
-from collector.bulk.senders import count_missing
+from collector.bulk.senders import count_missing, newest_of
 from collector.bulk.storage import CounterStorage
 from fivenines_core.wire.codec import IntervalRow
 from fivenines_core.wire.column_batch import PLACES, encode_names
@@ -51,7 +50,9 @@ def read_totals(storage: CounterStorage, start: float, end: float) -> Totals:
     There is one row for each ``TotalKey`` (a table with its source and operation). The rows have version 0 if any of
     the intervals is still open.
     """
-    first, combined, version = interval_of(start), IntervalCounts(), 1
+    first = interval_of(start)
+    combined = IntervalCounts()
+    version = 1
     for at in {*storage.admission.open_intervals, *storage.sealing, *storage.sealed.newest}:
         if not first <= at < end:
             continue
@@ -71,11 +72,9 @@ def read_totals(storage: CounterStorage, start: float, end: float) -> Totals:
         for shape in dictionary.shapes.values
     ]
     distinct, row = np.unique(make_keys(tables, np.array(base_key_of_shape)[shapes]), return_inverse=True)
-    counts, by_column, base_keys = (
-        np.zeros((len(OUTCOMES), len(distinct)), np.int64),
-        combined.select(used),
-        list(base_key_numbers),
-    )
+    counts = np.zeros((len(OUTCOMES), len(distinct)), np.int64)
+    by_column = combined.select(used)
+    base_keys = list(base_key_numbers)
     for outcome, sums in zip(OUTCOMES, counts, strict=True):
         np.add.at(sums, row, by_column.get(outcome, 0))
     table_and_base_key = zip(*split_keys(distinct), strict=True)
@@ -134,7 +133,7 @@ def list_senders(storage: CounterStorage) -> list[dict[str, object]]:
     """Return each known sender with its received and missing batches, and the number of counts that it dropped."""
     return [
         {
-            "host": sender.host, "zone": sender.zone, "boot": sender.boot, "last_at": sender.last_at, "newest": sender.seen[-1][1] if sender.seen else 0,
+            "host": sender.host, "zone": sender.zone, "boot": sender.boot, "last_at": sender.last_at, "newest": newest_of(sender.seen),
             "missing": count_missing(sender.seen), "seen": sender.seen[-100:], "dropped": sender.dropped,
         }
         for sender in list(storage.admission.senders.by_name.values())

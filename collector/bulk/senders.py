@@ -1,8 +1,5 @@
 """Track each sender of bulk counters: which batches have arrived, and what its series numbers mean (pure).
 
-Bulk counters are request counts for very many series (combinations of table, operation and so on). A *sender* is a
-process, such as a server, that posts them to the collector in numbered batches.
-
 Each sender numbers its series itself, so number 7 means different series for different senders. The collector keeps one
 array per sender that translates the sender's *numbers* into the collector's own series *ids*.
 """
@@ -144,11 +141,17 @@ def record_sequence(sender: TrackedSender, number: int) -> None:
 
 def count_missing(seen: Ranges) -> int:
     """Return how many batches below the newest have not arrived yet."""
-    return seen[-1][1] - sum(last - first + 1 for first, last in seen) if seen else 0
+    return newest_of(seen) - sum(last - first + 1 for first, last in seen)
+
+
+def newest_of(seen: Ranges) -> int:
+    """Return the highest number of a batch that has arrived, or 0."""
+    return max((last for _, last in seen), default=0)
 
 
 def to_ranges(numbers: NDArray[Any], limit: int) -> list[list[int]]:
     """Convert ascending numbers to inclusive ranges, and return only the first ``limit``: there may be millions."""
     breaks = np.flatnonzero(np.diff(numbers.astype(np.int64)) != 1)
-    firsts, lasts = numbers[np.r_[0, breaks + 1][:limit]], numbers[np.r_[breaks, len(numbers) - 1][:limit]]
+    firsts = numbers[np.insert(breaks + 1, 0, 0)[:limit]]
+    lasts = numbers[np.append(breaks, len(numbers) - 1)[:limit]]
     return [[int(first), int(last)] for first, last in zip(firsts, lasts, strict=True)]

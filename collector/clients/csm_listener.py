@@ -1,8 +1,8 @@
 """Receive AWS SDK client-side monitoring (CSM) events over UDP, and store their counts every second (shell).
 
-Counts go to the ledger, the collector's database. The kernel drops datagrams when the socket buffer is full. Linux
-reports how many (``SO_MEMINFO``), and they are recorded as unobserved: neither good nor bad. Datagrams carry no id, so
-one that the network duplicates counts twice; on loopback that does not happen.
+The kernel drops datagrams when the socket buffer is full. Linux reports how many (``SO_MEMINFO``), and they are
+recorded as unobserved. Datagrams carry no id, so one that the network duplicates counts twice. On loopback that does
+not happen.
 """
 
 import asyncio
@@ -41,6 +41,8 @@ RECEIVER = "csm"
 _SO_MEMINFO = 55
 _MEMINFO = struct.Struct("9I")
 _DROPS = 8
+_SO_RCVBUFFORCE = 33
+"""Linux's number for this option, which Python may not know by name."""
 
 
 class CsmListener:
@@ -162,16 +164,18 @@ class CsmListener:
         if loss_batch:
             batches.append(loss_batch)
         results = await asyncio.gather(*(self._submit(batch) for batch in batches), return_exceptions=True)
-        self._pending = [
-            batch for batch, result in zip(batches, results, strict=True) if result is False
-        ] + self._pending
+        # A batch whose submission has raised an exception is not retried.
+        to_retry = [batch for batch, is_done in zip(batches, results, strict=True) if is_done is False]
+        self._pending = to_retry + self._pending
         self._metrics.overflowed.set(self._context.directory.overflowed)
 
     async def _submit(self, batch: ClientBatch) -> bool:
         """Write one batch, with any downtime or lost events to report. Return False if the batch must be retried."""
         customer, zone, readings, *_ = batch
-        downtime = unobserved = self._downtime.pop_unobserved(customer, self._context.clock())
-        if customer == RECEIVER and self._lost_by_reason:
+        is_loss_batch = customer == RECEIVER
+        downtime = self._downtime.pop_unobserved(customer, self._context.clock())
+        unobserved = downtime
+        if is_loss_batch and self._lost_by_reason:
             unobserved = tuple(
                 _build_unobserved(reason, count, readings[0].at) for reason, count in self._lost_by_reason.items()
             )
@@ -180,10 +184,10 @@ class CsmListener:
         except (BusyError, StorageUnavailableError):
             if downtime:
                 self._downtime.requeue(customer)
-            return customer == RECEIVER  # a loss batch needs no retry: the next flush rebuilds it
+            return is_loss_batch  # a loss batch needs no retry: the next flush rebuilds it
         except RejectedError as refused:
             logger.error("counts of %s were refused: %s", customer, refused)  # noqa: TRY400 (not a bug in this code)
-        if customer == RECEIVER:
+        if is_loss_batch:
             self._lost_by_reason = {}
         return True
 
@@ -261,7 +265,7 @@ def _open_socket(config: CustomersConfig) -> socket.socket:
 
 def _enlarge_buffer(sock: socket.socket, size: int) -> None:
     """Set the receive buffer's size: with ``SO_RCVBUFFORCE`` if permitted, else up to ``net.core.rmem_max``."""
-    force = getattr(socket, "SO_RCVBUFFORCE", 33) if sys.platform == "linux" else None
+    force = getattr(socket, "SO_RCVBUFFORCE", _SO_RCVBUFFORCE) if sys.platform == "linux" else None
     for option in (force, socket.SO_RCVBUF):
         if option is not None:
             with contextlib.suppress(OSError):

@@ -122,7 +122,8 @@ class Recorder:
     def close(self, seconds: float = CLOSE_SECONDS) -> None:
         """Send the remaining counts, and give up after ``seconds``. This is called automatically at exit."""
         with self._lock:
-            self._stop_at, thread = time.monotonic() + seconds, self._thread
+            self._stop_at = time.monotonic() + seconds
+            thread = self._thread
         self._wake.set()
         if thread is not None and thread is not threading.current_thread():
             thread.join(seconds)
@@ -162,7 +163,9 @@ class Recorder:
             entries, lost = self._buffer, self._lost
             if not entries:
                 return None
-            self._buffer, self._lost, self._failure_details_count = {}, {}, 0
+            self._buffer = {}
+            self._lost = {}
+            self._failure_details_count = 0
         self._sequence += 1
         now = time.time()
         readings = [self._encode_reading(at, key, entry) for (at, key), entry in entries.items()]

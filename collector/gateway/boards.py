@@ -1,7 +1,6 @@
 """Hold what the gateway hands out, assignments and confirmation requests, and wake the polls that wait (shell).
 
-An *assignment* holds the checks that one location is to run. A *confirmation request* asks canaries to probe an
-endpoint that has just failed elsewhere. Canaries wait for both in long polls.
+A *confirmation request* asks canaries to probe an endpoint that has just failed elsewhere.
 """
 
 import asyncio
@@ -10,7 +9,7 @@ import time
 from collections import deque
 from collections.abc import Callable, Collection, Iterable, Mapping
 from dataclasses import dataclass
-from itertools import takewhile
+from itertools import islice
 
 from collector.api.confirmation_requests import CELLS_MAX, OLD_SECONDS, PAGE_SIZE
 from collector.gateway.grants import Grant, Grants
@@ -95,7 +94,11 @@ class ConfirmationRelay:
     def list_after(self, cursor: int, endpoints: Collection[str]) -> ConfirmationRequests:
         """Return the first page of the recent requests after ``cursor`` that concern one of ``endpoints``."""
         oldest = self._clock() - OLD_SECONDS
-        newest_first = takewhile(lambda entry: entry[0] > cursor and entry[1] >= oldest, reversed(self._recent))
-        own = [(number, request) for number, _, request in newest_first if request.endpoint in endpoints][::-1]
-        after = own[PAGE_SIZE - 1][0] if len(own) > PAGE_SIZE else self.cursor
-        return ConfirmationRequests(after, tuple(request for _, request in own[:PAGE_SIZE]))
+        own: deque[tuple[int, ConfirmationRequest]] = deque()
+        for number, added_at, request in reversed(self._recent):
+            if number <= cursor or added_at < oldest:
+                break
+            if request.endpoint in endpoints:
+                own.appendleft((number, request))
+        page = dict(islice(own, PAGE_SIZE))
+        return ConfirmationRequests(max(page) if len(own) > PAGE_SIZE else self.cursor, tuple(page.values()))

@@ -124,7 +124,9 @@ class GatewayApi:
             self._authenticate(request)
 
     async def _get_assignment(self, request: web.Request) -> web.Response:
-        location, digest, started = self._authenticate(request), request.query.get("digest"), time.monotonic()
+        location = self._authenticate(request)
+        digest = request.query.get("digest")
+        started = time.monotonic()
 
         def news() -> Workload | None:
             workload = self._board.workloads.get(location)
@@ -136,7 +138,8 @@ class GatewayApi:
         await self._hold(request, self._board.changed, wait, lambda: news() is not None)
         if location not in self._board.workloads:
             raise RequestRejected(503, "busy", f"the centre has not yet prepared the checks of {location}")
-        workload, peer = news(), self._pair.peer if self._pair else None
+        workload = news()
+        peer = self._pair.peer if self._pair else None
         return json_response(
             AssignmentUpdate(
                 assignment=workload.assignment if workload else None,

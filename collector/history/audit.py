@@ -28,6 +28,7 @@ from collector.history.plan import ManifestCatalog
 from collector.history.reading import History
 from collector.history.storage import HistoryStorage
 from collector.ledger.file import HistoryUnavailable
+from fivenines_core.io.read_only_database import connect_read_only
 from fivenines_core.wire.counts import OUTCOME_COLUMNS
 
 
@@ -238,11 +239,10 @@ def audit_index(folder: Path, storage: HistoryStorage, audit: Audit) -> None:
     if not path.exists():
         return
     history = History(storage)
-    database = sqlite3.connect(f"{path.absolute().as_uri()}?mode=ro", uri=True, isolation_level=None)
+    database = connect_read_only(path)
     try:
         history.refresh()
         manifests = {entry.digest: entry for entry in history.catalog.manifests.values()}
-        database.execute("PRAGMA busy_timeout = 5000")
         database.execute("BEGIN")  # one snapshot
         files = {digest for (digest,) in database.execute("SELECT digest FROM files")}
         rows = database.execute("SELECT digest, subject, body FROM shares ORDER BY digest")

@@ -212,9 +212,10 @@ def build_placeholder(batch: Batch, reason: RejectionReason, *, at: float, late_
     for unobserved in batch.unobserved:
         key = (unobserved.endpoint, unobserved.connection, unobserved.operation, plausible_interval(unobserved.at))
         counts[key] = counts.get(key, 0) + unobserved.count
+    why = f"refused_{reason}"
     lost = tuple(
-        Unobserved(endpoint=e, connection=c, operation=o, at=start, count=n, reason=f"refused_{reason}")
-        for (e, c, o, start), n in counts.items()
-        if n
+        Unobserved(endpoint=endpoint, connection=connection, operation=operation, at=start, count=count, reason=why)
+        for (endpoint, connection, operation, start), count in counts.items()
+        if count
     )
     return msgspec.structs.replace(batch, sent_at=at, readings=(), unobserved=lost, health=None)

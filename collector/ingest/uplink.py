@@ -17,6 +17,7 @@ from collections import Counter, deque
 from collections.abc import Iterable
 from dataclasses import dataclass, field, replace
 from itertools import islice
+from typing import NamedTuple
 
 import msgspec
 
@@ -106,6 +107,11 @@ class _Contact:
         )
 
 
+class _Outage(NamedTuple):
+    since: float
+    until: float
+
+
 @dataclass(slots=True)
 class _CheckHistory:
     """One check's results from one host. An outage lasts from the success before it to the success after it."""
@@ -113,7 +119,7 @@ class _CheckHistory:
     first_success: float = math.inf
     last_success: float = -math.inf
     last_failure: float = -math.inf
-    outages: list[tuple[float, float]] = field(default_factory=list)
+    outages: list[_Outage] = field(default_factory=list)
 
     def record(self, reading: Reading) -> None:
         """Add a reading. Readings may arrive out of order, because a timeout is reported long after its start."""
@@ -121,18 +127,20 @@ class _CheckHistory:
         if any(map(reading.counts.get, BAD)):
             self._record_failure(at)
         elif reading.counts.get(Outcome.SUCCESS):
-            self.first_success, self.last_success = min(self.first_success, at), max(self.last_success, at)
-            if at > self.last_failure and self.outages and self.outages[-1][1] == math.inf:
-                self.outages[-1] = (self.outages[-1][0], at)
+            self.first_success = min(self.first_success, at)
+            self.last_success = max(self.last_success, at)
+            if at > self.last_failure and self.outages and self.outages[-1].until == math.inf:
+                self.outages[-1] = self.outages[-1]._replace(until=at)
 
     def _record_failure(self, at: int) -> None:
         self.last_failure = max(self.last_failure, at)
-        since, until = (self.last_success, math.inf) if at >= self.last_success else (at, self.last_success)
+        # A failure that is reported after a later success ends with that success. Any other has no end yet.
+        outage = _Outage(at, self.last_success) if at < self.last_success else _Outage(self.last_success, math.inf)
         # Join outages that overlap. At the limit, join the latest ones too, which can only make more failures count.
-        while self.outages and (self.outages[-1][1] >= since or len(self.outages) >= SPANS_MAX):
-            earlier_since, earlier_until = self.outages.pop()
-            since, until = min(since, earlier_since), max(until, earlier_until)
-        self.outages.append((since, until))
+        while self.outages and (self.outages[-1].until >= outage.since or len(self.outages) >= SPANS_MAX):
+            earlier = self.outages.pop()
+            outage = _Outage(min(outage.since, earlier.since), max(outage.until, earlier.until))
+        self.outages.append(outage)
 
     def was_failing(self, at: float) -> bool:
         """Return True if ``at`` lies in an outage. Outages expire, because the host may no longer run the check."""
@@ -172,7 +180,8 @@ class UplinkFilter:
             return batch
         self._forget_oldest_hosts()
         host = self._hosts.get(batch.host) or self._hosts.setdefault(batch.host, _Host(_Contact(at, at)))
-        if at - (since := host.contact.last_batch_at) > SILENCE_SECONDS:
+        since = host.contact.last_batch_at
+        if at - since > SILENCE_SECONDS:
             self.centre.record_return(since, at, self._reporting(since + MIN_CUT_SECONDS, at))
         host.contact.record_batch(batch, at)
         for reading in batch.readings:

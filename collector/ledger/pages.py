@@ -11,7 +11,17 @@ Value = int | float | str | bytes | None
 Row = list[Value]
 
 _INDEX_INNER, _TABLE_INNER, _INDEX_LEAF, _TABLE_LEAF = 2, 5, 10, 13
-_INTEGER_BYTES = {1: 1, 2: 2, 3: 3, 4: 4, 5: 6, 6: 8}
+_FILE_HEADER_BYTES = 100
+_FIRST_TRUNK_AT = 32
+"""The file's header comes first on page 1. At this offset it has the first page of the list of free pages."""
+_CELL_COUNT_AT, _RIGHTMOST_CHILD_AT = 3, 8
+_LEAF_HEADER_BYTES, _INNER_HEADER_BYTES = 8, 12
+"""The layout of the header of a tree's page. The offsets of its cells follow the header."""
+# A record gives each value a type: 0 is NULL, 1 to 6 are integers, 7 is a float, and 8 and 9 are the constants 0 and 1.
+# From 12 on, the type encodes the length of a blob (even) or of a text (odd).
+_FLOAT, _FIRST_BLOB = 7, 12
+_VALUE_BYTES = {1: 1, 2: 2, 3: 3, 4: 4, 5: 6, 6: 8, _FLOAT: 8}
+_CONSTANTS = {8: 0, 9: 1}
 _UNREADABLE = (ValueError, IndexError, struct.error)
 
 
@@ -34,9 +44,7 @@ class Pages:
                     raise ValueError("two trees share a page")
                 page, kind, cells = self._parse(number)
                 if kind in (_INDEX_INNER, _TABLE_INNER):
-                    # The rightmost child is at byte 8 of the page's header. On page 1, the file's 100-byte header comes
-                    # first.
-                    waiting += [_integer(page, (108 if number == 1 else 8), 4)]
+                    waiting += [_integer(page, _header_start(number) + _RIGHTMOST_CHILD_AT, 4)]
                     waiting += [_integer(page, cell, 4) for cell in reversed(cells)]
             except _UNREADABLE:
                 self.faults += 1
@@ -49,7 +57,7 @@ class Pages:
         """Return the pages that are neither free nor in a tree that has been walked."""
         free: set[int] = set()
         # The free list is a chain of trunk pages. Each holds the next trunk, a count, and that many free pages.
-        trunk = _integer(self._read(1), 32, 4)
+        trunk = _integer(self._read(1), _FIRST_TRUNK_AT, 4)
         while 0 < trunk <= self._count and trunk not in free:
             page = self._read(trunk)
             leaves = min(_integer(page, 4, 4), self._size // 4 - 2)
@@ -63,7 +71,9 @@ class Pages:
             page, kind, cells = self._parse(number)
         except _UNREADABLE:
             return
-        for cell in () if kind == _TABLE_INNER else cells:
+        if kind == _TABLE_INNER:  # its cells hold no rows
+            return
+        for cell in cells:
             try:
                 # A cell of an inner page begins with the four-byte number of its child.
                 length, offset = _varint(page, cell + 4 if kind == _INDEX_INNER else cell)
@@ -74,11 +84,14 @@ class Pages:
 
     def _parse(self, number: int) -> tuple[bytes, int, tuple[int, ...]]:
         """Return a page's bytes, its kind, and the offsets of its cells, which are the entries of the tree."""
-        page, start = self._read(number) if 0 < number <= self._count else b"", 100 if number == 1 else 0
+        page = self._read(number) if 0 < number <= self._count else b""
+        start = _header_start(number)
         if len(page) < self._size or page[start] not in (_INDEX_INNER, _TABLE_INNER, _INDEX_LEAF, _TABLE_LEAF):
             raise ValueError("not a page of a tree")
-        pointers = start + (12 if page[start] in (_INDEX_INNER, _TABLE_INNER) else 8)
-        return page, page[start], struct.unpack_from(f">{_integer(page, start + 3, 2)}H", page, pointers)
+        kind = page[start]
+        header_end = start + (_INNER_HEADER_BYTES if kind in (_INDEX_INNER, _TABLE_INNER) else _LEAF_HEADER_BYTES)
+        cell_count = _integer(page, start + _CELL_COUNT_AT, 2)
+        return page, kind, struct.unpack_from(f">{cell_count}H", page, header_end)
 
     def _read_payload(self, page: bytes, offset: int, length: int, kind: int) -> bytes:
         # These are SQLite's formulas for how much of a row stays on its page. The rest is in a chain of overflow pages.
@@ -88,7 +101,8 @@ class Pages:
         local_min = (self._size - 12) * 32 // 255 - 23
         local = local_min + (length - local_min) % (self._size - 4)
         local = local if local <= local_max else local_min
-        payload, following = bytearray(page[offset : offset + local]), _integer(page, offset + local, 4)
+        payload = bytearray(page[offset : offset + local])
+        following = _integer(page, offset + local, 4)
         chain: set[int] = set()
         while len(payload) < length:
             if not 0 < following <= self._count or following in chain:
@@ -98,6 +112,10 @@ class Pages:
             payload += overflow[4:]
             following = _integer(overflow, 0, 4)
         return bytes(payload[:length])
+
+
+def _header_start(number: int) -> int:
+    return _FILE_HEADER_BYTES if number == 1 else 0
 
 
 def _integer(data: bytes, offset: int, size: int) -> int:
@@ -120,17 +138,15 @@ def _decode_record(payload: bytes) -> Row:
     position = header_end
     while offset < header_end:
         kind, offset = _varint(payload, offset)
-        # SQLite's serial types: 0 is NULL, 1 to 6 are integers, 7 is a float, and 8 and 9 are the constants 0 and 1.
-        # From 12 on, the type encodes the length of a blob (even) or of a text (odd).
-        size = (kind - 12) // 2 if kind >= 12 else 8 if kind == 7 else _INTEGER_BYTES.get(kind, 0)
+        size = (kind - _FIRST_BLOB) // 2 if kind >= _FIRST_BLOB else _VALUE_BYTES.get(kind, 0)
         data = payload[position : position + size]
         position += size
-        if kind >= 12:
+        if kind >= _FIRST_BLOB:
             row.append(data.decode() if kind % 2 else data)
-        elif kind == 7:
+        elif kind == _FLOAT:
             row.append(struct.unpack(">d", data)[0])
         else:
-            row.append(int.from_bytes(data, signed=True) if size else {8: 0, 9: 1}.get(kind))
+            row.append(int.from_bytes(data, signed=True) if size else _CONSTANTS.get(kind))
     if position != len(payload):
         raise ValueError("the record's length is wrong")
     return row

@@ -124,9 +124,10 @@ def replace_file(path: Path, rebuilt: Rebuilt) -> None:
             _remove(old)
     path.with_suffix(".draft").rename(path.with_suffix(".rebuilt"))
     sync_folder(path.parent)
-    for suffix in ("", "-wal") if rebuilt.kept_as else ():
-        with contextlib.suppress(FileNotFoundError):
-            Path(f"{path}{suffix}").rename(f"{rebuilt.kept_as}{suffix}")
+    if rebuilt.kept_as is not None:
+        for suffix in ("", "-wal"):
+            with contextlib.suppress(FileNotFoundError):
+                Path(f"{path}{suffix}").rename(f"{rebuilt.kept_as}{suffix}")
     finish_replacement(path)
 
 

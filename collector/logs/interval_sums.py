@@ -14,7 +14,7 @@ from collector.ledger.grouping import firsts_of_runs
 from collector.logs.judging import Requests
 from collector.logs.slot_counts import SlotCounts
 from collector.logs.strays import SILENCE_SECONDS, first_real_start
-from collector.logs.verdicts import COUNTED, Verdict, are_among
+from collector.logs.verdicts import COUNTED, Verdict, have_verdict
 from fivenines_core.model.spans import Span, clip, union
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 from fivenines_core.wire.slots import FAILED_SLOTS, GOOD_SLOTS, SLOT_SECONDS
@@ -69,9 +69,9 @@ class IntervalSums:
 
     def add(self, requests: Requests) -> None:
         """Add the requests of some lines."""
-        is_own = ~are_among(requests.verdict, (Verdict.UNREADABLE, Verdict.OTHER_SERVICE))
+        is_own = ~have_verdict(requests.verdict, (Verdict.UNREADABLE, Verdict.OTHER_SERVICE))
         self._with_lines.update(np.unique(requests.ended_at[is_own] // INTERVAL_SECONDS).astype(int).tolist())
-        is_counted = are_among(requests.verdict, COUNTED)
+        is_counted = have_verdict(requests.verdict, COUNTED)
         ended_at = requests.ended_at[is_counted]
         self.first_at = float(ended_at.min(initial=self.first_at))
         self.last_at = float(ended_at.max(initial=self.last_at))

@@ -23,7 +23,7 @@ from collector.logs.lines.wrappers import Unwrapped
 from collector.logs.meanings import common_status, no_requests_among
 from collector.logs.part_places import PartPlaces
 from collector.logs.served_routes import ServedRoutes
-from collector.logs.verdicts import COUNTED, NO_RESPONSE, PATIENCE_SECONDS, Verdict, are_among, verdict_of
+from collector.logs.verdicts import COUNTED, NO_RESPONSE, PATIENCE_SECONDS, Verdict, have_verdict, verdict_of
 from fivenines_core.wire.traffic import OTHER, UNSPLIT
 
 OWN_USER_AGENT = "fivenines-canary"
@@ -132,7 +132,7 @@ class Judge:
             is_ours = lines.columns[USER_AGENT].converted(lambda agent: agent == OWN_USER_AGENT)
             verdict[is_ours & (verdict != Verdict.OTHER_SERVICE)] = Verdict.OWN_PROBE
         verdict[np.isnan(ended_at)] = Verdict.UNREADABLE
-        return Requests(ended_at, verdict, self._parts_of(lines, are_among(verdict, COUNTED), now), status, seconds)
+        return Requests(ended_at, verdict, self._parts_of(lines, have_verdict(verdict, COUNTED), now), status, seconds)
 
     def _tenants_in_paths(self, lines: ParsedLines) -> Column | None:
         if self._settings.part != PATH or not self._settings.part_pattern:

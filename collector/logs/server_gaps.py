@@ -17,7 +17,7 @@ from fivenines_core.model.plain_text import one_line
 from fivenines_core.model.spans import Span, clip, length
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 
-HOUR = 3_600 // INTERVAL_SECONDS
+INTERVALS_PER_HOUR = 3_600 // INTERVAL_SECONDS
 MIN_MISSING_HOURS = 6
 """Only the hours in which another server has lines are counted. Fewer may be a deployment, or a quiet night."""
 HOURS_AROUND = 24
@@ -56,17 +56,21 @@ class ServerLines:
         if len(blocks) <= 1:
             return []
         by_server = {server: np.unique(np.concatenate(own)) for server, own in blocks.items()}
-        hours_by_server = {server: np.unique(intervals // HOUR) for server, intervals in by_server.items()}
+        hours_by_server = {
+            server: np.unique(intervals // INTERVALS_PER_HOUR) for server, intervals in by_server.items()
+        }
         hours, writers = np.unique(np.concatenate(list(hours_by_server.values())), return_counts=True)
 
         gaps = []
         for server, intervals in by_server.items():
             has_lines = np.isin(hours, hours_by_server[server])
-            others_have_lines = writers > has_lines
+            others_have_lines = writers - has_lines > 0
             for missing in _missing_hours(hours[others_have_lines], has_lines[others_have_lines]):
                 if any(_stands_in(other, missing) for other in hours_by_server.values()):
                     continue
-                gaps.append(ServerGap(short_name(server, by_server), _silence_at(missing[0] * HOUR, intervals)))
+                gaps.append(
+                    ServerGap(short_name(server, by_server), _silence_at(missing[0] * INTERVALS_PER_HOUR, intervals))
+                )
         return gaps
 
 

@@ -53,7 +53,7 @@ LEFT_OUT = (Verdict.LEFT_AT_ONCE, Verdict.CALLERS_FAULT, Verdict.EXCLUDED, *NOT_
 """These are requests of the service's customers too, but neither good nor failed."""
 
 
-def are_among(verdicts: NDArray[np.int64], chosen: tuple[Verdict, ...]) -> NDArray[np.bool_]:
+def have_verdict(verdicts: NDArray[np.int64], chosen: tuple[Verdict, ...]) -> NDArray[np.bool_]:
     """Mark the ``verdicts`` that are among the ``chosen`` ones, in a tenth of the time of ``np.isin``."""
     return _table_of(chosen)[verdicts]
 

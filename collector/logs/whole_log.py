@@ -11,7 +11,7 @@ from collector.logs.lines.columns import ParsedLines
 from collector.logs.reader import JudgedBlock
 from collector.logs.server_gaps import ServerLines
 from collector.logs.tally import Tally
-from collector.logs.verdicts import NOT_SERVED, are_among
+from collector.logs.verdicts import NOT_SERVED, have_verdict
 
 
 class WholeLog:
@@ -30,7 +30,7 @@ class WholeLog:
         for lines, requests in block.requests:
             self.count(lines, requests)
             self.servers.add(file, requests.ended_at)
-            is_undecided = are_among(requests.verdict, NOT_SERVED)
+            is_undecided = have_verdict(requests.verdict, NOT_SERVED)
             if is_undecided.any():
                 self._undecided.append((lines.where(is_undecided), requests.ended_at[is_undecided]))
 

@@ -10,6 +10,7 @@ import zlib
 from collections import defaultdict
 from collections.abc import AsyncIterator, Collection
 from functools import lru_cache, partial
+from typing import NamedTuple
 
 import numpy as np
 from msgspec.structs import replace
@@ -33,6 +34,16 @@ _WIDTHS = {"tables": 2, "cells": 2, "latency": BUCKETS, "locations": WIDTH, _ALL
 """The number of counts in a point of each kind. Two are the good and the bad requests."""
 
 
+_LINE_NUMBER = 0
+_KEY_COLUMNS = 2
+"""A step's sums begin with the columns of the line's number and of the source."""
+
+
+class _Line(NamedTuple):
+    name: str
+    location: str
+
+
 class ServicePoints:
     """Reads graph points from the ledger, and caches the sums of each step.
 
@@ -48,7 +59,7 @@ class ServicePoints:
         self._reader = reader
         self._part = part
         self._of_part = lru_cache(CACHED_PARTS_MAX)(partial(ServicePoints, reader))
-        self._line_numbers: dict[tuple[str, str], int] = {}
+        self._line_numbers: dict[_Line, int] = {}
         self._cache: dict[tuple[str, int, int], tuple[int | None, bytes]] = {}
         self._lock = asyncio.Lock()
 
@@ -79,17 +90,19 @@ class ServicePoints:
         return [Point(name, 0, starts.start, counts.tolist(), location) for (name, location), counts in sums.items()]
 
     async def _read_steps(self, kind: str, services: Collection[str], starts: range) -> AsyncIterator[list[Point]]:
-        wanted, lines, known = set(services), {}, 0
+        wanted = set(services)
+        lines = {}
+        known = 0
         for start, revision in (await self._reader.revisions(starts)).items():
             async with self._lock:
                 sums = await self._read_sums(kind, start, min(start + starts.step, starts.stop), revision)
-            # Reading a step may have numbered new lines. Each line is a pair of a service or check, and a location.
+            # Reading a step may have numbered new lines.
             if known < len(self._line_numbers):
                 known = len(self._line_numbers)
-                lines = {number: line for line, number in list(self._line_numbers.items()) if line[0] in wanted}
+                lines = {number: line for line, number in list(self._line_numbers.items()) if line.name in wanted}
             yield [
-                Point(lines[number][0], source, start, counts, lines[number][1])
-                for number, source, *counts in sums[:, np.isin(sums[0], list(lines))].T.tolist()
+                Point(lines[number].name, source, start, counts, lines[number].location)
+                for number, source, *counts in sums[:, np.isin(sums[_LINE_NUMBER], list(lines))].T.tolist()
                 if any(counts)
             ]
             await asyncio.sleep(0)  # a cached step awaits nothing, and batches must not wait for a hundred of them
@@ -103,18 +116,19 @@ class ServicePoints:
             ]
             return await asyncio.to_thread(sum_tables, hours)
         # The entry is put back at the end, so the first one is always the least recently used.
-        cached = self._cache.pop((kind, start, end), None)
-        if cached is None or revision is None or cached[0] != revision:
-            cached = revision, await asyncio.to_thread(_compress_sum, await self._read_chunks(kind, start, end))
-        self._cache[kind, start, end] = cached
+        cached_revision, packed = self._cache.pop((kind, start, end), (None, b""))
+        if revision is None or cached_revision != revision:
+            packed = await asyncio.to_thread(_compress_sum, await self._read_chunks(kind, start, end))
+        self._cache[kind, start, end] = (revision, packed)
         if len(self._cache) > CACHED_STEPS_MAX:
             del self._cache[next(iter(self._cache))]
-        return np.frombuffer(zlib.decompress(cached[1]), np.int64).reshape(2 + _WIDTHS[kind], -1)
+        return np.frombuffer(zlib.decompress(packed), np.int64).reshape(_KEY_COLUMNS + _WIDTHS[kind], -1)
 
     async def _read_chunks(self, kind: str, start: int, end: int) -> list[Ints]:
         """Return a step's sums in pieces. Six hours of 30 locations with 1,000 services would take 400 MB at once."""
         ledger_kind = "locations" if kind == _ALL_LOCATIONS else kind
-        seconds, chunks = HOUR if ledger_kind == "locations" else end - start, []
+        seconds = HOUR if ledger_kind == "locations" else end - start
+        chunks = []
         where = {"table": self._part} if self._part else None
         for at in range(start, end, seconds):
             totals = await self._reader.totals(ledger_kind, at, min(at + seconds, end), "large", where=where)
@@ -122,17 +136,14 @@ class ServicePoints:
         return chunks
 
     def _sum_by_line(self, kind: str, totals: Totals) -> Ints:
-        lines_and_sources = (
-            np.array([self._get_line_and_source(kind, key) for key in totals.keys], np.int64)
-            .reshape(-1, 2)[totals.key]
-            .T
-        )
+        of_keys = np.array([self._get_line_and_source(kind, key) for key in totals.keys], np.int64)
+        lines_and_sources = of_keys.reshape(-1, _KEY_COLUMNS)[totals.key].T
         if totals.kind == "locations":
             counts = location_counts(totals)
         else:
             counts = totals.counts if kind == "latency" else GOOD_AND_BAD @ totals.counts
         rows = np.concatenate([lines_and_sources, counts])
-        return sum_tables([rows[:, lines_and_sources[0] >= 0]])
+        return sum_tables([rows[:, lines_and_sources[_LINE_NUMBER] >= 0]])
 
     def _get_line_and_source(self, kind: str, key: TotalKey) -> tuple[int, int]:
         """Return the key's line number and source index; both are -1 for counts that no graph shows."""
@@ -148,10 +159,12 @@ def _compress_sum(chunks: list[Ints]) -> bytes:
     return zlib.compress(sum_tables(chunks).tobytes(), 1)
 
 
-def _line_of(kind: str, key: TotalKey) -> tuple[str, str] | None:
+def _line_of(kind: str, key: TotalKey) -> _Line | None:
     if kind in ("tables", "latency"):
-        return service_of_key(key) or STORE, ""
+        return _Line(service_of_key(key) or STORE, location="")
     if kind == "cells":
-        return (key.endpoint or "", key.zone or "") if key.vantage is Vantage.CANARY else None
-    line = service_and_location(key)
-    return (ALL_SERVICES, line[1]) if line and kind == _ALL_LOCATIONS else line
+        return _Line(key.endpoint or "", key.zone or "") if key.vantage is Vantage.CANARY else None
+    if not (line := service_and_location(key)):
+        return None
+    service, location = line
+    return _Line(ALL_SERVICES if kind == _ALL_LOCATIONS else service, location)

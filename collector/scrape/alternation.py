@@ -14,7 +14,14 @@ from math import inf
 from statistics import median
 from typing import NamedTuple
 
-from collector.scrape.series_tracker import REPLICA_SKEW_SECONDS, SAME_SCRAPE_SECONDS, Sample
+from collector.scrape.series_tracker import (
+    FIRST_VALUE,
+    MISSED_SCRAPE_FACTOR,
+    REPLICA_SKEW_SECONDS,
+    SAME_SCRAPE_SECONDS,
+    TIME,
+    Sample,
+)
 from fivenines_core.model.spans import Span, union
 
 SAMPLES_JUDGED = 32
@@ -25,6 +32,8 @@ SAME_WORKER_SHARE = 0.05
 """Two values that differ by less than this share may be from the same worker."""
 RETURNS_MIN = 4
 """Fewer returns to the values of other workers may be chance."""
+RETURNS_PER_MISS = 4
+"""Workers return just above an earlier value at least so many times as often as they land just below one."""
 
 WAVER_SECONDS = 2.5
 """One process's start time may waver by this much."""
@@ -51,25 +60,25 @@ def are_workers(counters: Counters) -> bool:
 
 def are_workers_by_start(counters: Counters, starts: Sequence[Sample]) -> bool | None:
     """Return what the process's start times say about its falls, or None if they do not settle it."""
-    if any(after[1] < before[1] - WAVER_SECONDS for before, after in pairwise(starts)):
-        return True
+    if any(after < before - WAVER_SECONDS for (_, before), (_, after) in pairwise(starts)):
+        return True  # a restart never leads to an earlier start time
     main = _main(counters)
-    started_at = {sample[0]: sample[1] for sample in starts}
+    started_at = {at: start for at, start in starts}  # noqa: C416 -- ``dict`` does not accept their type
     restarts = 0
-    falls_of_one_start = []
-    for before, after in pairwise(main):
-        if after[1] < before[1] and before[0] in started_at and after[0] in started_at:
-            if started_at[after[0]] - started_at[before[0]] > FORKED_SECONDS:
+    falls_without_restart = []
+    for (since, before), (at, after) in pairwise(main):
+        if after < before and since in started_at and at in started_at:
+            if started_at[at] - started_at[since] > FORKED_SECONDS:
                 restarts += 1
             else:
-                falls_of_one_start.append((before, after))
-    if not falls_of_one_start:
+                falls_without_restart.append((since, at, before - after))
+    if not falls_without_restart:
         return False if restarts else None
-    # A series that has expired falls too, but it misses a scrape.
+    # A series that has expired falls too, but it misses a scrape. So only falls from one scrape to the next count.
     times = [at for at, _ in starts]
-    sudden = [pair for pair in falls_of_one_start if times.index(pair[1][0]) - times.index(pair[0][0]) == 1]
+    depths = [depth for since, at, depth in falls_without_restart if times.index(at) - times.index(since) == 1]
     slight = _slight_fall(main)
-    return True if sum(before[1] - after[1] > slight for before, after in sudden) > 1 else None
+    return True if sum(depth > slight for depth in depths) > 1 else None
 
 
 def keeps_falling(counters: Counters) -> bool:
@@ -81,10 +90,11 @@ def times_of_workers(counters: Counters) -> list[Span]:
     """Return the times within a long history in which :func:`are_workers` holds."""
     main = _main(counters)
     spans = []
+    # The judged times overlap, so that a run of falls lies whole in one of them.
     for start in range(0, len(main), SAMPLES_JUDGED // 4):
         judged = main[start : start + SAMPLES_JUDGED]
-        if any(after[1] < before[1] for before, after in pairwise(judged)):
-            span = judged[0][0], judged[-1][0]
+        if any(after < before for (_, before), (_, after) in pairwise(judged)):
+            span = judged[0][TIME], judged[-1][TIME]
             if are_workers(_within(counters, span)):
                 spans.append(span)
     return union(spans)
@@ -101,10 +111,10 @@ def _main(counters: Counters) -> Sequence[Sample]:
 
 def _steps(samples: Sequence[Sample]) -> list[_Step]:
     """Return the changes between consecutive scrapes. In a gap, the process may have been down, or the series expired."""
-    seconds = [after[0] - before[0] for before, after in pairwise(samples)]
-    longest = 1.5 * median(seconds or [0.0])
+    seconds = [after[TIME] - before[TIME] for before, after in pairwise(samples)]
+    longest = MISSED_SCRAPE_FACTOR * median(seconds or [0.0])
     return [
-        _Step(position, samples[position - 1][1], samples[position][1])
+        _Step(position, samples[position - 1][FIRST_VALUE], samples[position][FIRST_VALUE])
         for position, length in enumerate(seconds, start=1)
         if SAME_SCRAPE_SECONDS / 2 < length <= longest
     ]
@@ -115,11 +125,13 @@ def _deep_falls(samples: Sequence[Sample]) -> int:
     if len(samples) < 2:
         return 0
     slight = _slight_fall(samples)
-    return sum(before[1] - after[1] > slight for before, after in pairwise(samples))
+    return sum(before - after > slight for (_, before), (_, after) in pairwise(samples))
 
 
 def _slight_fall(samples: Sequence[Sample]) -> float:
-    (first_at, first), (last_at, last) = samples[0], samples[-1]
+    """Return how far one Prometheus server of a pair may be behind the other, at this counter's rate."""
+    first_at, first = samples[0]
+    last_at, last = samples[-1]
     per_second = max(0.0, last - first) / max(last_at - first_at, SAME_SCRAPE_SECONDS)
     return max(1.0, per_second * REPLICA_SKEW_SECONDS)
 
@@ -127,6 +139,7 @@ def _slight_fall(samples: Sequence[Sample]) -> float:
 def _dips_and_returns(main: Sequence[Sample]) -> bool:
     """Recognise workers with similar counts: the counter falls to more than a new process could have, and is back later."""
     steps = _steps(main)
+    # A process that has just restarted has counted no more than twice the largest increase of one scrape.
     since_restart_max = max([SMALL_COUNT, *(2 * (step.after - step.before) for step in steps)])
     dips = [step for step in steps if since_restart_max < step.after < step.before]
     return any(value >= dip.before for dip in dips for _, value in main[dip.position :])
@@ -147,7 +160,7 @@ def _returns_to_distant_values(main: Sequence[Sample]) -> bool:
         elif earlier and leap.after >= SMALL_COUNT:
             returns.append(leap)
     has_fallen_back = any(leap.after < leap.before for leap in returns)
-    return has_fallen_back and len(returns) >= max(RETURNS_MIN, len(leaps) / 2, 4 * misses)
+    return has_fallen_back and len(returns) >= max(RETURNS_MIN, len(leaps) / 2, RETURNS_PER_MISS * misses)
 
 
 def _are_close(one: float, other: float) -> bool:

@@ -4,7 +4,6 @@ import asyncio
 from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass, replace
-from math import inf
 
 from collector.config.scrape import ScrapeTarget, ServiceCounters
 from collector.scrape.checkpoint_files import CheckpointFiles
@@ -113,15 +112,14 @@ class PageTarget:
     async def _record(self, address: Address, result: ScrapeResult, at: float) -> None:
         now = asyncio.get_running_loop().time()
         address.is_readable = not result.problem
-        if address.is_readable and await self._shared.is_counted_elsewhere(
-            address, now, has_grown=bool(result.by_part)
-        ):
+        has_grown = bool(result.by_part)
+        if address.is_readable and await self._shared.is_counted_elsewhere(address, now, has_grown=has_grown):
             result = replace(result, by_part=(), survey=lambda: NO_SURVEY)
         await self._scraping.recorder.record(self.target, result, at, address.reader.server)
         checkpoints = self._scraping.checkpoints
         if checkpoints is None:
             return
-        if address.found_same_at == -inf:
+        if not address.is_duplicate:
             await checkpoints.save_if_due(address.reader, now)
         else:  # its requests are stored under another name, so after a restart they would seem uncounted
             await checkpoints.discard(address.reader)

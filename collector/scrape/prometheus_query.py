@@ -140,7 +140,8 @@ def summed_buckets_query(
     if config.build_info:
         # Multiplying by ``versions``, whose values are all 1, adds the label of each process's newest version.
         # ``others`` keeps the processes that have no build info.
-        process, version = ",".join(PROCESS_LABELS), format_label(config.version_label or "version")
+        process = ",".join(PROCESS_LABELS)
+        version = format_label(config.version_label or "version")
         builds = f"max by ({process},{version}) (timestamp({_selector(config.build_info, matchers)}))"
         others = f"group by ({process}) ({_latest(counter_names(name), matchers)})"
         versions = f"group by ({process},{version}) (topk by ({process}) (1, {builds})) or on ({process}) {others}"
@@ -151,7 +152,9 @@ def summed_buckets_query(
 def _success_matchers(config: CountedRequests) -> Matchers:
     """Return matchers that leave out failed and excluded requests, as far as a selector can express that."""
     conditions = (*parse_alternatives(config.bad), *parse_alternatives(config.excluded))
-    return tuple(only[0]._replace(operator=_NEGATED[only[0].operator]) for only in conditions if len(only) == 1)
+    # The opposite of "a and b" needs an "or", which a selector does not have.
+    single = [matchers[0] for matchers in conditions if len(matchers) == 1]
+    return tuple(matcher._replace(operator=_NEGATED[matcher.operator]) for matcher in single)
 
 
 def _latest(names: Iterable[str], matchers: Matchers) -> str:

@@ -33,7 +33,13 @@ class Address:
     own_processes: set[StartTime] = field(default_factory=set)
     """The processes that have proved to differ from the owner's with the same start time."""
     found_same_at: float = -inf
+    """When it last proved to lead to the same process as another address."""
     is_readable: bool = True
+
+    @property
+    def is_duplicate(self) -> bool:
+        """True if it has ever proved to lead to a process that another address owns."""
+        return self.found_same_at > -inf
 
 
 class SharedProcesses:
@@ -44,7 +50,7 @@ class SharedProcesses:
 
     async def is_counted_elsewhere(self, address: Address, now: float, *, has_grown: bool) -> bool:
         """Return whether another address counts the process that this one has just shown, or has done so until now."""
-        self._owners = {start: owned for start, owned in self._owners.items() if now - owned[1] < OWNED_SECONDS}
+        self._owners = {start: (owner, at) for start, (owner, at) in self._owners.items() if now - at < OWNED_SECONDS}
         process = address.reader.last_process
         if process is None or not _is_recognisable(process) or process.start in address.own_processes:
             return False
@@ -60,7 +66,7 @@ class SharedProcesses:
         pages = await _read_in_turn(owner, address, process.start)
         if pages is None:  # the owner has just gone, so the last comparison decides
             self._owners[process.start] = (address, now)
-            return address.found_same_at > -inf
+            return address.is_duplicate
         if not may_be_one_process([process, *pages]):
             address.own_processes.add(process.start)
             return False

@@ -19,7 +19,7 @@ from collector.logs.labels import as_label
 from collector.logs.lines.columns import ParsedLines
 from collector.logs.lines.log_format import FLAGS, HOST, PATH
 from collector.logs.meanings import HEROKUS_IDLE_TIMEOUT
-from collector.logs.verdicts import FAILURES, Verdict, are_among
+from collector.logs.verdicts import FAILURES, Verdict, have_verdict
 from fivenines.log_report.doubtful_kinds import FELL_IDLE, GAVE_UP, DoubtfulKind, at_route, without_a_tenant
 from fivenines_core.model.routes import VALUE_LENGTH_MAX, routes_of
 from fivenines_core.model.spans import Span
@@ -63,7 +63,7 @@ class KindTally:
 
     def add(self, lines: ParsedLines, requests: Requests) -> None:
         """Add some lines. Those that have failed, and a sample of the others, must have their path."""
-        has_failed = are_among(requests.verdict, FAILURES)
+        has_failed = have_verdict(requests.verdict, FAILURES)
         if has_failed.any():
             self._add_failures(lines.where(has_failed), requests.where(has_failed))
         is_sampled = self._sample_of_successes(lines, requests)
@@ -120,7 +120,7 @@ class KindTally:
         routes = np.array(list(map(self._number_of_route, routes_of(paths.values))))[paths.indexes]
         marks = {
             _ALL: np.ones(len(lines), np.bool_),
-            _GAVE_UP: are_among(requests.verdict, (Verdict.GAVE_UP, Verdict.GAVE_UP_UNTIMED)),
+            _GAVE_UP: have_verdict(requests.verdict, (Verdict.GAVE_UP, Verdict.GAVE_UP_UNTIMED)),
             _FELL_IDLE: lines.columns[FLAGS].converted(HEROKUS_IDLE_TIMEOUT.__eq__),
             _NO_TENANT: self._without_tenant(lines, requests),
         }

@@ -19,7 +19,7 @@ from collector.logs.lines.parsing import LogParser, ParsedBlock
 from collector.logs.lines.streams import Block, Stream
 from collector.logs.reader import StreamReader, ValidTimes
 from collector.logs.tally import Tally
-from collector.logs.verdicts import COUNTED, FAILURES, Verdict, are_among
+from collector.logs.verdicts import COUNTED, FAILURES, Verdict, have_verdict
 from collector.logs.whole_log import WholeLog
 from fivenines.log_report.kind_tally import KindTally
 from fivenines.log_report.parallel import parse_in_order
@@ -83,7 +83,7 @@ class LogReading(WholeLog):
         self.kinds.add(lines, requests)
         is_4xx = requests.status // 100 == 4
         is_success = (requests.verdict == Verdict.GOOD) & ~is_4xx
-        real_requests = np.bincount(requests.part[is_success | are_among(requests.verdict, FAILURES)])
+        real_requests = np.bincount(requests.part[is_success | have_verdict(requests.verdict, FAILURES)])
         self.real_parts.update(np.flatnonzero(real_requests).tolist())
 
     def _blocks(self, show_progress: Callable[[float], None]) -> Iterator[tuple[Path, Block]]:

@@ -10,7 +10,7 @@ from collector.logs.judging import Requests
 from collector.logs.labels import client_address
 from collector.logs.lines.columns import Column, ParsedLines
 from collector.logs.lines.log_format import CLIENT, PATH
-from collector.logs.verdicts import COUNTED, FAILURES, are_among
+from collector.logs.verdicts import COUNTED, FAILURES, have_verdict
 from fivenines_core.model.addresses_of_failures import few_addresses
 from fivenines_core.model.plain_text import one_line, shorten
 from fivenines_core.model.routes import VALUE_LENGTH_MAX, matcher_for, routes_of
@@ -63,13 +63,13 @@ class RouteTally:
 
     def add(self, lines: ParsedLines, requests: Requests) -> None:
         """Add some lines. At least those that have failed must have the ``ROUTE_FIELDS``, if the log does."""
-        is_counted = are_among(requests.verdict, COUNTED)
+        is_counted = have_verdict(requests.verdict, COUNTED)
         if self._period:
             is_counted &= (self._period.start <= requests.ended_at) & (requests.ended_at < self._period.end)
         if len(self._addresses) < ADDRESSES_MAX:
             addresses = map(client_address, lines.columns[CLIENT].where(is_counted).values)
             self._addresses.update(hash(address) for address in addresses if address)
-        has_failed = is_counted & are_among(requests.verdict, FAILURES)
+        has_failed = is_counted & have_verdict(requests.verdict, FAILURES)
         if has_failed.any():
             self._add_failures(lines.columns[PATH].where(has_failed), lines.columns[CLIENT].where(has_failed))
 

@@ -251,15 +251,16 @@ def _end_without_page(votes: ServiceVotes, alert: Alert, up_since: float, now: f
     """End an alert that has not fired."""
     # If the results stopped before the first good one came, the time between is unknown, and is not downtime.
     seen_until = alert.counts.last_failure_at + votes.results.timing(alert.targets[0].check).unknown_seconds
+    # A probe that hangs is reported only at its timeout, when its outage may have ended and been put on record.
+    alert.is_remainder = alert.started_at < votes.history.recorded_until
     alert.end(Signal.UP, min(up_since, seen_until), _reason_without_page(votes, alert, now))
 
 
 def _reason_without_page(votes: ServiceVotes, alert: Alert, now: float) -> str:
-    """Return what an alert that has not fired was: the rest of an earlier outage, one learned too late, or a blip."""
-    # A probe that hangs is reported only at its timeout, when its outage may have ended and been put on record.
-    is_rest_of_recorded_outage = alert.started_at < votes.history.recorded_until
-    if is_rest_of_recorded_outage:
-        return RECOVERED
+    """Return what an alert that has not fired was: a part of an announced outage, one learned too late, or a blip."""
+    if alert.is_remainder:
+        # The remainder of a blip is a blip too, so that the downtime goes on counting towards the next page.
+        return RECOVERED if votes.history.was_announced(alert.started_at, now) else BLIP
     was_long_enough_to_page = votes.history.latest_downtime >= votes.page_after(now)
     return LEARNED_LATE if was_long_enough_to_page else BLIP
 

@@ -31,13 +31,15 @@ def record_end(book: GroupBook, triage: Triage, alert: Alert, at: float) -> list
     # then it may have a closed incident.
     if alert.kind != "outage" or alert.incident_id in book.state.closed:
         return []
+    if alert.is_remainder:
+        return []
     if alert.end_reason == BLIP:
         return [_record_past_outage(book, alert, AlarmSignal.WATCH, BLIP, at)]
     # An outage that fired and ended within a single batch of results also counts as learned late, because it was
     # over before anybody could be paged.
     if alert.end_reason == LEARNED_LATE or alert.has_fired:
         return [_record_past_outage(book, alert, AlarmSignal.TICKET, LEARNED_LATE, at)]
-    # What is left is no outage of its own, such as the last timeouts of one that is on record already.
+    # What is left has ended for another reason before it fired, such as the removal of its service.
     return []
 
 

@@ -195,6 +195,8 @@ class Alert(msgspec.Struct, kw_only=True):
     ended_at: Timestamp | None = None
     """The time from which the service was up again."""
     end_reason: str = ""
+    is_remainder: bool = False
+    """True if it holds only the last failures of an outage that is on record already, such as its late timeouts."""
     note: str = ""
     """A remark that the alert's rule adds to the incident's summary, such as that only one host of a location fails."""
     earlier: list[Span] = []

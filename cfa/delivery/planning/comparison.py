@@ -102,7 +102,7 @@ class AlertFacts:
             at=now,
             pages=self.alert.pages,
             changes=self.alert.changes,
-            failing_at=self.where_it_fails,
+            where_it_fails=self.where_it_fails,
             page_sent_at=self.alert.changed_at,  # when the alert called for the page; read only if it has one
             cause_acknowledged_by=self.cause_acknowledged_by,
             entries=self.told.entries if self.told and self.told.is_open else (),
@@ -256,14 +256,14 @@ def _follow_up(facts: AlertFacts, told: Reported, now: float) -> Step:
         # The acknowledgement was for an earlier return, so this one waits for its own.
         if alert.reason == RETURNED and told.stage == "acknowledged" and not alert.is_acknowledged:
             told = replace(told, stage="returned", at=now)
-        return Step(replace(told, changes=alert.changes, failing_at=facts.where_it_fails), "update", alert.reason)
+        return Step(replace(told, changes=alert.changes, where_it_fails=facts.where_it_fails), "update", alert.reason)
     # Whoever was told to start with the database should know that somebody else is at it.
     if facts.cause_acknowledged_by and facts.cause_acknowledged_by != told.cause_acknowledged_by:
         return Step(replace(told, cause_acknowledged_by=facts.cause_acknowledged_by), "update", CAUSE_ACKNOWLEDGED)
     if facts.has_lost_cause:
         return Step(told, "update", CAUSE_RECOVERED)
-    if facts.where_it_fails != told.failing_at:
-        return Step(replace(told, failing_at=facts.where_it_fails), "update", CHANGED)
+    if facts.where_it_fails != told.where_it_fails:
+        return Step(replace(told, where_it_fails=facts.where_it_fails), "update", CHANGED)
     if facts.is_reminder_due:
         return Step(told, "update", REMINDER)
     return Step(told)

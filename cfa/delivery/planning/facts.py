@@ -73,9 +73,9 @@ def _facts_of(context: PlanningContext, service: str, latest_page: _Page | None)
         has_other_news = alert.changes > told.changes
         is_too_soon = context.now - context.record.sent_at < UPDATE_SECONDS
         # Once the service works again, such an update would be out of date.
-        is_outdated = where_it_fails != told.failing_at and not context.is_failing(tracked.incident, service)
+        is_outdated = where_it_fails != told.where_it_fails and not context.is_failing(tracked.incident, service)
         if (is_too_soon or is_outdated) and not has_other_news:
-            where_it_fails = told.failing_at
+            where_it_fails = told.where_it_fails
     else:
         # The alert may need a page. Look for an earlier message or page that makes one unnecessary.
         was_just_named = _was_just_named(context, alert)

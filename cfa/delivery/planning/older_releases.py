@@ -20,7 +20,7 @@ def divide_by_service(record: Record, tracked: TrackedIncident) -> None:
         return
     whole = record.told[WHOLE_INCIDENT]
     record.told = {
-        service: replace(whole, service=service, failing_at=tracked.where_it_fails(service))
+        service: replace(whole, service=service, where_it_fails=tracked.where_it_fails(service))
         for service in tracked.alerts
     }
 
@@ -30,7 +30,10 @@ def assume_up_to_date(record: Record, tracked: TrackedIncident, destination: str
     own_services = set(tracked.routed.get(destination) or record.told)
     record.told = {
         service: replace(
-            record.told[service], pages=alert.pages, changes=alert.changes, failing_at=tracked.where_it_fails(service)
+            record.told[service],
+            pages=alert.pages,
+            changes=alert.changes,
+            where_it_fails=tracked.where_it_fails(service),
         )
         for service in record.told
         if service in own_services and (alert := tracked.alerts.get(service))

@@ -35,6 +35,7 @@ from cfa.incidents.lifecycle import AlarmSignal
 from cfa.statistics.count_evidence import Rows
 from cfa.statistics.objective import Verdict, verdict
 from fivenines_core.model.subject import service_of
+from fivenines_core.wire.part import SUM_OF_PARTS, parse_part
 
 SCOPE_KINDS = ("table", "group", "tables", "service")
 """The kinds of scope, from narrowest to widest. ``tables`` means many tables that have no group in common."""
@@ -145,7 +146,8 @@ class TableIncidents(AlertTracker):
                 return
         name = counter_set.table_index.tables[subject]
         # A whole service is counted under its name with a slash, such as ``shop/``.
-        scope = {"service": name[:-1]} if name.endswith("/") else {"table": name}
+        part = parse_part(name)
+        scope = {"service": part.service} if part and part.name == SUM_OF_PARTS else {"table": name}
         self._start_alert(
             CounterAlert(vantage=vantage, kind="table", scope=scope, rows=table_rows, since=float(tick.at)),
             tick,

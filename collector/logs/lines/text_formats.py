@@ -1,4 +1,7 @@
-"""The known formats that are lines of text. No line matches two of them (pure)."""
+"""The known formats that are lines of text. No line matches two of them (pure).
+
+``(?:…|)`` is an optional piece, and ``++`` and ``*+`` never backtrack. ``pattern_of`` takes the syntax of nginx.
+"""
 
 from collector.logs.lines.log_format import ENVOYS_ROUTING, Conventions, TimeOf
 from collector.logs.lines.templates import LIST, NO_FURTHER_REQUEST, QUOTED, WORD, TextFormat, pattern_of
@@ -21,6 +24,7 @@ _SERVER_ADDRESS = (
 )
 _UPSTREAM_AND_ID = (
     # They may stand anywhere among the further fields. The first, if in quotes, is usually the client's X-Forwarded-For.
+    # Each is found by looking ahead, unless the rest of the line is too short to hold one.
     rf'(?:(?!.{{12}})|(?=(?> "{QUOTED}"|).*[ "=/](?P<upstream_addr>{_SERVER_ADDRESS})|)'
     r'(?=.*(?:[ "]|id=)(?P<request_id>[0-9a-f]{32}|[0-9a-f]{8}-[0-9a-f-]{27})(?![^ "])|))'
 )
@@ -42,6 +46,7 @@ _HOST_FURTHER_BACK = (
     r'(?: [^ "]++(?= ")|)'
 )
 _HAPROXY = (
+    # 192.0.2.7:4711 [30/Dec/2026:23:45:11.042] web app/a1 0/0/1/5/6 200 512 - - ---- 1/1/0/0/0 0/0 "GET / HTTP/1.1"
     rf'(?P<remote_addr>[^ "]++) {_TIME} '
     r"(?P<frontend>[^ ]*+) (?P<upstream>(?P<backend>[^/]*+)/(?P<server>[^ ]*+)) "
     r"(?:-?\d++/){4}\+?(?P<duration>\d++) "

@@ -6,7 +6,6 @@ ledger's five-minute counts.
 """
 
 import itertools
-import sqlite3
 from collections.abc import AsyncIterator, Sequence
 from pathlib import Path
 from typing import Any, Protocol
@@ -23,6 +22,7 @@ from cfa.incidents.renaming import with_current_names
 from collector.history.reading import History
 from collector.queries.ledger import LedgerReader
 from fivenines.clients.alarm_engine import AlarmEngineClient
+from fivenines_core.io.read_only_database import connect_read_only
 from fivenines_core.io.secret_file import bearer_header
 from fivenines_core.model.renames import Renames
 from fivenines_core.wire.codec import FailureRow, HealthSpan, IntervalRow, decode_feed, decode_intervals
@@ -179,7 +179,7 @@ def fetch_incidents(client: AlarmEngineClient, since: float, until: float, renam
 
 def read_incidents(path: Path, since: float, renames: Renames) -> list[Incident]:
     """Return the incidents that were open at ``since`` or later, from the alarm engine's database."""
-    database = sqlite3.connect(f"{path.absolute().as_uri()}?mode=ro", uri=True)
+    database = connect_read_only(path)
     try:
         # There is no upper limit, because ``opened_at`` says nothing of a reopened incident's earlier episodes.
         rows = database.execute("SELECT body FROM incidents WHERE closed_at IS NULL OR closed_at >= ?", (since,))

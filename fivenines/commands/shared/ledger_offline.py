@@ -17,6 +17,7 @@ from collector.ledger import rebuild
 from collector.ledger.file import LedgerError, database_path
 from collector.ledger.ledger import Ledger
 from collector.ledger.sealing import read_exclusions
+from fivenines_core.io.read_only_database import connect_read_only
 
 
 def exclude_offline(folder: Path, body: bytes, *, at: float) -> int:
@@ -63,8 +64,7 @@ def names_offline(folder: Path, dimension: str) -> set[str]:
 
 @contextmanager
 def _open_read_only(folder: Path) -> Iterator[sqlite3.Connection]:
-    uri = f"{database_path(_require_ledger(folder)).absolute().as_uri()}?mode=ro"
-    database = sqlite3.connect(uri, uri=True)
+    database = connect_read_only(database_path(_require_ledger(folder)))
     try:
         yield database
     except sqlite3.Error as error:

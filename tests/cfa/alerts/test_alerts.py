@@ -45,6 +45,22 @@ def test_blips_within_ten_minutes_add_up():
     assert story.messages() == [("trigger", 231)]
 
 
+@pytest.mark.parametrize("timeout", [10, 25])
+def test_blips_add_up_although_one_check_reports_them_only_at_its_timeout(timeout):
+    checks = ["http://shop.example/fails", {"url": "http://shop.example/hangs", "within": "30s"}]
+    story = Story({"shop": {"page_after": "30s", "checks": checks}})
+
+    def only(check):
+        return lambda probe: 10 <= probe.second % 100 < 30 if probe.check.endswith(check) else None
+
+    for second in range(160):
+        late = story.readings(second - timeout, "az1", only("hangs")) if second >= timeout else []
+        story.deliver("az1", story.readings(second, "az1", only("fails")) + late)
+        story.second += 1
+    assert story.messages()[0] == ("trigger", 121)
+    assert sum(incident.is_blip for incident in story.evaluator.incidents()) == 1
+
+
 def test_a_short_outage_lengthens_the_wait_and_its_resolve_says_so():
     story = paged()
     story.run(15)
