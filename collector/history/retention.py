@@ -26,6 +26,7 @@ from collector.ledger.file import HistoryUnavailable, database_path, read_ledger
 from collector.ledger.ledger import Ledger
 from collector.ledger.retention_clock import RetentionClock
 from collector.ledger.writer import LedgerWriter, StorageUnavailableError
+from fivenines_core.io.read_only_database import connect_read_only
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 
 logger = logging.getLogger("collector.history")
@@ -187,9 +188,7 @@ class HistoryMaintainer:
 
     def _get_read_connection(self) -> sqlite3.Connection:
         if self._database is None:
-            uri = f"{database_path(self._config.data_dir).absolute().as_uri()}?mode=ro"
-            self._database = sqlite3.connect(uri, uri=True, isolation_level=None, check_same_thread=False)
-            self._database.execute("PRAGMA busy_timeout = 5000")
+            self._database = connect_read_only(database_path(self._config.data_dir))
         return self._database
 
     async def _restore_needed_versions(self, at: float) -> None:

@@ -1,4 +1,8 @@
-"""Passes Prometheus' answers through the libraries of the oldest and the newest supported Grafana."""
+"""Passes Prometheus' answers through the libraries of the oldest and the newest supported Grafana.
+
+No Grafana server runs, so these tests imitate how it fills in variables and turns the answers into data frames.
+Install the libraries with ``tools/boards/grafana/install``.
+"""
 
 import json
 import subprocess
