@@ -4,6 +4,8 @@ The parent's leader builds each step with :func:`offer`. The child's leader writ
 :func:`log_rows`. A step holds the parent's log entries since the last step, and then the next *slice* (batch) of its
 rows. Entries hold whole rows, so the child is complete once it has every slice and every entry. If the parent has
 already truncated entries that the child needs, the copy starts again.
+
+The child asks for each step and logs its progress, so a deposed leader of the parent cannot overwrite newer rows.
 """
 
 import contextlib

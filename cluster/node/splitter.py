@@ -5,7 +5,6 @@ accepts no more writes. The children are *published* in the catalogue of tables,
 parent is *retired*.
 
 The next step always follows from the catalogue and the group's rows, so a new leader can continue a split.
-docs/dynamodb/partitions.md has the whole sequence.
 """
 
 import asyncio

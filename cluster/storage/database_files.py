@@ -105,7 +105,7 @@ class DatabaseFiles:
 
 
 class Vfs(apsw.VFS):
-    """Opens the files of one database."""
+    """Opens the files of one database. It needs APSW, because ``sqlite3`` cannot put a layer below SQLite."""
 
     def __init__(self, name: str, files: DatabaseFiles) -> None:
         super().__init__(name, BASE)
