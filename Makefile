@@ -16,7 +16,7 @@ SECONDS ?= 600
 # Images for containers often forbid it; then each of the stack's processes would compile every module again.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: help install up test test-slow test-peers test-stack wheel prove simulate fuzz lint lint-source bench docs pictures lock clean check-python
+.PHONY: help install up test coverage test-slow test-peers test-stack wheel prove simulate fuzz lint lint-source bench docs pictures lock clean check-python
 .DEFAULT_GOAL := help
 
 help:  ## this list
@@ -30,6 +30,10 @@ up: .venv/run.ok  ## start everything on this machine; Ctrl-C stops it
 # Only two workers, because each imports and collects everything again. On a larger machine, try ARGS="-n 4".
 test: .venv/dev.ok  ## the fast tests, and one run from `watch` to a page; needs only Python
 	@$(PYTEST) $(UNLESS_HUNG) -n 2 --dist worksteal -m "not slow and not proof" $(ARGS)
+
+coverage: .venv/dev.ok  ## the fast tests, with a report of the lines that they reach in build/coverage
+	@$(MAKE) --no-print-directory test ARGS="--cov --cov-report=html $(ARGS)"
+	@echo "the fast tests reach $$($(BIN)/coverage report --format=total) % of the lines and branches"
 
 SLOW ?= slow and not proof
 test-slow: test-peers test-stack  ## the other tests: long ones, real peers, the browser, the whole stack

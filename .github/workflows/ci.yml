@@ -15,7 +15,72 @@ concurrency:
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 
 jobs:
+  # Each job runs some stages of .ci/run. `make prove` takes longer, and is run before a release.
+  python-only:
+    name: ${{ matrix.stages }}
+    strategy:
+      fail-fast: false
+      matrix:
+        stages: [lint docs, wheel, simulated-proofs]
+    runs-on: ubuntu-24.04
+    timeout-minutes: 45
+    env:
+      PYTHON: python3.11
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          persist-credentials: false
+      - uses: actions/setup-python@v6
+        with:
+          python-version: "3.11"
+      - run: .ci/run ${{ matrix.stages }}
+
   test:
+    name: test on Python ${{ matrix.python }}
+    strategy:
+      fail-fast: false
+      matrix:
+        python: ["3.11", "3.15"]  # the oldest and the newest that pyproject.toml names
+    runs-on: ubuntu-24.04
+    timeout-minutes: 20
+    env:
+      PYTHON: python${{ matrix.python }}
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          persist-credentials: false
+      - uses: actions/setup-python@v6
+        with:
+          python-version: ${{ matrix.python }}
+      - run: .ci/run test
+
+  coverage:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    env:
+      PYTHON: python3.15  # since 3.14, measuring branches costs little time
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          persist-credentials: false
+      - uses: actions/setup-python@v6
+        with:
+          python-version: "3.15"
+      - run: make coverage
+      - name: Write the coverage into the job's summary
+        run: |
+          {
+            echo "The fast tests reach $(.venv/bin/coverage report --format=total) % of the lines and branches."
+            echo
+            .venv/bin/coverage report --format=markdown --sort=-miss
+          } >> "$GITHUB_STEP_SUMMARY"
+
+  real-peers:
+    name: ${{ matrix.stages }}
+    strategy:
+      fail-fast: false
+      matrix:
+        stages: [test-peers, test-stack]
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     container:
@@ -40,7 +105,7 @@ jobs:
       - uses: actions/setup-node@v6
         with:
           node-version: 20  # Debian 12 has 18, which is too old for the AWS SDK in the tests
-      - run: .ci/run  # ends with a table of its stages; `make prove` takes longer, and is run before a release
+      - run: .ci/run ${{ matrix.stages }}
 
   image:
     runs-on: ubuntu-24.04
