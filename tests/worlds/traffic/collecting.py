@@ -70,6 +70,24 @@ class Ledger:
 
     def __init__(self, collector: Collector, renames: Callable[[], Renames], past: Sequence[IntervalRow] = ()) -> None:
         self._collector, self._renames, self._past = collector, renames, past
+        self._start_sums()
+
+    def _start_sums(self) -> None:
+        self._counts = defaultdict(Counter)
+        self._slots = SlotSums()
+        self._summed_entries = 0
+        self._summed_under = self._renames()
+
+    def _add_new_entries(self) -> None:
+        """Sum each entry only once, unless a service has been renamed."""
+        if self._renames() != self._summed_under:
+            self._start_sums()
+        for entry in self._collector.entries[self._summed_entries :]:
+            self._slots.add(self._renames().entry(entry))
+            for reading in entry.expanded().readings:
+                for portion in by_interval(reading):
+                    self._counts[portion.series, interval_of(portion.at)].update(portion.counts)
+        self._summed_entries = len(self._collector.entries)
 
     async def totals(self, kind: str, start: float, end: float, parts: str = "all") -> Totals:
         """Return the sums of the intervals that begin in that time."""
@@ -77,26 +95,16 @@ class Ledger:
         past = [row for row in self._past if start <= row.start < end]
         if not entries or end < entries[0].received_at - 3600:  # the engine asks for each of the last 90 days
             return sum_rows(kind, past)
+        self._add_new_entries()
         if kind == "slots":
-            slots = self._slots()
+            slots = self._slots.totals()
             return slots.take((start <= slots.start) & (slots.start < end))
-        sums = defaultdict(Counter)
-        for entry in entries:
-            for reading in entry.expanded().readings:
-                for portion in by_interval(reading):
-                    sums[portion.series, interval_of(portion.at)].update(portion.counts)
         rows = [
             IntervalRow(series=self._renames().series(series), start=interval, version=0, counts=counts)
-            for (series, interval), counts in sums.items()
+            for (series, interval), counts in self._counts.items()
             if start <= interval < end
         ]
         return sum_rows(kind, [*past, *rows])
-
-    def _slots(self) -> Totals:
-        sums = SlotSums()
-        for entry in self._collector.entries:
-            sums.add(self._renames().entry(entry))
-        return sums.totals()
 
     async def excluded_times(self) -> list:
         """Return nothing: the people of a world exclude time only by maintenance windows."""
