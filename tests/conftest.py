@@ -11,6 +11,7 @@ import pytest
 from hypothesis import HealthCheck, settings
 
 from fivenines_core.io.troubles import TROUBLES
+from tests.forked_jobs import run_forked
 from tests.proof_parts import PARTS, SIMULATED, names_part
 
 os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")  # as the command does
@@ -46,6 +47,14 @@ def _templates_are_compiled_once(tmp_path_factory):
     cache = jinja2.FileSystemBytecodeCache(str(tmp_path_factory.mktemp("templates")))
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(jinja2.Environment, "__init__", partialmethod(jinja2.Environment.__init__, bytecode_cache=cache))
+        yield
+
+
+@pytest.fixture(autouse=True, scope="session")
+def _jobs_are_forked():
+    """Fork the jobs of reports, instead of starting Python for each."""
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr("cfa.reports.generating.job_process.run_module", run_forked)
         yield
 
 

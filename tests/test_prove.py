@@ -28,7 +28,14 @@ def empty_repository(tmp_path, monkeypatch):
 
 @pytest.fixture
 def repository(empty_repository):
-    for name in ("conftest.py", "proof_fingerprints.py", "proof_parts.py", "proof_syntax.py", "prove.py"):
+    for name in (
+        "conftest.py",
+        "forked_jobs.py",
+        "proof_fingerprints.py",
+        "proof_parts.py",
+        "proof_syntax.py",
+        "prove.py",
+    ):
         shutil.copy(ROOT / "tests" / name, "tests")
     Path("pytest.ini").write_text(SETTINGS)
 
