@@ -42,6 +42,7 @@ def module_name(path: Path) -> str:
     return ".".join(parts[:-1] if parts[-1] == "__init__" else parts)
 
 
+@cache
 def imported(tree: ast.AST) -> set[str]:
     """Dotted names of everything that a module imports, wherever it does so."""
     names = set[str]()

@@ -2,6 +2,7 @@
 
 import random
 from dataclasses import replace
+from functools import cache
 
 import pytest
 from msgspec import structs
@@ -42,12 +43,22 @@ async def rows_of(counting, lines, **options):
     return [(row.began_at - START, row.ended_at - START, row.downtime_seconds) for row, _, _ in outages]
 
 
+@cache
+def shared_ledger(seconds, down):
+    """Return the ledger of acme's requests. It is built once, and then judged under every contract."""
+    return ledger_of(steady("acme", seconds, down))
+
+
+async def report_on(counting, seconds, down):
+    return await report_under(sla(counting), shared_ledger(tuple(seconds), tuple(down)))
+
+
 @every_contract
 async def test_idle_minutes_and_single_successes_do_not_split_an_outage(counting):
     seconds = now_and_then(1, 60)
     during = [second for second in seconds if 2 * HOUR <= second < 7 * HOUR]
     down = [second for number, second in enumerate(during) if number % 40 != 20]
-    report = await report_under(sla(counting), ledger_of(steady("acme", seconds, down)))
+    report = await report_on(counting, seconds, down)
     (row,) = report.downtime
     assert (row.began_at - START, row.ended_at - START) == pytest.approx((down[0], down[-1]), abs=60)
     assert row.downtime_seconds == pytest.approx(report.uptime[0].downtime_seconds, abs=0.001)
@@ -60,7 +71,7 @@ async def test_outages_and_background_errors_add_up_to_the_downtime(counting, se
     seconds = now_and_then(seed, 20)
     spans = [(HOUR, HOUR + 900), (3 * HOUR + 77, 5 * HOUR + 600), (8 * HOUR, 8 * HOUR + 1200)]
     down = [each for each in seconds if dice.random() < 0.002 or any(start <= each < end for start, end in spans)]
-    report = await report_under(sla(counting), ledger_of(steady("acme", seconds, down)))
+    report = await report_on(counting, seconds, down)
     assert sum(row.downtime_seconds for row in report.downtime) == pytest.approx(
         report.uptime[0].downtime_seconds, abs=0.005
     )
@@ -81,7 +92,7 @@ async def test_a_request_every_ten_minutes_of_which_most_fail_is_one_outage(coun
     seconds = now_and_then(seed, 600)
     during = [second for second in seconds if HOUR <= second < 9 * HOUR]
     down = [second for number, second in enumerate(during) if number % 4 != 2]
-    report = await report_under(sla(counting), ledger_of(steady("acme", seconds, down)))
+    report = await report_on(counting, seconds, down)
     has_downtime = bool(report.uptime[0].downtime_seconds)
     assert [row.kind != "counted" for row in report.downtime] == [True] * has_downtime
 

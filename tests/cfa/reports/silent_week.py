@@ -24,6 +24,8 @@ TENANTS = ("elm", "fir", "oak")
 BY_MINUTES = {"down_at": "5 %", "uptime_from": ["requests"]}
 PUBLIC_REASON = "Our proxy was <down>"
 
+_reports = {}
+
 
 def downtime_of(name, time=DEAD):
     start, end = time
@@ -39,8 +41,18 @@ def _requests(silences, failing):
             yield at, tenant, not start <= at < end
 
 
-async def report_of(*customers_lines, terms=None, silences=(DEAD,), failing=None, recorded=(), is_pushed=False):
-    """Return the statement of a customer with these lines, or else the weekly report, in which oak is a customer."""
+async def report_of(*customers_lines, **options):
+    """Return the statement of a customer with these lines, or else the weekly report, in which oak is a customer.
+
+    Many tests read the same report, so each is computed only once.
+    """
+    key = repr((customers_lines, options))
+    if key not in _reports:
+        _reports[key] = await _compute(customers_lines, **options)
+    return _reports[key]
+
+
+async def _compute(customers_lines, *, terms=None, silences=(DEAD,), failing=None, recorded=(), is_pushed=False):
     sla = {"target": "99.9 %", "every": "week", "credits": {"99.9 %": "10 %", "99 %": "25 %"}} | (terms or {})
     clients = {"log": "/var/log/access.log", "part": "tenant"}
     settings = {

@@ -22,6 +22,7 @@ class CountedLedger:
     def add(self, readings) -> None:
         """Count some readings."""
         self._slots.add_readings(readings)
+        self._slot_totals = None
         for reading in readings:
             for portion in by_interval(reading):
                 self._counts[portion.series, interval_of(portion.at)].update(portion.counts)
@@ -29,12 +30,14 @@ class CountedLedger:
     async def totals(self, kind, start, end, parts="all"):
         """Respond as the ledger does."""
         if kind == "slots":
-            slots = self._slots.totals()
+            if self._slot_totals is None:
+                self._slot_totals = self._slots.totals()
+            slots = self._slot_totals
             return slots.take((start <= slots.start) & (slots.start < end))
-        rows = [
-            IntervalRow(series=series, start=at, version=1, counts=own) for (series, at), own in self._counts.items()
-        ]
-        rows = [row for row in (*self._rows, *rows) if start <= row.start < end]
+        rows = [row for row in self._rows if start <= row.start < end]
+        for (series, at), counts in self._counts.items():
+            if start <= at < end:
+                rows.append(IntervalRow(series=series, start=at, version=1, counts=counts))
         if parts in ("failing", "summed"):
             rows = [row for row in rows if row.series.vantage is not Vantage.CANARY]
         if parts == "failing":

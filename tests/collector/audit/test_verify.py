@@ -26,7 +26,8 @@ def whole(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
     async def build() -> None:
         world = World(folder)
-        await fill(world, 26)
+        await fill(world, 4)  # every audit reads every file, so the middle of the day stays empty
+        await fill(world, 3, first_hour=23)
         await world.seal(DAY + 26 * 3600)
         await world.keep(DAY + 26 * 3600)
         statement = Exclusion(start=DAY, end=DAY + 600, reason="works", who="ann", made_at=DAY + 90_000.0)

@@ -70,7 +70,7 @@ def _order(row: IntervalRow) -> tuple[int, str, bool]:
     return row.start, str(row.series), row.excluded
 
 
-async def fill(world: World, hours: int) -> None:
+async def fill(world: World, hours: int, first_hour: int = 0) -> None:
     rng = random.Random(1)
     await world.ingest(
         [
@@ -80,7 +80,7 @@ async def fill(world: World, hours: int) -> None:
                 counts={Outcome.SUCCESS: 9, Outcome.SERVER_FAULT: 1},
                 latency=(0, fast := rng.randint(1, 9), 9 - fast, *(0,) * 10),
             )
-            for start in range(DAY, DAY + hours * 3600, 300)
+            for start in range(DAY + first_hour * 3600, DAY + (first_hour + hours) * 3600, 300)
             for _ in range(3)
         ]
     )

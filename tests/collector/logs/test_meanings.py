@@ -139,13 +139,19 @@ def test_a_line_counts_as_its_program_means_it(expected, text):
     assert verdicts(judged(text)) == expected
 
 
-@pytest.mark.parametrize("index", range(len(meanings.MEANINGS)))
-def test_every_row_of_the_table_decides_a_sample(index, monkeypatch):
+@pytest.fixture(scope="module")
+def all_samples():
+    """All samples as one text, and what the whole table makes of them."""
     samples = [*(left(200) for left in CALLERS_WHO_LEFT.values()), *(text for each in OTHERS.values() for text in each)]
+    return "".join(samples), judged("".join(samples))
+
+
+@pytest.mark.parametrize("index", range(len(meanings.MEANINGS)))
+def test_every_row_of_the_table_decides_a_sample(index, all_samples, monkeypatch):
+    text, before = all_samples
     monkeypatch.setattr(meanings, "_looked_up", meanings._looked_up.__wrapped__)
-    before = judged("".join(samples))
     monkeypatch.setattr(meanings, "MEANINGS", meanings.MEANINGS[:index] + meanings.MEANINGS[index + 1 :])
-    assert judged("".join(samples)) != before
+    assert judged(text) != before
 
 
 def test_a_time_of_cloudflare_that_is_only_the_start_shows_no_wait():

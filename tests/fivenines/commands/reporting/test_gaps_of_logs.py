@@ -2,6 +2,7 @@
 
 import json
 import re
+from functools import cache
 from pathlib import Path
 
 import pytest
@@ -12,13 +13,6 @@ pytestmark = pytest.mark.slow
 
 DEAD = range(15 * DAY + 615, 15 * DAY + 700)
 """Tuesday 16 April, from 10:15 to 11:40."""
-OFFICE = [
-    text
-    for minute in range(-7 * DAY, 33 * DAY, 5)
-    if minute // DAY % 7 < 5 and 8 * 60 <= minute % DAY < 18 * 60 and minute not in DEAD
-    for host in ("acme", "birch")
-    for text in minutes(minute, host=host, total=1)
-]
 CUSTOMERS = """
 services:
   api: {clients: {log: /var/log/api.log, part: host}}
@@ -34,13 +28,24 @@ def _in_an_empty_folder(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
 
 
+@cache
+def office_log():
+    return [
+        text
+        for minute in range(-7 * DAY, 33 * DAY, 5)
+        if minute // DAY % 7 < 5 and 8 * 60 <= minute % DAY < 18 * 60 and minute not in DEAD
+        for host in ("acme", "birch")
+        for text in minutes(minute, host=host, total=1)
+    ]
+
+
 def document(pattern):
     (path,) = Path("reports").glob(pattern)
     return json.loads(path.read_text())
 
 
 def test_a_gap_is_printed_once_with_the_option_that_makes_it_downtime():
-    parts, messages = judged(OFFICE, "--part host --format csv,json")
+    parts, messages = judged(office_log(), "--part host --format csv,json")
     assert [verdict for _, _, verdict, _ in parts] == ["met", "met"]
     assert re.findall("--downtime '(.*?)'", messages) == [TIME]
     assert "Longest silence" not in messages
@@ -48,14 +53,14 @@ def test_a_gap_is_printed_once_with_the_option_that_makes_it_downtime():
     assert "usually has" not in " ".join(report["missing"])
     assert "every five-minute interval" not in " ".join(report["accounting"])
 
-    parts, messages = judged(OFFICE, f"--part host --downtime '{TIME}'")
+    parts, messages = judged(office_log(), f"--part host --downtime '{TIME}'")
     assert parts == [("acme", "5100.0", "missed", "10.0"), ("birch", "5100.0", "missed", "10.0")]
     assert "usually has" not in messages
     assert messages.endswith("the worst was down 1 h 25 min in the contract's 30 d")
 
 
 def test_an_idle_time_is_no_gap_and_changes_no_figure():
-    parts, messages = judged(OFFICE, "--part host --time-zone Europe/Berlin --idle '2024-04-16 12:15 to 1:40pm'")
+    parts, messages = judged(office_log(), "--part host --time-zone Europe/Berlin --idle '2024-04-16 12:15 to 1:40pm'")
     assert [seconds for _, seconds, _, _ in parts] == ["0.0", "0.0"]
     assert "Recorded as idle: 16 Apr 12:15 to 13:40 CEST." in messages
     assert "usually has" not in messages
@@ -63,7 +68,7 @@ def test_an_idle_time_is_no_gap_and_changes_no_figure():
 
 def test_a_tenants_downtime_is_in_the_report_and_in_their_statement_alone():
     options = f"--part host --month 2024-04 --format csv,json --downtime '{TIME} for acme'"
-    status, messages = run(OFFICE, options, more=CUSTOMERS)
+    status, messages = run(office_log(), options, more=CUSTOMERS)
     assert status == 0, messages
     assert table("parts", "part", "downtime_seconds") == [("acme", "5100.0"), ("birch", "0.0")]
     assert messages.count("--downtime '") == 1  # it is still a gap for the others
