@@ -56,7 +56,7 @@ prove-%: .venv/dev.ok  ## one part: alerts, drills, store, model, sharpness, twi
 	@exec $(BIN)/python -m tests.prove $*
 
 simulate: .venv/dev.ok  ## simulate the store under faults for SEEDS=100 seeds, each twice, and check every invariant
-	@exec $(BIN)/python -m fivenines.simulation --seeds $(SEEDS) $(ARGS)
+	@exec $(BIN)/python -m tests.simulation --seeds $(SEEDS) $(ARGS)
 
 fuzz: .venv/dev.ok  ## send malformed input to a collector for SECONDS=600; check its errors, counts and memory
 	@exec $(BIN)/python -m tests.fuzz --seconds $(SECONDS) $(ARGS)
