@@ -4,6 +4,7 @@ Customers can read every field. Nothing else leaves the alarm engine for the sta
 decision to publish it. Times are in UTC; dates are in the summary's ``time_zone``.
 """
 
+import datetime as dt
 from datetime import date, datetime
 from typing import Literal
 
@@ -22,7 +23,7 @@ MaintenanceState = Literal["scheduled", "in_progress", "completed", "cancelled"]
 class Day(msgspec.Struct, frozen=True, gc=False):
     """One service's calendar day."""
 
-    date: date
+    date: dt.date  # since Python 3.14, a plain `date` would mean this field
     state: DayState
     availability: float | None
     uptime: float | None = None
