@@ -26,6 +26,7 @@ def test_a_tenant_is_dead_across_each_end_of_the_reported_period(reported: Perio
         assert any(edge - DAY in week and edge + DAY in week for week in weeks)
 
 
+@pytest.mark.slow
 def test_dead_tenants_have_no_success_and_half_of_them_fail_only_every_few_hours() -> None:
     weeks = dead_weeks(MONTH, STARTS)
     dice = np.random.default_rng(0)

@@ -23,6 +23,7 @@ async def all_read(region, expected, *, zone, strong=True):
     return {pk: await region.get(pk, zone=zone, strong=strong) for pk in expected} == expected
 
 
+@pytest.mark.slow
 async def test_a_write_through_one_zone_is_read_strongly_through_another(region):
     await region.put("a", "1", zone="az1")
     assert await region.get("a", zone="az2") == "1"

@@ -162,6 +162,7 @@ async def test_what_a_function_prints_is_logged(caplog):
         await until(lambda: "mine.py:depth: 900 waiting" in caplog.text)
 
 
+@pytest.mark.slow
 async def test_a_function_cleans_up_when_the_canary_stops(monkeypatch):
     monkeypatch.setattr(function, "STOP_SECONDS", 30)
     write("try: Path('began').touch(); await asyncio.sleep(600)\n    finally: Path('cleaned').touch()")

@@ -137,6 +137,7 @@ async def test_another_name_server_sends_no_write(tmp_path):
             assert paths(site).count("/orders") == 1
 
 
+@pytest.mark.slow
 async def test_a_change_loads_the_changed_code_of_a_python_check(tmp_path):
     def version(name):
         code = f"import pathlib\nasync def ask(context):\n    pathlib.Path({str(tmp_path / name)!r}).touch()\n"

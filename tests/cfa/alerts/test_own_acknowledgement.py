@@ -78,6 +78,7 @@ def test_a_link_leaves_out_another_teams_service_that_is_still_pending():
     assert (queries(story, "blog-webhook"), queries(story, "log")) == (["services=blog"], [""])
 
 
+@pytest.mark.slow
 def test_every_channel_has_the_link():
     story, name = two_teams()
     (page,) = story.to("blog-webhook")

@@ -53,6 +53,7 @@ async def report_on(counting, seconds, down):
     return await report_under(sla(counting), shared_ledger(tuple(seconds), tuple(down)))
 
 
+@pytest.mark.slow
 @every_contract
 async def test_idle_minutes_and_single_successes_do_not_split_an_outage(counting):
     seconds = now_and_then(1, 60)
@@ -64,6 +65,7 @@ async def test_idle_minutes_and_single_successes_do_not_split_an_outage(counting
     assert row.downtime_seconds == pytest.approx(report.uptime[0].downtime_seconds, abs=0.001)
 
 
+@pytest.mark.slow
 @every_contract
 @pytest.mark.parametrize("seed", range(3))
 async def test_outages_and_background_errors_add_up_to_the_downtime(counting, seed):
@@ -86,6 +88,7 @@ async def test_a_success_in_a_long_silence_is_no_recovery_but_steady_successes_a
     assert len(await rows_of(counting, failures + good("acme", range(HOUR + 900, HOUR + 1800, 300)))) == 2
 
 
+@pytest.mark.slow
 @every_contract
 @pytest.mark.parametrize("seed", range(3))
 async def test_a_request_every_ten_minutes_of_which_most_fail_is_one_outage(counting, seed):

@@ -80,6 +80,7 @@ async def test_the_second_weekend_of_a_log_shows_that_the_first_was_no_gap():
     assert await gaps_in(office_log(days=range(5, 21))) == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(3))
 async def test_random_visitors_leave_no_gap_but_a_dead_day_does(seed):
     times = random.Random(seed).choices(range(*OCTOBER), k=31 * 30)

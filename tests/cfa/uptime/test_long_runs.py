@@ -28,6 +28,7 @@ def with_neighbour(failures, successes=(), until=END):
     return requests + [(MONDAY + at, "elm", True) for at in successes]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("failures", "successes", "seconds"),
     [
@@ -43,6 +44,7 @@ async def test_failures_on_five_days_bridge_a_week(failures, successes, seconds)
     assert (await QuietLog(with_neighbour(failures, successes)).downtime(MONDAY, END))["api/elm"] == seconds
 
 
+@pytest.mark.slow
 async def test_a_day_without_a_request_is_down_if_a_run_bridges_it():
     log = QuietLog(with_neighbour(range(0, 5 * WEEK, 6 * DAY)))
     day = (MONDAY + 2 * DAY, MONDAY + 3 * DAY)
@@ -50,6 +52,7 @@ async def test_a_day_without_a_request_is_down_if_a_run_bridges_it():
     assert Part("api", "elm") in (await log.lines(*day)).parts()
 
 
+@pytest.mark.slow
 async def test_planned_work_weeks_before_a_period_ends_a_run():
     log = QuietLog(with_neighbour(range(0, 5 * WEEK, WEEK)))
     last_week = (MONDAY + 3 * WEEK, MONDAY + 4 * WEEK)
@@ -74,6 +77,7 @@ async def test_an_open_run_may_still_add_the_rest_of_its_period(later_failures, 
     assert lines.timeline(Part("api", "elm")).open_run_seconds([(MONDAY, MONDAY + WEEK)], MONDAY + now) == seconds
 
 
+@pytest.mark.slow
 async def test_scattered_errors_need_no_single_intervals_and_nothing_beyond_the_margins():
     requests = [(at, "elm", at % 43_200 != 18_000) for at in range(MONDAY, END, 100)]
     requests += [(at, "oak", at % (2 * DAY) != 0) for at in range(MONDAY, END, 3 * HOUR)]

@@ -94,6 +94,7 @@ async def test_a_total_outage_needs_three_tenants_that_had_worked(worked_at, sec
     assert (await downtime(total_outage([HOUR, HOUR, worked_at])))["idle"] == seconds
 
 
+@pytest.mark.slow
 async def test_a_total_outage_that_began_long_before_the_period_counts():
     assert (await downtime(total_outage([HOUR] * 3, until=21 * HOUR), period=(20 * HOUR, DAY)))["idle"] == 3_110
 

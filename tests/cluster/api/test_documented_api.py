@@ -110,6 +110,7 @@ def test_value_and_exists_guard_a_put(table, absent):
         assert outcome(table.meta.client.put_item, TableName="canary", Item=item, Expected={"v": expected}) == result
 
 
+@pytest.mark.slow
 def test_or_joins_conditions_but_never_key_conditions(table, key):
     """AND is the default."""
     half = {"s": when("NOT_CONTAINS", "h"), "n": when("BETWEEN", 1, 10)}

@@ -94,6 +94,7 @@ def test_a_token_makes_a_request_happen_once(client):
     assert get(client, a)["n"] == ONE
 
 
+@pytest.mark.slow
 def test_a_cancelled_request_may_be_repeated_with_its_token(client):
     """It is evaluated again, and a condition check leaves its item as it is."""
     a, b = keys(2)

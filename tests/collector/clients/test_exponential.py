@@ -75,6 +75,7 @@ def test_a_lower_scale_that_moves_earlier_requests_is_no_reset():
     assert program.export([600]) == (1, exact_buckets([600]))
 
 
+@pytest.mark.slow
 @given(st.lists(st.lists(st.floats(0.001, 100_000), min_size=1, max_size=6), min_size=1, max_size=4))
 def test_every_request_counts_once_and_is_slow_only_if_it_was(exports):
     program = Program(SERVER)

@@ -167,6 +167,7 @@ async def test_received_at_smooths_small_clock_steps_and_follows_a_clock_that_wa
     assert times == [3604, 3604, 3604, 0, 1]
 
 
+@pytest.mark.slow
 async def test_the_feed_expires_in_chunks_and_keeps_its_newest_entry(
     ledger: Ledger, reader: LedgerReader, tmp_path: Path
 ) -> None:

@@ -146,6 +146,7 @@ def all_samples():
     return "".join(samples), judged("".join(samples))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("index", range(len(meanings.MEANINGS)))
 def test_every_row_of_the_table_decides_a_sample(index, all_samples, monkeypatch):
     text, before = all_samples

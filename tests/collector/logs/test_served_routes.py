@@ -88,6 +88,7 @@ def test_only_an_exclusion_keeps_a_lost_route_from_failing(settings, expected):
     assert failures({}, {}, **settings) == expected
 
 
+@pytest.mark.slow
 def test_files_in_any_order_give_the_same_verdicts():
     files = [
         request(0, **NO_ROUTE),

@@ -191,6 +191,7 @@ def test_utf_16_is_followed(path, follow, encoding):
     assert log.good == once("a b")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("pack", [bytes, gzip.compress])
 @pytest.mark.parametrize("mark", [b"", b"\xef\xbb\xbf"])
 @pytest.mark.parametrize("length", [40, BLOCK_BYTES - 4, BLOCK_BYTES])

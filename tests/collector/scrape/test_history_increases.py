@@ -64,6 +64,7 @@ def tracked(counters, since):
     ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(4))
 def test_leaving_out_steady_samples_changes_no_increase(seed):
     rng = random.Random(seed)

@@ -118,6 +118,7 @@ STORIES = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("story", STORIES)
 def test_the_counts_do_not_depend_on_where_ranges_are_cut(story):
     def total(*cuts):

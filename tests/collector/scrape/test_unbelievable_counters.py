@@ -81,6 +81,7 @@ def test_a_crash_loop_counts_and_is_only_doubted(lives, every):
     assert len(values) == 8 or any("fall again and again" in doubt for doubt in results[-1].survey().doubts)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(20))
 def test_a_busy_crash_loop_is_not_withheld(seed):
     chance, values = random.Random(seed), []
@@ -148,6 +149,7 @@ def with_starts(good, bad, starts):
     return *process(good, bad), (starts, {"__name__": "process_start_time_seconds"})
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "starts", [(100, 100.1, 900), (100, 100.1, 100.2)], ids=["one was replaced", "forked together"]
 )

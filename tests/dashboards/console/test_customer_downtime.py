@@ -55,6 +55,7 @@ async def test_among_thousands_of_rows_the_costliest_series_comes_first():
     assert not missing(by_time, "Not counted because Thu 1 Oct, 02:00 to 02:01 CEST")
 
 
+@pytest.mark.slow
 async def test_excluding_from_a_whole_service_is_said_to_affect_everybody():
     listed = customer_list()
     listed["customers"][0]["lines"][0]["service"] = "api"

@@ -111,6 +111,7 @@ async def test_recorded_minutes_are_a_series_of_their_own():
     assert not missing(page, "02:00 to 02:01 CEST", "02:01 to 02:03 CEST", "2 min Recorded downtime: <Ours>")
 
 
+@pytest.mark.slow
 async def test_a_services_page_names_its_gaps_and_leads_to_them():
     answers = sample_traffic.few_services()
     answers["services"][0]["gaps"] = [GAP]

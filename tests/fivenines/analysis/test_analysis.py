@@ -294,6 +294,7 @@ def test_a_history_alone_has_the_sealed_hours_and_no_incidents(site: Path) -> No
         history.incidents()
 
 
+@pytest.mark.slow
 def test_no_data_is_an_empty_frame_and_mistakes_name_the_remedy(site: Path) -> None:
     data = analysis.from_files(site / "state")
     assert list(data.intervals("2020-01-01").columns) == [

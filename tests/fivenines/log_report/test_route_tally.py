@@ -2,6 +2,8 @@
 
 import pickle
 
+import pytest
+
 from cfa.reports.rendering.route_wording import table
 from collector.config.logs import LoggedRequests
 from collector.logs.judging import NO_TIME_LIMIT
@@ -19,6 +21,7 @@ def invented(numbers):
     return "".join([*paths, *addresses])
 
 
+@pytest.mark.slow
 def test_invented_paths_and_addresses_take_no_more_memory_and_the_worst_routes_stay():
     sample = LogSample(LoggedRequests(service="shop"), NO_TIME_LIMIT)
     sizes = []

@@ -51,6 +51,7 @@ def test_an_outage_of_requests_lasts_as_long_on_every_screen(fault, every):
     assert story.incident.first_failure_at == page.incident.first_failure_at, "the start is the one that was announced"
 
 
+@pytest.mark.slow
 def test_an_outage_is_not_stretched_over_counts_that_failed_only_in_part():
     story = _Story(every=10)
     story.play(5)

@@ -89,6 +89,7 @@ async def test_a_token_is_renewed_early_and_outlasts_a_failed_renewal(tenant, mo
     assert tenant.logins == [first, second, second]
 
 
+@pytest.mark.slow
 async def test_a_refused_token_is_replaced(tenant, tmp_path):
     tenant.accepts_logins = False
     texts = await failures_of_all(tenant.settings, tmp_path)
@@ -100,6 +101,7 @@ async def test_a_refused_token_is_replaced(tenant, tmp_path):
     assert await failures_of_all(tenant.settings, tmp_path) == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("command", ["MAIL", "RCPT", "DATA"])
 @pytest.mark.parametrize("refusal", [REFUSED, "530 5.7.57 Client not authenticated to send mail", "garbled"])
 async def test_a_token_that_expires_right_after_the_login_is_no_final_refusal(tenant, tmp_path, command, refusal):
@@ -144,6 +146,7 @@ async def test_an_unknown_address_is_still_refused_for_good(tenant):
     assert (await statement(connection)).is_permanent
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("outage", "reason"),
     [
@@ -164,6 +167,7 @@ async def test_a_page_waits_as_long_as_the_token_endpoint_asks(tenant):
     assert (await page(tenant.settings)).wait_seconds == 40
 
 
+@pytest.mark.slow
 async def test_an_expired_secret_is_named_by_its_code_and_a_missing_one_by_its_file(tenant, tmp_path):
     file = tmp_path / "secret"
     tenant.settings["oauth2"] |= {"client_secret": None, "client_secret_file": str(file)}

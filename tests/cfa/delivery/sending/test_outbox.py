@@ -377,6 +377,7 @@ def test_a_ticket_after_the_end_of_a_page_is_not_a_duplicate() -> None:
     assert planned_kinds(ticket()) == ["i-a/ticket/3"]
 
 
+@pytest.mark.slow
 @given(st.integers(1, 10_000), st.floats(0, 1, exclude_max=True))
 def test_retries_back_off_within_their_bounds(attempts: int, jitter: float) -> None:
     """Every wait is between a quarter of a second and a minute, and jitter never more than halves it."""

@@ -5,6 +5,7 @@ import pytest
 from tests.cfa.detectors.leads.planted_causes import play
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", [0, 7, 12, 24, 58])
 def test_the_first_page_names_the_cause(seed):
     verdict = play(seed)

@@ -37,6 +37,7 @@ async def row_of(tenant, requests, terms, *recorded_times):
     return row
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("terms", [{}, BY_MINUTES, {"interval": "5m"}, {"interval": "period"}])
 async def test_a_gap_holds_a_statement_back_until_it_is_recorded_or_marked_as_idle(terms):
     requests = requests_of_oak(DEAD)

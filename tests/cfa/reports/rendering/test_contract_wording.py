@@ -3,6 +3,7 @@
 from dataclasses import replace
 
 import msgspec
+import pytest
 
 from cfa.reports.rendering.public_page import public_text
 from cfa.uptime.record import WatchedTime
@@ -47,6 +48,7 @@ async def test_a_correction_names_the_earlier_days():
     assert "had 2 min of downtime and a credit of 7 days." in public_text(replace(report, contract=contract), most=100)
 
 
+@pytest.mark.slow
 async def test_the_requests_and_the_workbook_are_named():
     text = await text_under(sla(), (600, 780), windows=[excluded(600, 660)])
     assert "There were 1,440, of which 12 failed, apart from those in the times that are not counted." in text
@@ -73,12 +75,14 @@ async def test_only_the_contracts_sources_are_named():
     )
 
 
+@pytest.mark.slow
 async def test_outages_beyond_the_listed_ones_are_not_called_occasional_errors():
     down = [start + second for start in range(0, 53 * 900, 900) for second in range(60)]
     report = await report_under(sla(), ledger_of(steady("acme", range(0, DAY, 10), down)))
     assert "Shorter outages and occasional errors, counts as 3 min, 18 failed requests" in public_text(report, most=100)
 
 
+@pytest.mark.slow
 async def test_a_share_of_the_whole_period_earns_no_credit_while_it_can_still_fall():
     terms = sla(Counting(interval="period"), credits=IN_DAYS)
     assert "Credit: " in await text_under(terms, (600, 1800))

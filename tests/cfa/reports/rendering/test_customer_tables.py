@@ -111,6 +111,7 @@ async def test_a_gap_and_an_estimate_of_an_earlier_week_are_named_as_unknown():
     }
 
 
+@pytest.mark.slow
 async def test_a_thousand_customers_are_counted_in_full_and_listed_in_brief():
     report = await report_of(acme=STRICT, birch=CLOSE)
     missed, at_risk = report.customers_at_risk

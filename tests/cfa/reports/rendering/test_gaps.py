@@ -42,18 +42,21 @@ async def test_a_statement_names_it_in_every_format(tmp_path):
         assert "record it" not in texts[name]
 
 
+@pytest.mark.slow
 async def test_without_a_gap_nothing_is_said():
     report = await report_of(silences=())
     assert one_line_summary(report) == "Orders API met its objective, with 100 % uptime"
     assert "gap" not in render_mail_body(report, link="")[0].lower()
 
 
+@pytest.mark.slow
 async def test_it_stands_beside_the_count_of_tenants_that_met():
     assert parts_line(await report_of(), "api") == f"3 of 3 tenants met the objective; {IN_BRIEF} could change that"
     with_miss = await report_of(recorded=[downtime_of("api/oak", MONDAY_MORNING)])
     assert parts_line(with_miss, "api").endswith(f"{IN_BRIEF} could make more of them miss")
 
 
+@pytest.mark.slow
 async def test_after_a_miss_it_is_named_for_the_tenants_or_the_credit():
     weekly = await report_of(failing={"oak": MONDAY_MORNING})
     assert weekly.uptime[0].uptime_verdict == "missed"
@@ -84,6 +87,7 @@ async def test_gaps_that_were_watched_in_part_say_how_much_was_not():
     assert "and the 10 min of it that was not watched is left out" in gap_note(line, report)
 
 
+@pytest.mark.slow
 async def test_many_gaps_and_many_services_are_summed_up():
     report = await report_of()
     gaps = tuple((DEAD[0] + day * DAY, DEAD[0] + day * DAY + (day + 1) * HOUR) for day in range(5))

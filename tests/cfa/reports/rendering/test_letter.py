@@ -33,6 +33,7 @@ NOTE = '<script>alert(1)</script> {{ 7 * 7 }} =1+1 & "more"\nBcc: eve@example.or
 SUPPLIER = Supplier(name="Northwind", contact="O'Neil & Co <o'neil&co@northwind.example>", note=NOTE)
 
 
+@pytest.mark.slow
 async def test_the_verdict_and_the_credit_come_first():
     missed = await report_under(sla(credits=IN_DAYS), down_in((600, 720)))
     assert opening(missed) == "shop missed the agreed uptime of 99.9 %. You are owed a credit of 1 day of service."
@@ -64,6 +65,7 @@ async def test_a_quarter_has_a_row_for_each_month_with_its_days_in_their_columns
     assert (rows["Feb"][11].state, rows["Feb"][28], rows["Mar"][0].state) == ("long", None, "future")
 
 
+@pytest.mark.slow
 async def test_the_letter_says_why_an_outage_does_not_count_as_long_as_it_lasted():
     whole, _ = render_mail_body(await report_under(sla(), down_in((600, 720))), "")
     assert "than it lasted" not in whole
@@ -134,6 +136,7 @@ async def test_five_outages_with_their_reasons_fit_one_sheet(tmp_path, zone, pap
     assert f"({paper})" in facts
 
 
+@pytest.mark.slow
 async def test_no_value_breaks_across_lines_in_the_letter_or_in_our_own_report():
     for audience in (ACME, OPERATORS):
         text, mail = render_mail_body(await report_of(down(3010), audience=audience), "")

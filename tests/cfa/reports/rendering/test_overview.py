@@ -47,6 +47,7 @@ async def test_one_customers_downtime_is_named_although_the_service_had_none():
     assert answers["What it cost"]["Downtime"] == "none for a service as a whole."
 
 
+@pytest.mark.slow
 async def test_a_manager_meets_no_jargon_and_the_page_keeps_the_details_folded():
     report = await report_of(failing={"oak": MONDAY_MORNING})
     text, mail = render_mail_body(report, "")
@@ -59,6 +60,7 @@ async def test_a_manager_meets_no_jargon_and_the_page_keeps_the_details_folded()
     assert all(phrase in page.partition('id="engineers"')[2] for phrase in ("Annex", "Digest", "1 of 3 tenants missed"))
 
 
+@pytest.mark.slow
 async def test_no_value_in_the_pdf_or_the_mail_can_break_across_lines():
     report = await report_of(failing={"oak": MONDAY_MORNING})
     for html in (as_sent.render(report, on_paper=True), as_sent.render_mail_body(report, "")[1]):

@@ -34,6 +34,7 @@ async def test_the_weekly_report_says_who_recorded_it_and_why(tmp_path):
     assert outages_of(report) == [("api", "recorded", WHO_AND_WHY, PUBLIC_REASON)]
 
 
+@pytest.mark.slow
 async def test_what_was_recorded_for_some_tenants_is_listed_once_for_the_operator():
     report = await report_of(recorded=[downtime_of("api/elm"), downtime_of("api/fir")])
     line = f"1 h 25 min for customers elm and fir, {WHO_AND_WHY} (customers read “{PUBLIC_REASON}”)"
@@ -61,12 +62,14 @@ async def test_a_customer_reads_only_the_public_reason(tmp_path, line, terms):
     assert [name for name, text in texts.items() if "marker-" in text] == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("terms", [{}, BY_MINUTES])
 async def test_what_was_recorded_for_another_tenant_changes_nothing_in_a_statement(terms):
     with_record = await report_of("api/oak", "api", terms=terms, recorded=[downtime_of("api/elm")])
     assert with_record == await report_of("api/oak", "api", terms=terms)
 
 
+@pytest.mark.slow
 async def test_the_method_makes_an_exception_of_it_only_where_there_is_some():
     with_some = await report_of("api/oak", terms=BY_MINUTES, recorded=[downtime_of("api")])
     assert "counts as available, except in an outage that we have entered by hand." in mail_of(with_some)

@@ -193,6 +193,7 @@ async def test_users_text_stays_text(tmp_path):
         assert figures_in(sheets) == pytest.approx([120, 1 - 120 / DAY, 10] * 2)
 
 
+@pytest.mark.slow
 async def test_the_summary_has_no_seconds():
     for terms in (SLAS["period"], SLAS["series in hours"]):
         summary = cells_of(workbook_bytes(await report_under(terms, down_in((HOUR, HOUR + 600)))))["Summary"]

@@ -110,6 +110,7 @@ def test_odd_values_of_every_kind(compare, seed, rows):
     compare(lambda: xlsx_bytes("table", columns))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "counting",
     [Counting(), Counting(interval="period"), Counting(interval="5m"), replace(BY_MINUTES, min_outage_seconds=180)],

@@ -79,6 +79,7 @@ def outcome(log_format, lines, fields=FIELDS):
     return [each._replace(lines=list(each.lines)) for each in found], list(rest)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("programs", [JSON_KEYS, GIVEN_KEYS], ids=["known", "given"])
 @pytest.mark.parametrize("seed", range(2 * len(OBJECTS)))
 def test_any_lines_are_read_as_if_each_were_decoded_whole(seed, programs):
@@ -117,6 +118,7 @@ def test_only_odd_lines_are_decoded_whole_once_the_keys_are_known(name, monkeypa
     assert decoded.count(usual) == 1
 
 
+@pytest.mark.slow
 def test_a_log_that_makes_up_its_keys_is_read_too():
     log_format = JsonFormat(JSON_KEYS)
     for number in range(KEYS_MAX + 5):

@@ -50,6 +50,7 @@ def commands(*options):
     return [shlex.split(line) for line in result.stderr.splitlines() if line.startswith("  fivenines report")]
 
 
+@pytest.mark.slow
 def test_the_printed_command_counts_as_the_running_service_does():
     configure(SETTINGS)
     ((_, *arguments),) = commands()

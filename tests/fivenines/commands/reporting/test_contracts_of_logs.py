@@ -189,6 +189,7 @@ def test_a_statement_counts_the_unreadable_lines_and_names_no_file_or_other_tena
         assert not [private for private in ("access.log", "twin.log", "birch", "noise") if private in text]
 
 
+@pytest.mark.slow
 def test_the_page_of_an_unnamed_log_without_silence_reads_plainly():
     run(minutes(0, 30 * DAY, total=1)[::5] + OUTAGE, "--sla gold --part host --format html")
     page = "".join(map(text_of, Path().rglob("*.html")))

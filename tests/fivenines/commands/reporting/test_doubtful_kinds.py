@@ -93,6 +93,7 @@ def test_a_health_check_is_called_regularly_and_a_scanner_is_not():
     assert re.findall("ends a run of failures.*? --excluded '(.*?)'", messages) == ['path=~"/v1-health"']
 
 
+@pytest.mark.slow
 def test_a_result_that_rests_on_recorded_downtime_blames_no_request():
     lines = HEALTHY + requests(range(1000, 1030), status=499)
     assert notes_in(report(lines)[1])

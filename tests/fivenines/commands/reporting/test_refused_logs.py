@@ -164,6 +164,7 @@ def test_a_cell_that_cannot_be_read_is_named_with_its_line(row, cause):
     assert cause in message
 
 
+@pytest.mark.slow
 def test_the_keys_under_a_title_are_proposed():
     message = run("sep=;\nSeen at;Result\n" + requests("2024-03-14 10:00:02;RC"))
     assert proposals(message) == [["--log-format", "{status: Result, time: Seen at}"]]

@@ -80,6 +80,7 @@ def test_credentials_that_do_not_exist_yet_are_not_exported(tmp_path: Path, monk
     assert (done.exit_code, done.stdout) == (2, "")
 
 
+@pytest.mark.slow
 def test_a_missing_file_is_named_with_its_setting(tmp_path: Path) -> None:
     """A canary without its token says which setting names it."""
     file = tmp_path / "mine.yaml"

@@ -81,6 +81,7 @@ def test_linkerds_outbound_calls_count_for_the_service_that_is_called(address):
     assert 'dst_service="stock"' in written()["clients"]["total"]
 
 
+@pytest.mark.slow
 def test_linkerds_histogram_fits_the_settings_and_both_directions_are_doubted(address):
     watch("--counters", f"{address}/pages/written/linkerd.txt")
     counters = written()["counters"] | {"duration": "response_latency_ms"}

@@ -22,6 +22,7 @@ def test_an_outage_that_goes_on_is_dated_by_its_first_failures():
     assert "no results" not in story.text(story.play(60, web=USUAL).to()[-1])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("failed", [0.2, 0.9])
 def test_an_outage_that_begins_in_unreadable_time_is_as_long_as_its_cost(failed):
     story = ServersStory().play(600, web=USUAL).catch_up(180, Serves(10, failed)).play(60, web=DEAD)
@@ -31,6 +32,7 @@ def test_an_outage_that_begins_in_unreadable_time_is_as_long_as_its_cost(failed)
     assert f"Cost: down {duration(180 * failed + 60)}" in all_clear
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("failed", [0.2, 0.9])
 def test_an_outage_that_ends_in_unreadable_time_is_as_long_as_its_cost(failed):
     story = ServersStory().play(600, web=USUAL).play(60, web=DEAD).catch_up(180, Serves(10, failed))
