@@ -153,6 +153,7 @@ class Features:
 
     @cached_property
     def _is_mitigating(self) -> bool:
+        """True if mitigation has a hook to call, or has left a journal in an earlier run."""
         config = self.engine.config
         return bool(config.mitigation.hooks or self.call_hook) or (config.data_dir / MITIGATION_JOURNAL).exists()
 

@@ -1,10 +1,15 @@
 """Put on record when, and for whom, the real requests of an incident have failed (pure).
 
-Each unbroken failure at a source gets a ``FailingTime``. The tenants or routes that are found in the same tick share
-one, so that thousands of them cost only a few rows.
+Each unbroken failure at a source gets a ``FailingTime``, here called a *time* for short. It names the incident to which
+the failed requests belong, and so says what excluding that incident covers. The tenants or routes that are found in
+the same tick share one time, so that thousands of them cost only a few rows.
+
+A time is *open* while some of its subjects still fail. In each tick, :func:`follow_failing_times` assigns every failing
+subject to its open time or to a new one, extends those times, and ends the open times that got no subject.
 
 A *subject* is a part, or the service as a whole (``WHOLE``). An *echo* is a failure of the whole that only counts the
-other source's failing parts again. A *lone client* is a small client that fails while the others work.
+other source's failing parts again. A *lone client* is a small client that fails while the others work. A failure's
+``traced_to`` is the earliest time to which the detector has traced it back.
 """
 
 from collections.abc import Iterator, Sequence
@@ -21,7 +26,7 @@ from fivenines_core.model.spans import Span
 
 
 class _Failing(NamedTuple):
-    """A part, or the whole, that fails by one report. ``share`` is of all the service's requests."""
+    """A subject that a report shows failing. ``share`` is its failed requests, as a share of all the service's."""
 
     failure: TrafficFailure
     subject: str
@@ -41,23 +46,24 @@ def follow_failing_times(
     outages_of_checks = [each for each in outages if each.source == "checks" and each.ended_at > since]
 
     times: dict[str, FailingTime] = {}  # the open and the new ones, by id
-    time_of_subject = {}
+    open_time_of_subject = {}
     for open_time, subjects in recorder.open_times.get(service, []):
         times[open_time.id] = open_time
         for subject in subjects:
-            time_of_subject[open_time.source, open_time.lone_client, subject] = open_time
+            open_time_of_subject[open_time.source, open_time.lone_client, subject] = open_time
 
     failing_by_time: dict[str, list[_Failing]] = {}
     for failing in _failing_subjects(report):
         failure = failing.failure
         is_in_alert = failure.is_due and incident
-        own_incident = incident if is_in_alert else _incident_beside(failing, recent_times, outages_of_checks)
-        time = time_of_subject.get((failure.source, failing.lone_client, failing.subject))
-        if time is None or _has_left(time, failure, own_incident):
+        own_incident = incident if is_in_alert else _incident_of_other_source(failing, recent_times, outages_of_checks)
+        time = open_time_of_subject.get((failure.source, failing.lone_client, failing.subject))
+        if time is None or _has_left_incident(time, failure, own_incident):
             # A lone client is recorded even without an incident, because its failures must not count as downtime.
             if not own_incident and not failing.lone_client:
                 continue
             time = _new_time(service, failing, own_incident, now)
+        # A time gets its incident here, and keeps the first that it gets.
         times[time.id] = replace(time, incident=time.incident or own_incident)
         failing_by_time.setdefault(time.id, []).append(failing)
 
@@ -77,8 +83,9 @@ def record_past_times(state: EvaluatorState, service: str, report: TrafficReport
     for members in (of_whole, of_parts):
         if members:
             start, _ = members[0].span
-            time = replace(_new_time(service, members[0], incident, start), incident=incident)
+            time = replace(_new_time(service, members[0], incident, now=start), incident=incident)
             times.append(_extended(time, members))
+    # The recorder replaces all of a service's open times, so those that it has are passed again.
     state.recorder.record_failing_times(service, [*state.recorder.open_times.get(service, []), *times])
 
 
@@ -93,8 +100,9 @@ def _failing_subjects(report: TrafficReport) -> Iterator[_Failing]:
         start = failure.traced_to - failure.onset_seconds - failure.most_late_seconds
         _, end = failure.last_count
         if failure.lone_host:
-            yield _Failing(failure, WHOLE, (start, end), failure.share_of_all, failure.lone_host)
-        if failure.lone_host or failure.is_ticket:
+            yield _Failing(failure, WHOLE, (start, end), failure.share_of_all, lone_client=failure.lone_host)
+            continue
+        if failure.is_ticket:  # a lone client's failure too, but without the ledger's name for that client
             continue
         if not failure.echo_of:
             yield _Failing(failure, failure.part, (start, end), failure.share_of_all)
@@ -106,7 +114,9 @@ def _failing_subjects(report: TrafficReport) -> Iterator[_Failing]:
             yield _Failing(failure, part, (own_start, end), failure.share_of_all / len(failure.echo_of))
 
 
-def _incident_beside(failing: _Failing, times: Sequence[FailingTime], outages: Sequence[RecordedOutage]) -> str | None:
+def _incident_of_other_source(
+    failing: _Failing, times: Sequence[FailingTime], outages: Sequence[RecordedOutage]
+) -> str | None:
     """Return the incident in which another source has the same failure, if there is one.
 
     A source that is sampled rarely may show a failure only after its alert has ended.
@@ -125,13 +135,17 @@ def _incident_beside(failing: _Failing, times: Sequence[FailingTime], outages: S
     return None
 
 
-def _has_left(time: FailingTime, failure: TrafficFailure, incident: str | None) -> bool:
+def _has_left_incident(time: FailingTime, failure: TrafficFailure, incident: str | None) -> bool:
     """Return whether a failure no longer belongs to its time's incident, as after a resolve by hand."""
     # A muted tenant's failure may outlast many incidents, and stays with its first.
     return time.incident not in (None, incident) and not failure.is_muted
 
 
 def _new_time(service: str, failing: _Failing, incident: str | None, now: float) -> FailingTime:
+    """Return a time that has no incident, share or parts yet. ``incident`` and ``now`` only go into its id.
+
+    The id does not name the part. So the parts that begin to fail in the same tick get the same id, and share a time.
+    """
     source = failing.failure.source
     kind = failing.lone_client or ("whole" if failing.subject == WHOLE else "parts")
     start, end = failing.span
@@ -153,7 +167,8 @@ def _extended(time: FailingTime, members: Sequence[_Failing]) -> OpenTime:
             parts[each.subject] = _covering([each.span, parts.get(each.subject, each.span)])
     start, end = _covering([(time.started_at, time.ended_at), *(each.span for each in members)])
     # The share is the average over the whole time. After 30 s at 20 %, a further 10 s at 60 % make it 30 %.
-    known_seconds = time.ended_at - time.started_at if time.share else 0.0
+    is_new = not time.share
+    known_seconds = 0.0 if is_new else time.ended_at - time.started_at
     weight_of_latest = 1 - known_seconds / max(1.0, end - start)
     latest_share = min(1.0, sum(each.share for each in members))
     share = time.share + (latest_share - time.share) * weight_of_latest

@@ -24,10 +24,12 @@ if TYPE_CHECKING:
 
 
 class _Found(NamedTuple):
-    """The failures of a tick by service, and the outages that were learned late. Both are recorded after grouping."""
+    """What the services have shown in one tick. It goes on record once the alerts have been grouped into incidents."""
 
     reports: dict[str, TrafficReport]
+    """The current failures, by service."""
     late: list[tuple[Alert, TrafficReport]]
+    """The outages that were over before their counts arrived, each with its alert."""
 
 
 def ingest_checks(state: EvaluatorState, entry: FeedEntry, at: float) -> list[IncidentEvent]:
@@ -47,6 +49,7 @@ def ingest_checks(state: EvaluatorState, entry: FeedEntry, at: float) -> list[In
 
 def ingest_traffic(state: EvaluatorState, entry: FeedEntry, at: float) -> None:
     """Pass an entry's counts to the detector for traffic, which judges them at the next tick."""
+    # The detector returns the times that the entry's counts cover, which the uptime record needs.
     for service, since, until, has_late_failures, is_redated in state.require_traffic().ingest(entry, at):
         if is_redated:  # its writer is behind, so its counts were judged as if they were from this time
             state.faults.run(f"service {service}", state.recorder.record_redated, service, since, until)
@@ -78,7 +81,8 @@ def tick_traffic(state: EvaluatorState, at: float) -> list[IncidentEvent]:
     events = state.alerts.regroup(at)
     for alert, report in found.late:
         state.faults.run(f"service {alert.service}", record_past_times, state, alert.service, report, alert.incident_id)
-    for service in sorted(state.recorder.open_times.keys() - found.reports.keys()):
+    no_longer_failing = state.recorder.open_times.keys() - found.reports.keys()
+    for service in sorted(no_longer_failing):
         state.faults.run(f"service {service}", state.recorder.end_failing_times, service)
     for service, report in found.reports.items():
         # A new alert has its incident only now, and one that has just ended no longer has it.
@@ -88,7 +92,7 @@ def tick_traffic(state: EvaluatorState, at: float) -> list[IncidentEvent]:
 
 
 def _tick_service(state: EvaluatorState, traffic: "TrafficDetector", service: str, found: _Found, at: float) -> None:
-    """Judge a service's traffic and tell its alerts."""
+    """Judge a service's traffic, tell its alerts, and add what fails to ``found``."""
     alerts = state.alerts
     if not state.config.inventory.has_traffic_alert(service):
         alerts.traffic.forget(service, at)
@@ -105,7 +109,9 @@ def _tick_service(state: EvaluatorState, traffic: "TrafficDetector", service: st
     else:
         report = with_leads(state, service, report, at)
         found.reports[service] = report
-        alerts.traffic.follow_failures(service, without_paged_failures(service, report, state.paged_before_upgrade), at)
+        # A failure for which an older release still has an incident open must not page a second time.
+        unpaged_report = without_paged_failures(service, report, state.paged_before_upgrade)
+        alerts.traffic.follow_failures(service, unpaged_report, at)
         state.faults.run(
             f"service {service}", _start_meters, state, traffic, service, alerts.monitors.of(service).joint
         )
@@ -145,7 +151,7 @@ def _record_stops(state: EvaluatorState, traffic: "TrafficDetector", service: st
     """Tell the uptime record when all of a service's requests have stopped, whether that pages or gets a ticket."""
     stops = traffic.state().services[service].stops
     current = [
-        StoppedTime(stop.since, stop.until if stop.end_reason else None, stop.other_sources)
+        StoppedTime(since=stop.since, until=stop.until if stop.end_reason else None, still_counting=stop.other_sources)
         for stop in (stops.stop, stops.ticket)
         if stop and stop.is_of_whole_service
     ]
@@ -163,7 +169,10 @@ def _absent_callers(state: EvaluatorState, traffic: "TrafficDetector", service: 
 
 
 def _add_to_cost(state: EvaluatorState, traffic: "TrafficDetector", service: str) -> None:
-    """Add the new counts to the alert's *meters*, which measure the downtime of the service and of its worst parts."""
+    """Add the new counts to the alert's *meters*, which measure the downtime of the service and of its worst parts.
+
+    A meter also needs the times since its start (``origin``) in which the service's requests could be read.
+    """
     joint = state.alerts.monitors.of(service).joint
     for subject, meter in joint.meters.items():
         readable = state.recorder.watched.readable(service, meter.origin)

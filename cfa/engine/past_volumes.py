@@ -46,13 +46,18 @@ class PastVolumeReader:
                 logger.info("cannot read last week's requests yet: %s", error)
 
     def _outdated(self) -> Iterator[tuple[str, TrafficSource, SourceVolume]]:
-        """Yield the sources whose past was last read before the ledger could show its latest change."""
+        """Yield the sources whose past week has to be read, for the first time or again.
+
+        ``past_changed_at`` is when the ledger last got counts from that week. Its queries may take ``RESEAL_SECONDS``
+        to show them, so any read before then has to be repeated.
+        """
         for service, traffic in self._engine.evaluator.require_traffic().state().services.items():
             for source, flow in traffic.stops.flows.items():
                 if flow.volume.past_read_at < flow.volume.past_changed_at + RESEAL_SECONDS:
                     yield service, source, flow.volume
 
     async def _hand_over(self) -> None:
+        """Read the past week, and give each outdated source its requests in the ordinary times of that week."""
         read_at = self._engine.evaluator.feed_at
         end = interval_of(read_at)
         start = end - KEPT_SECONDS
@@ -64,8 +69,10 @@ class PastVolumeReader:
         await self._engine.saver.wait_for_snapshot()
 
     async def _real_requests(self, since: int, until: int) -> Totals:
+        """Return the ledgers' totals of this time, without the probes that the servers have counted as requests."""
         inventory = self._engine.config.inventory
         has_own_probes = any(service.probed_parts for service in inventory.services.values())
+        # Only the totals of the kind "checks" keep each check's probes apart, which is needed to subtract them.
         kind = "checks" if has_own_probes else "tables"
         by_ledger = [await ledger.totals(kind, since, until, "large") for ledger in self._ledgers]
         totals = await asyncio.to_thread(merge_totals, by_ledger)
@@ -73,6 +80,7 @@ class PastVolumeReader:
         return await asyncio.to_thread(without_own_probes, totals, inventory, lambda _service, _route: ())
 
     def _ordinary_times(self, service: str, start: float, end: float) -> list[Span]:
+        """Return the times in which a service's requests could be read, and it had no outage as a whole."""
         recorder = self._engine.evaluator.recorder
         names = self._engine.config.inventory.renames.all_names(service)
         readable = union(span for name in names for span in recorder.watched.readable(name, start))

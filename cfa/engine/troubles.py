@@ -21,7 +21,12 @@ POLL_SECONDS = 3.0
 
 
 class TroubleMonitor:
-    """A background task that polls for troubles. If a collector does not respond, its last report stays in force."""
+    """A background task that polls for troubles. If a collector does not respond, its last report stays in force.
+
+    Three functions say how urgent it is that a service's counters or logs cannot be read. ``unchecked_services``
+    returns the services that only their traffic watches, and ``unwatched_services`` those of them whose traffic is no
+    longer counted. ``idle_services`` returns the services that had no requests when they became unreadable.
+    """
 
     def __init__(
         self,
@@ -86,6 +91,10 @@ class TroubleMonitor:
 
 
 def _precedence(report: Trouble) -> tuple[bool, bool, float]:
-    """Return the sort key for reports about the same kind of trouble and component. The last in order is kept."""
-    # A trouble lasts while any collector has it, unless another collector may have taken over the work.
+    """Return the sort key for reports about the same kind of trouble and component. The last in order is kept.
+
+    A trouble lasts while any collector has it, so a report that it lasts beats one that it is over. The exception is a
+    report that ``may_have_moved``, which loses to any other: it is about a pushed log, whose shipper may have turned
+    to another collector. Among equals, the newest report wins.
+    """
     return not report.may_have_moved, not report.is_over, report.since

@@ -1,6 +1,10 @@
 """Read each service's usual shares of failed requests from the ledger, once in the life of the engine's state (shell).
 
 Without them, a route that has always failed would page after an upgrade. Evaluation does not wait for the read.
+
+The usual shares are worked out from half hours. The past week is read backwards in blocks of six hours. One read of a
+block's sums shows whether it has requests of a part for which too few half hours are known so far. Only then are its
+twelve half hours read one by one.
 """
 
 import asyncio
@@ -21,9 +25,8 @@ logger = logging.getLogger("cfa.engine")
 
 LOOK_BACK_SECONDS = 7 * 86_400
 BLOCK_SECONDS = 6 * 3_600
-"""One read of so long a time shows whether its half hours are needed."""
 HAND_OVER_SECONDS = 10.0
-"""Counts can page after 30 s. So if the ledger is slow, the detector gets what has been read at this pace."""
+"""While the reading goes on, the detector gets the result so far this often, because counts can page after 30 s."""
 RETRY_SECONDS = 2.0
 POLL_SECONDS = 0.1
 MIN_OUTAGE_SHARE = 0.03
@@ -45,7 +48,9 @@ class UsualShareReader:
         handed_over_at = time.monotonic()
         for until in range(end, end - LOOK_BACK_SECONDS, -BLOCK_SECONDS):
             since = until - BLOCK_SECONDS
-            if not await asyncio.to_thread(counts.needs, await self._read(since, until)):
+            block_totals = await self._read(since, until)
+            is_block_needed = await asyncio.to_thread(counts.needs, block_totals)
+            if not is_block_needed:
                 continue
             for start in reversed(range(since, until, HALF_HOUR_SECONDS)):
                 await asyncio.to_thread(counts.add, start, await self._read(start, start + HALF_HOUR_SECONDS))
@@ -55,6 +60,7 @@ class UsualShareReader:
         await self._hand_over(counts, is_complete=True)
 
     async def _read(self, start: int, end: int) -> Totals:
+        """Return each part's counts, summed over this time. Try again until the ledgers answer."""
         has_failed = False
         while True:
             try:
@@ -89,6 +95,7 @@ def outage_times(recorder: UptimeRecorder, service: str) -> Iterator[PastFailure
         if not failing.parts and not failing.lone_client and failing.share >= MIN_OUTAGE_SHARE:
             yield PastFailure(failing.source, WHOLE, (failing.started_at, failing.ended_at))
     for outage in recorder.outages.get(service, {}).values():
+        # ``outage.parts`` has the stretches of each part, and ``outage.stretches`` those of the whole service.
         by_subject = outage.parts if outage.is_limited_to_parts else outage.parts | {WHOLE: outage.stretches}
         for subject, stretches in by_subject.items():
             serious = [stretch for stretch in stretches if stretch.share >= MIN_OUTAGE_SHARE]

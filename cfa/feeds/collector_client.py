@@ -105,6 +105,7 @@ class CollectorClient:
 
     async def _get(self, path: str, query: dict[str, str], deadline_seconds: float) -> bytes:
         try:
+            # These two headers tell the collector that this client can read its newer, more compact formats.
             headers = bearer_header(self._token_file) | {BY_PART_HEADER: "1", COMPACT_HEADER: "1"}
             timeout = aiohttp.ClientTimeout(total=deadline_seconds, connect=self._connect_seconds)
             async with self._session.get(self._url + path, params=query, headers=headers, timeout=timeout) as response:

@@ -123,6 +123,8 @@ class FeedMerger:
             entry, _ = source.waiting.popleft()
             self.index += 1
             source.position = entry.cursor
+            # The merged time does not go backwards merely because one feed lags behind another. It does if this feed's
+            # own time has gone back. ``feed_time`` ignores a small step back, and follows a large one.
             was_set_back = feed_time(source.received_at, entry.received_at) < source.received_at
             source.received_at = entry.received_at
             self._received_at = entry.received_at if was_set_back else max(self._received_at, entry.received_at)
@@ -156,7 +158,7 @@ class FeedMerger:
         """Return the feed whose entry comes next, or None if the merger has to wait."""
         if self._runs_to_replay:
             source = self._next_replay_source(at)
-            if self._runs_to_replay:
+            if self._runs_to_replay:  # that call may have ended the replay, and then the usual order applies
                 return source
         with_entries = [source for source in self._sources.values() if source.waiting]
         if not with_entries:
