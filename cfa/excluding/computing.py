@@ -22,7 +22,10 @@ from fivenines_core.wire.api_exclusions import Change
 
 
 class Computer:
-    """Its methods raise :class:`RequestRejected`. ``was_sent`` says whether a customer has the report of a period."""
+    """Computes lists of outages and previews for the API. A failure raises :class:`RequestRejected`.
+
+    ``was_sent`` takes the names of a customer and of a period, and says whether that report has been sent.
+    """
 
     def __init__(self, engine: Engine, uptime: LiveUptime, was_sent: Callable[[str, str], bool]) -> None:
         self._engine = engine
@@ -35,7 +38,7 @@ class Computer:
         return await self._compute("outages", asked)
 
     async def changes(self, action: OperatorAction, times: Sequence[OutageTime]) -> tuple[Change, ...]:
-        """Return which figures would change by an action on what has happened in these ``times``."""
+        """Return the figures that an action would change. ``times`` are those that it is about."""
         if not times:
             return ()
         try:

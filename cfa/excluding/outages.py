@@ -36,8 +36,10 @@ async def read_outages(
     timeline = lines.timeline(about)
     rows = timeline.rows(start, end)
     has_parts = isinstance(about, WholeService) and about.service in divided_services(config.inventory)
+    # A row with an incident names the parts that it hit. For the others, the parts are found from their counts.
     if has_parts and any(row.seen_by and not row.incident for row in rows):
         rows = list(with_failing_parts(rows, await read_part_counts(ledger, book, [about.service], start, end)))
+    # A row of the kind "counted" holds scattered failures, which are summed and not listed.
     outages = [
         msgspec.convert(asdict(row) | {"id": outage_id(about, row.began_at, row.ended_at)}, Outage)
         for row in reversed(rows)
@@ -72,7 +74,11 @@ def _is_related(one: ServiceOrPart, other: ServiceOrPart) -> bool:
 
 
 def _exclusions(asked: OutageTime, outages: list[Outage], book: UptimeBook) -> Iterator[IncidentExclusion]:
-    """Find exclusions by their times, because late counts or a rename give an outage another id."""
+    """Yield the exclusions that concern the service or part in the time that was asked for.
+
+    ``exclusion.incident`` is the id of an incident or of an outage. An outage is matched by the times in its id,
+    because late counts or a rename give the same outage another id.
+    """
     for exclusion in book.record.excluded:
         if outage := parse_outage_id(exclusion.incident):
             is_during = outage.start < asked.end and asked.start < outage.end

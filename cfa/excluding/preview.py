@@ -1,4 +1,8 @@
-"""Work out whose figures an exclusion or recorded downtime would change (shell). It blocks, so it needs its own process."""
+"""Work out whose figures an exclusion or recorded downtime would change (shell).
+
+Each period that the correction touches is computed twice, as it is and as it would be, and the two are compared. This
+blocks the event loop, so it needs its own process.
+"""
 
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
@@ -30,7 +34,10 @@ from fivenines_core.wire.recorded_times import RecordedTime
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Proposal:
-    """All corrections as they would be. They differ from today's only for ``services``, between ``start`` and ``end``."""
+    """All exclusions and recorded times, as they would be after an operator's action.
+
+    They differ from today's only for ``services``, between ``start`` and ``end``.
+    """
 
     services: frozenset[str]
     start: float
@@ -47,13 +54,18 @@ async def changes_by(
     comparison = _Comparison(proposal, config, record, ledger, now)
     await comparison.add_periods(proposal.start, proposal.end)
     # An exclusion ends a run of failures, and what it leaves of the run in another period may be too short to count.
+    # So the periods into which those runs reach are compared too.
     for start, end in union(comparison.runs):
         await comparison.add_periods(start, end)
     return sorted(comparison.changes, key=weightiest_first)
 
 
 class _Comparison:
-    """The ``changes`` in the periods so far, and the lasting ``runs`` that the proposal's time touches."""
+    """The comparison of the figures with and without a proposal, to which periods are added step by step.
+
+    It collects the ``changes`` in those periods, and the lasting ``runs`` of failures that overlap the proposal's time.
+    A run is *lasting* once it has enough failures (:mod:`cfa.uptime.requests.runs`).
+    """
 
     def __init__(
         self, proposal: Proposal, config: CfaConfig, record: UptimeRecord, ledger: LedgerSource, now: float
@@ -73,19 +85,20 @@ class _Comparison:
         """Compare the months and the contracts' periods that a time touches, unless that has been done."""
         until = min(end, self._now)
         months = [each for each in _months(start, until, self._config.report_zone) if each not in self._compared]
-        contracts = list(_contracts(self._config, self._history, self._services, start, until))
-        of_customers = {part for contract in contracts for part in parts_among(contract.customer.covered)}
-        contracts = [each for each in contracts if each not in self._compared]
+        all_contracts = list(_contracts(self._config, self._history, self._services, start, until))
+        parts_of_customers = {part for contract in all_contracts for part in parts_among(contract.customer.covered)}
+        contracts = [each for each in all_contracts if each not in self._compared]
         self._compared.update(months, contracts)
 
+        # A contract's period may be one of the months, and is then read only once.
         for period in dict.fromkeys([*months, *(contract.period for contract in contracts)]):
-            of_period = [contract for contract in contracts if contract.period == period]
-            before, after = await self._read(period, of_period)
-            for contract in of_period:
+            contracts_of_period = [contract for contract in contracts if contract.period == period]
+            before, after = await self._read(period, contracts_of_period)
+            for contract in contracts_of_period:
                 names = [name for name in contract.customer.covered if name.service in self._services]
                 self.changes += changes_of_customer(contract, names, before, after)
             if period in months:
-                other_parts = {*before.parts(), *after.parts()} - of_customers
+                other_parts = {*before.parts(), *after.parts()} - parts_of_customers
                 others: list[ServiceOrPart] = [*map(WholeService, self._services), *other_parts]
                 self.changes += changes_of_services(period, others, before, after)
             self.runs += [run for run in self._runs_in(before) if clip([run], self._proposal.start, self._proposal.end)]
@@ -104,10 +117,12 @@ class _Comparison:
 
         record = structs.replace(self._record, excluded=proposal.of_incidents, recorded_times=proposal.recorded_times)
         proposed = UptimeBook(inventory, record, self._now, proposal.of_ledger, book.shares)
+        # The counts are shared with ``book``. A new excuse for only some parts also needs the failures of each part.
         await add_excused_places(proposed, ledger, period.start - REACH_SECONDS, counted_until + REACH_SECONDS)
         return Lines(book, counts, volumes, period), Lines(proposed, counts, volumes, period)
 
     def _runs_in(self, lines: Lines) -> Iterator[Span]:
+        """Yield the lasting runs of the services and of parts, as they would be without any excuse."""
         for service in self._services:
             for source in lines.book.traffic(service).sources.values():
                 yield from source.lasting_runs(masks=[])

@@ -34,6 +34,7 @@ class _Target(NamedTuple):
     id: str
     times: list[OutageTime]
     may_spare_parts: bool
+    """True if it may have hit only some of a service's tenants or routes."""
     is_open: bool = False
 
 
@@ -142,6 +143,7 @@ class ExclusionsApi:
         return OperatorAction(kind=kind, by="", subject=target.id, services=tuple(map(str, names)))
 
     async def _target(self, request: web.Request) -> _Target:
+        """Return the outage or the incident whose id is in the request's path. Raises :class:`RequestRejected`."""
         name = request.match_info["id"]
         if outage := parse_outage_id(name):
             outage = self._checked(outage)
@@ -150,6 +152,7 @@ class ExclusionsApi:
             return _Target(name, [outage], may_spare_parts=has_parts)
 
         incident = await self._incident(name)
+        # The record has the incident's outages of checks, and the times in which its real requests failed.
         began_at = incident.earlier[0].first_failure_at if incident.earlier else incident.first_failure_at
         record = await self._uptime.record(began_at - MAX_UNREAD_SECONDS)
         outages = [each for by_id in record.outages.values() for each in by_id.values() if each.incident == name]
