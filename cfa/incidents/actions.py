@@ -105,7 +105,11 @@ class OperatorAction:
     """For a retraction: the number of the public update. None means the newest that has not been retracted."""
 
     def names(self, subject: str, service: str | None) -> bool:
-        """Return whether it replaces or undoes what an earlier action did to this subject, for this service or part."""
+        """Return whether this action is about ``subject``, and applies to the service or part ``service``.
+
+        Callers pass the subject and the service of an earlier exclusion or recorded time, to learn whether this action
+        replaces or undoes it. ``service`` is None for an exclusion that applies to all services.
+        """
         return subject == self.subject and (not self.services or service in self.services)
 
 

@@ -13,7 +13,11 @@ from cfa.incidents.source import DetectorKind
 
 
 class TotalFailure(NamedTuple):
-    """A check that is down at all of its addresses, or a worsening of traffic or of the store under a name of its own."""
+    """A check that is down at all of its addresses.
+
+    The detectors for traffic and for tables use this record too, to report that an alert has got worse. ``check`` is
+    then a made-up name, such as ``news 2`` or ``probes``.
+    """
 
     check: str
     since: float

@@ -306,7 +306,10 @@ def as_false_alarm(incident: Incident, cut_off: CutOff) -> Incident:
 
 
 def with_leads_of(incident: Incident, own_services: Collection[str]) -> Incident:
-    """Leave out the leads of other teams' services, which a message has as its cause or in an earlier episode."""
+    """Return the incident with leads only for ``own_services``, those of the destination that a message is for.
+
+    A message may also show another team's service, as the cause or in an earlier episode. Its leads are left out.
+    """
     earlier = [replace(each, affected=tuple(_keeping_leads(each.affected, own_services))) for each in incident.earlier]
     return replace(incident, affected=tuple(_keeping_leads(incident.affected, own_services)), earlier=tuple(earlier))
 

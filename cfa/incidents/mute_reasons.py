@@ -43,6 +43,8 @@ def unmute_reason(
 
 
 def _have_left(services: Collection[str], mute: Mute) -> bool:
+    """Return whether this is a team's mute that has been revised, and now has none of these services."""
+    # An alert that is about no service has "" as its service, which ``any`` skips.
     if mute.revision == 0 or not any(services):
         return False
     members = {name for names in mute.teams.values() for name in names}

@@ -186,7 +186,8 @@ class Needs:
         """Return an alert with a page or an update once it has outlasted the needed services that share its page.
 
         The page said to start with the database. That is no longer right once the database has recovered, or is down in
-        only one zone.
+        only one zone. That moment is kept in ``unexplained_since``. If the shop still fails ``page_after`` later, it
+        has outlasted the database.
         """
         needed = self._alerts_of(self._inventory.dependencies_of(alert.service))
         sharing = [other for other in needed if other.incident.id == incident.id and other.alert.is_announced]
@@ -207,11 +208,11 @@ class Needs:
         alert = replace(alert, has_outlasted_causes=True)
         # Whoever acknowledged the shop while somebody else repaired the database had nothing to do, and may be asleep
         # again. So they get a new page.
-        was_taken_meanwhile = alert.acknowledged_at is not None and alert.acknowledged_at < since
-        if was_taken_meanwhile and any(self._is_somebody_elses(other, alert) for other in sharing):
+        was_acknowledged_while_explained = alert.acknowledged_at is not None and alert.acknowledged_at < since
+        if was_acknowledged_while_explained and any(self._is_somebody_elses(other, alert) for other in sharing):
             return alert.with_page(OUTLASTED, at)
-        # The end of the database's alert is announced anyway. While it stays open, nothing else turns anybody's
-        # attention to the shop, and Alertmanager goes on inhibiting it.
+        # If the database's alert has ended, the message about that end is enough. While it stays open, the shop needs
+        # one update: nothing else turns anybody's attention to it, and Alertmanager goes on inhibiting it.
         return alert.with_change(OUTLASTED) if is_news and still_open else alert
 
     def _is_somebody_elses(self, cause: ServiceAlert, follower: AlertStatus) -> bool:

@@ -58,7 +58,11 @@ def number_timelines(stored: Any) -> None:
 
 
 def amendments_by_time(stored_triage: dict[str, Any], timeline: Sequence[TimelineEntry]) -> list[TimelineEntry]:
-    """Return the amended entries of those formats, which had only the times of held-back pages and manual closes."""
+    """Return the timeline entries that triage amends, for a triage state from before entries had ids.
+
+    That state refers to entries by their times. ``hushed`` lists the times of the pages that were held back, and
+    ``signatures`` says who closed the incident by hand, and when.
+    """
     held_back_at = stored_triage.get("hushed", ())
     closes_by_time = {close["at"]: close for close in stored_triage.get("signatures", ())}
     amended = []

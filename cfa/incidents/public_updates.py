@@ -46,8 +46,9 @@ def readers_of(addressed: Sequence[str], services: Collection[str], pages: Seque
     names = tuple(name for name in dict.fromkeys(addressed) if parse_name(name).service in services)
     chosen = []
     for page in pages:
-        is_named = page.name == MAIN_PAGE and MAIN_PAGE in addressed
-        if page.concerned_by(services if is_named else names):
+        # An update that is addressed to the main page appears there for all of the incident's services.
+        is_addressed_itself = page.name == MAIN_PAGE and MAIN_PAGE in addressed
+        if page.concerned_by(services if is_addressed_itself else names):
             chosen.append(page)
     return Readers(names, tuple(chosen))
 

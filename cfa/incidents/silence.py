@@ -171,10 +171,13 @@ def ids_covering_affected(
 
     if not mutes:
         return []
-    if of_all := covering(affected.scope):
-        return of_all
-    of_each = [covering(scope) for scope in affected.failure_scopes]
-    return sorted({mute_id for ids in of_each for mute_id in ids}) if all(of_each) else []
+    if ids_covering_all := covering(affected.scope):
+        return ids_covering_all
+    # No single mute covers all that fails. Two tenants that fail may still have a silence each.
+    ids_by_failure = [covering(scope) for scope in affected.failure_scopes]
+    if not all(ids_by_failure):
+        return []
+    return sorted({mute_id for ids in ids_by_failure for mute_id in ids})
 
 
 def patterns_in(key: str, value: str) -> list[str]:

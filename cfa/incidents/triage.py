@@ -33,6 +33,7 @@ from fivenines_core.wire.incident import AffectedService, Severity, Span
 from fivenines_core.wire.marks import NEVER
 
 LATELY_SECONDS = 300.0
+"""For this long after a window of a repeating mute has ended, :meth:`Triage.times_muted` still returns it."""
 MANY_ALERTS = 100
 """With more alerts than this, :meth:`Triage.review_all` does its work only once a second, not after each result."""
 
@@ -231,10 +232,10 @@ class Triage:
         return ids_covering_affected(self.active_mutes(at), affected, severity, self.expand_scope)
 
     def times_muted(self, service: str, at: float) -> list[Span]:
-        """Return the start and end of each remembered mute of a whole service that has ended.
+        """Return the start and end of each past time in which a mute covered a whole service.
 
-        Of a repeating mute, only a window that was due to end within the last ``LATELY_SECONDS``, or later, is
-        considered.
+        Counts arrive late, so the caller uses these times to ignore the requests that failed under a mute. Of a
+        repeating mute, only one window is considered: the one that was current, or next, ``LATELY_SECONDS`` ago.
         """
         windows = [mute.window(at - LATELY_SECONDS) for mute in self.mutes.values()]
         ids = ids_covering(windows, {"service": service}, "page", ("read",), self.expand_scope)

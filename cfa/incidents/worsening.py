@@ -36,7 +36,11 @@ def is_late_to_show(since: float, worked_at: float, paged_at: float) -> bool:
 
 
 def has_lasted_as_return(since: float, seconds: float, recovered_at: float) -> bool:
-    """Return False for a failure that began soon after its own recovery, until it has lasted for two minutes."""
+    """Return whether a failure that began at ``since``, and has lasted for ``seconds``, passes the rule for returns.
+
+    If it began soon after the same thing had recovered (``recovered_at``), it is a return, and must last for two
+    minutes. Any other failure passes at once.
+    """
     return seconds >= RETURN_PAGE_SECONDS or since - recovered_at > RETURN_SECONDS
 
 
@@ -82,7 +86,11 @@ def without_worsening(alert: AlertStatus) -> AlertStatus:
 
 
 def _still_known(known: Sequence[KnownDownCheck], down_checks: set[str], at: float) -> dict[str, KnownDownCheck]:
-    """Return the known failures by check, each with the time at which it has ended, without those that ended long ago."""
+    """Return the known failures by check, brought up to date with the ``down_checks``.
+
+    A failure whose check is no longer down ends at ``at``. An ended one is kept for as long as the check could fail
+    again as a return, and while the check is down again.
+    """
     kept = {}
     for each in known:
         if each.ended_at is None and each.check not in down_checks:

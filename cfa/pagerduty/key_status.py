@@ -18,7 +18,7 @@ class KeyStatus:
     """The status of one API key. ``now`` is the time on the monotonic clock.
 
     A key is tried at the start, so that a wrong one is found before an outage. It is tried again for as long as it
-    fails, so that its ticket closes without one.
+    fails, so that its ticket can close even if there is no page to ask about.
     """
 
     def __init__(self, destination: str) -> None:

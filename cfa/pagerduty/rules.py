@@ -81,6 +81,8 @@ def last_message_seen(
 
 def covered_services(page: Page, seen: Notification, tracked: TrackedIncident, renames: Renames) -> list[str]:
     """Return the unacknowledged services that are covered if ``page`` was acknowledged after the message ``seen``."""
+    # ``known`` has the open alerts of which the destination had been told by then, and ``listed`` all the services that
+    # the message showed as failing.
     known = {renames.name(told.service): told for told in seen.told if told.is_open}
     listed = {renames.name(each.service) for each in seen.incident.affected if each.until is None}
     covered = []
@@ -88,11 +90,11 @@ def covered_services(page: Page, seen: Notification, tracked: TrackedIncident, r
         service = alert.service
         if page not in pages_to_ask_about(tracked, page.destination, service):
             continue
-        was_being_released = alert.released_at is not None and alert.released_at <= seen.at
-        awaited_its_page = service not in known or (was_being_released and alert.pages > known[service].pages)
+        # A page also lists the services that are about to share it: those that are still pending, and those that wait
+        # for their first probe after a mute. The page that such a service has called for since then is no news.
+        had_mute_ended = alert.released_at is not None and alert.released_at <= seen.at
+        awaited_its_page = service not in known or (had_mute_ended and alert.pages > known[service].pages)
         if awaited_its_page:
-            # A page also lists the services that are about to share it: those that are still pending, and those that
-            # wait for their first probe after a mute.
             is_covered = service in listed
         else:
             is_covered = not _has_news(alert, known[service], tracked.where_it_fails(service))

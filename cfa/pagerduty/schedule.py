@@ -16,7 +16,7 @@ class QuestionSchedule:
     _next_at: float = -math.inf
     _asked_at: float = -math.inf
     _finished_asked_at: float = -math.inf
-    """When the latest question was asked that has since been answered, or has failed."""
+    """The latest ``_asked_at`` of a question that is finished, which means that it was answered or has failed."""
 
     def is_due(self, now: float) -> bool:
         """Return whether it is time for a question."""
@@ -36,7 +36,11 @@ class QuestionSchedule:
         self._finished_asked_at = max(self._finished_asked_at, asked_at)
 
     def hold_back(self, since: float, now: float) -> bool:
-        """Return whether a message that has waited ``since`` a time must wait on. See that it gets a fresh answer."""
+        """Return whether an escalation or a reminder that began to wait at ``since`` must go on waiting.
+
+        It waits for the answer to a question that was asked at ``since`` or later. If there has been no such question,
+        one becomes due now.
+        """
         if self._asked_at < since:
             self.ask_soon()
         has_fresh_answer = self._finished_asked_at >= since
