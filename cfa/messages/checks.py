@@ -72,8 +72,8 @@ def describe_checks(situation: Situation) -> Description:
     if not is_mere_stop(*affected_services):
         return description
     # Each kind of stop has its own words for its end. If the services differ in that, general words are used.
-    recovery, *others = {stop_recovery(each.traffic) for each in affected_services if each.traffic}
-    return replace(description, recovery="good requests are back" if others else recovery)
+    recovery, *other_wordings = {stop_recovery(each.traffic) for each in affected_services if each.traffic}
+    return replace(description, recovery="good requests are back" if other_wordings else recovery)
 
 
 def _affected_of_older(incident: Incident) -> tuple[AffectedService, ...]:
@@ -96,6 +96,7 @@ def _affected_of_older(incident: Incident) -> tuple[AffectedService, ...]:
 
 
 def _title(situation: Situation, failing: Sequence[AffectedService]) -> str:
+    """Say which services fail and how, in the most specific words that are true of all of them."""
     incident = situation.incident
     first = failing[0]
     names = situation.names([each.service for each in failing])
@@ -113,8 +114,9 @@ def _title(situation: Situation, failing: Sequence[AffectedService]) -> str:
         return f"{situation.names([first.service])}: {phrase}; {others} {verb} with it"
     if address := _shared_address(failing):
         place = f" at {address}"
-    # An alert keeps the reason for which it paged, although its stop may have turned into errors.
-    if all(phrase_of(each.reason, each.status) == phrase for each in failing) and first.reason != TRAFFIC_STOPPED:
+    fail_alike = all(phrase_of(each.reason, each.status) == phrase for each in failing)
+    # An alert keeps the reason for which it paged. This is no mere stop, so the phrase for a stop would mislead.
+    if fail_alike and first.reason != TRAFFIC_STOPPED:
         return f"{names}{place}: {phrase}"
     return f"{names} fail{place or ' at the same time'}"
 
@@ -191,7 +193,10 @@ def _has_failed_before(incident: Incident, affected: AffectedService) -> bool:
 
 
 def _worsening(situation: Situation, failing: Sequence[AffectedService]) -> str:
-    """Say what went down everywhere last, and when. Return nothing unless an outage began smaller than it is now."""
+    """Say which check was the latest to go down at all its addresses, and when.
+
+    The text is empty unless a service's outage began smaller than it is now, which its ``worsening`` records.
+    """
     worsenings = [(affected.worsening, affected) for affected in failing if affected.worsening]
     if not worsenings:
         return ""
@@ -243,7 +248,10 @@ def _assigned_locations(inventory: Inventory, affected: AffectedService) -> set[
 def _rows(
     situation: Situation, affected_services: Sequence[AffectedService], *, with_origin: bool = False
 ) -> Iterator[ServiceRow]:
-    """Yield a row for each of the first services. Further rows list the rest by outcome, for their owners."""
+    """Yield a row for each of the first services. Further rows name the rest by outcome, so their owners find them.
+
+    With ``with_origin``, a failing service's row names the locations that see it fail.
+    """
     starts = [latest_start(affected, situation.incident) for affected in affected_services]
     began_apart = max(starts) - min(starts) > APART_SECONDS
     for affected, began in zip(affected_services[:MAX_ROWS], starts, strict=False):

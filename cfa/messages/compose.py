@@ -55,7 +55,7 @@ def compose(notification: Notification, context: MessageContext) -> Message:
     )
     message = replace(message, lead=f"{notification.remark} {message.lead}".lstrip())
     if notification.failing_again:
-        message = _overtaken(message, notification.failing_again, context)
+        message = _with_failing_again(message, notification.failing_again, context)
     # ``notification.link`` is the token of a link that acknowledges the page.
     if notification.link and message.link.label == "Acknowledge":
         message = replace(
@@ -64,10 +64,13 @@ def compose(notification: Notification, context: MessageContext) -> Message:
     elif notification.services:
         link = context.link(message.link.label, notification.incident.id, notification.services)
         message = replace(message, link=link)
-    return message if notification.incident.state == "closed" else replace(message, heading=heading(notification))
+    if notification.incident.state == "closed":
+        return message  # its heading already says how the incident ended
+    # So far the heading is the incident's severity. Only the notification knows if this is an update or a reminder.
+    return replace(message, heading=heading(notification))
 
 
-def _overtaken(message: Message, services: Sequence[str], context: MessageContext) -> Message:
+def _with_failing_again(message: Message, services: Sequence[str], context: MessageContext) -> Message:
     """Warn that the recovery of these services, which the message reports, has not lasted."""
     names = one_line(some_of([context.inventory.title_of(service) for service in services], limit=MAX_ROWS))
     title = f"{message.title}, but it did not last" if message.is_all_clear else message.title
@@ -203,7 +206,10 @@ def _note_facts(incident: Incident, at: float) -> Iterator[Fact]:
 
 
 def _with_facts(message: Message, facts: Iterable[Fact], *last: Fact) -> Message:
-    """Add the ``last`` facts, and before them as many of the others as fit."""
+    """Add the ``last`` facts, and before them as many of the others as fit into ``MAX_WORDS``.
+
+    A message with a table of services has no such limit.
+    """
     kept: list[Fact] = []
     for fact in map(_shorten_quote, facts):
         longer = replace(message, facts=(*kept, fact, *last))

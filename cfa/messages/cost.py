@@ -46,9 +46,21 @@ def _downtime(situation: Situation, affected_services: Sequence[AffectedService]
     # Maintenance may be excluded from the downtime that counts, so a comparison with the allowance could mislead.
     has_planned_work = any("maintenance" in entry.reason for entry in incident.timeline)
     allowance = 0.0 if has_planned_work else allowed(worst)
-    parts = worst.traffic.worst_parts if worst.traffic else ()
+    text = _wording(worst, seconds=seconds, lasted=lasted, allowance=allowance)
+    if has_planned_work:
+        text += ", including any planned work"
+    return f"{situation.names([worst.service])} {text}" if len(incident.affected) > 1 else text
+
+
+def _wording(affected: AffectedService, *, seconds: float, lasted: float, allowance: float) -> str:
+    """Return a text such as ``down 2 min; 30 days allow 43 min``, or ``acme 2 min; the service 3 s``.
+
+    ``seconds`` is the service's downtime, and ``lasted`` the time since it began to fail. ``allowance`` is the downtime
+    that its objective allows in 30 days, or 0 to leave that comparison out.
+    """
+    parts = affected.traffic.worst_parts if affected.traffic else ()
     part = max(parts, key=lambda each: each.downtime_seconds or 0.0, default=None)
-    is_limited_to_parts = worst.only_traffic is not None and worst.only_traffic.is_limited_to_parts
+    is_limited_to_parts = affected.only_traffic is not None and affected.only_traffic.is_limited_to_parts
     if part and part.downtime_seconds and (is_limited_to_parts or part.downtime_seconds > seconds + 1):
         # Name the worst tenant or route first. Its outage costs a large service next to nothing, so the service's
         # figure alone would look harmless. The words are few, because a page leaves out a fact that does not fit.
@@ -57,13 +69,9 @@ def _downtime(situation: Situation, affected_services: Sequence[AffectedService]
             text += " (30-day budget used up)"
         elif allowance:
             text += f" (30-day budget: {duration(allowance)})"
-        text += f"; the service {_seconds(seconds)}"
-    else:
-        text = f"down {_seconds(seconds)}"
-        text += f"; 30 days allow {duration(allowance)}" if allowance else ""
-    if has_planned_work:
-        text += ", including any planned work"
-    return f"{situation.names([worst.service])} {text}" if len(incident.affected) > 1 else text
+        return f"{text}; the service {_seconds(seconds)}"
+    text = f"down {_seconds(seconds)}"
+    return f"{text}; 30 days allow {duration(allowance)}" if allowance else text
 
 
 def _seconds(seconds: float) -> str:

@@ -35,7 +35,8 @@ def describe_counters(situation: Situation) -> Description:
     where = _where(situation)
     is_store = services == (STORE,)
     is_masked = incident.finding == "masked_by_retries"
-    known = situation.inventory.services
+    configured = situation.inventory.services
+    is_probed = any(configured[each].probes_per_second for each in services if each in configured)
     step = "check the tables' capacity and recent changes" if is_store else "check its log and its last deployment"
     return Description(
         subject=f"{name}{where}",
@@ -47,7 +48,7 @@ def describe_counters(situation: Situation) -> Description:
             *_worst_facts(situation),
             *(dependent_facts(situation) if is_store else ()),
         ),
-        spends_budget=is_store or any(known[each].probes_per_second for each in services if each in known),
+        spends_budget=is_store or is_probed,
         steps=(step,),
     )
 
@@ -60,13 +61,13 @@ def describe_slowness(situation: Situation) -> Description:
     where = _where(situation)
     too_long = "too long" if incident.slow_ms is None else f"over {incident.slow_ms:,g} ms"
     lead = f"{_counts(situation)} have taken {too_long} {situation.since}."
+    # Each example is about one check or part that is slow now. ``at`` is its start, and ``detail`` has the latency.
     began = min((example.at for example in incident.examples), default=0.0)
     if began >= incident.first_failure_at + PAUSE_SECONDS:
         first = situation.time(incident.first_failure_at)
         lead = (
             f"Slow since {situation.time(began)}, and earlier at {first}. {_counts(situation)} have taken {too_long}."
         )
-    # Each example is about one slow check or part, and its detail has the latency.
     slow = [(_slow_part(situation, example.endpoint), example.detail) for example in incident.examples]
     latencies = "; ".join(f"{part} {detail}".lstrip() for part, detail in slow[:MAX_NAMES])
     only_slow_part = ""
@@ -114,8 +115,9 @@ def _counts(situation: Situation) -> str:
 
 
 def _where(situation: Situation) -> str:
-    """Name the one part or table, or say that there are several tables."""
-    scope, tables = situation.incident.scope, situation.incident.blast_radius.tables
+    """Return a text such as `` for tenant acme`` or `` in several tables`` for the end of a title, or nothing."""
+    scope = situation.incident.scope
+    tables = situation.incident.blast_radius.tables
     services = services_in(situation.incident)
     if all(map(situation.inventory.has_traffic_alert, services)):
         part = _labelled_part(situation, scope.get("table", ""))
@@ -125,7 +127,9 @@ def _where(situation: Situation) -> str:
         return f" in table {scope['table']}" if is_store else f" on {without_owner(scope['table'])}"
     if "group" in scope:
         return f" in the tables of {scope['group']}"
-    return f" {'in several tables' if is_store else 'on several routes'}" if len(tables) > 1 else ""
+    if len(tables) > 1:
+        return " in several tables" if is_store else " on several routes"
+    return ""
 
 
 def _worst_facts(situation: Situation) -> tuple[Fact, ...]:

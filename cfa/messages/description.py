@@ -15,6 +15,7 @@ from fivenines_core.model.reasons import REASONS
 from fivenines_core.wire.incident import AffectedService, FailureExample
 
 _ERRNO = re.compile(r"\[Errno -?\d+\] *| *\(_ssl\.c:\d+\)")
+"""What Python adds to an error's text and a message does not need, such as ``[Errno -2]`` and ``(_ssl.c:1006)``."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -80,8 +80,8 @@ def describe_ending(situation: Situation, description: Description) -> Ending:
     if incident.closed_reason == NO_RECENT_RESULTS and is_mere_stop(*incident.affected):
         lead = f"They stopped at {began}, and are no longer expected."
         # If the services miss different things, general words are used.
-        missing, *others = {what_is_missing(each.traffic) for each in incident.affected if each.traffic}
-        title = f"{subject}: {'good requests' if others else missing} have not come back"
+        missing, *other_wordings = {what_is_missing(each.traffic) for each in incident.affected if each.traffic}
+        title = f"{subject}: {'good requests' if other_wordings else missing} have not come back"
         return Ending(title, lead, ("check that this is intended",))
     if incident.closed_reason == NO_RECENT_RESULTS and (share := _missing_after_errors(incident)):
         title = f"{subject}: errors have ceased, but {failed_percent(share)} of good requests are missing"

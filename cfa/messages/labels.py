@@ -24,10 +24,11 @@ CAUSE_LABEL = "caused_by"
 
 def alert_name(incident: Incident) -> str:
     """Return the incident's alert name, as used in Alertmanager, PagerDuty and mail."""
-    internal_names = (
-        INTERNAL_ALERT_NAMES[key] for key in incident.scope if incident.is_internal and key in INTERNAL_ALERT_NAMES
-    )
-    return next(internal_names, ALERT_NAMES.get(incident.category, "CustomerFacingAlarm"))
+    if incident.is_internal:
+        for key in incident.scope:
+            if key in INTERNAL_ALERT_NAMES:
+                return INTERNAL_ALERT_NAMES[key]
+    return ALERT_NAMES.get(incident.category, "CustomerFacingAlarm")
 
 
 def alert_labels(incident: Incident, region: str) -> dict[str, str]:

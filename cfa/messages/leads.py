@@ -14,7 +14,7 @@ LEADS_MAX = 2
 
 
 def lead_facts(situation: Situation, failing: Sequence[AffectedService]) -> Iterator[Fact]:
-    """Yield the leads of one service, or the first lead of each of the first services that have one."""
+    """Yield all leads if one service fails. If several do, yield one lead each for at most ``LEADS_MAX`` of them."""
     current = {each.service: each.traffic for each in failing if each.traffic and not each.traffic.is_over}
     by_service = {service: traffic.leads for service, traffic in current.items() if traffic.leads}
     if len(failing) > 1:
@@ -30,7 +30,10 @@ def lead_facts(situation: Situation, failing: Sequence[AffectedService]) -> Iter
 
 
 def robot_facts(leads: Leads | None) -> Iterator[Fact]:
-    """Yield the setting that leaves out a robot's route. It is not for a page: at night, nobody should hide an outage."""
+    """Suggest the setting that excludes a route, if it has nearly all the failures and they may be a robot's.
+
+    Only tickets have this fact. Somebody who is woken by a page might use the setting to hide a real outage.
+    """
     if leads is None or not leads.failing_addresses or not leads.found:
         return
     lead = leads.found[0]

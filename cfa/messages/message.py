@@ -89,8 +89,9 @@ class Message:
     @property
     def brief(self) -> str:
         """The lead and the services that the title leaves out, on one line, for a message that combines several."""
-        named = self.first_line.replace(",", " ").replace(":", " ") + " "
-        rows = (row for row in self.services if f" {row.service} " not in named)
+        # With a space on both sides of every name, "api" is not found within "api-v2".
+        spaced_first_line = self.first_line.replace(",", " ").replace(":", " ") + " "
+        rows = (row for row in self.services if f" {row.service} " not in spaced_first_line)
         return " ".join((self.lead, *(f"{row.service}: {row.text}." for row in rows)))
 
     @property

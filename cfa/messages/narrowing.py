@@ -17,9 +17,9 @@ def narrowed(incident: Incident, services: Collection[str], at: float) -> Incide
     affected_services = tuple(each for each in incident.affected if each.service in services)
     if len(affected_services) in (0, len(incident.affected)):
         return incident
-    current = [each for each in affected_services if each.state != "recovered"]
+    still_failing = [each for each in affected_services if each.state != "recovered"]
     # The scope and the summary describe the services that still fail, or all of them once none does.
-    subjects = current or affected_services
+    subjects = still_failing or affected_services
     names = tuple(each.service for each in affected_services)
     checks = tuple(sorted({check for each in affected_services for check in each.checks}))
     summary = "; ".join(f"{each.service}: {each.summary}" for each in subjects[:20])
@@ -38,10 +38,12 @@ def narrowed(incident: Incident, services: Collection[str], at: float) -> Incide
         affected=affected_services,
         cause=incident.cause if incident.cause in names and len(subjects) > 1 else None,
     )
+    if still_failing:
+        return view
     # The state "recovered" stands for any end, and ``has_recovered`` only for a confirmed recovery. One service that
     # ended in another way gives its reason to all. A false alarm (``CENTRE_CUT_OFF``) keeps its own reason.
     reason = next((each.end_reason for each in affected_services if not each.has_recovered), "recovered")
-    if current or (view.state == "closed" and view.closed_reason in (reason, CENTRE_CUT_OFF)):
+    if view.state == "closed" and view.closed_reason in (reason, CENTRE_CUT_OFF):
         return view
     return close_incident(view, at, reason).incident
 

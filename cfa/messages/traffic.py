@@ -51,7 +51,8 @@ def named_parts(traffic: FailingTraffic, names: Sequence[str], count: int = 0) -
     """
     label = _label(traffic)
     count = max(count, len(names))
-    if count > min(MAX_NAMES, len(names)):
+    can_name_all = count <= MAX_NAMES and count == len(names)
+    if not can_name_all:
         return f"{count:,} {plural_label(label)}"
     if list(names) == [OTHER]:
         return f"the {plural_label(label)} counted as “{OTHER}”"
@@ -100,7 +101,7 @@ def _lowest_share(traffic: FailingTraffic) -> float:
 
 
 def traffic_remarks(traffic: FailingTraffic) -> Iterator[str]:
-    """Yield the sentences about failing requests that no message may leave out, as it may a fact."""
+    """Yield the sentences about failing requests that every message must have. A fact, in contrast, may not fit."""
     if traffic.is_over or traffic.has_stopped:
         return
     if traffic.lost_writers:
@@ -121,6 +122,7 @@ def outstanding_parts(traffic: FailingTraffic) -> str:
     if not traffic.worst_parts or traffic.only_part:
         return ""
     if _only_parts(traffic):
+        # The title is enough only if it names all the parts, and calls them down.
         is_news = traffic.part_count > MAX_NAMES or traffic.lowest_part_share < DOWN_SHARE
     else:
         is_news = traffic.worst_parts[0].share >= STANDS_OUT_FACTOR * _lowest_share(traffic)

@@ -9,16 +9,17 @@ MAX_LISTED = 3
 
 
 def describe_trouble(situation: Situation) -> Description:
-    """Describe a trouble. Each example names a component and holds its error."""
+    """Describe a trouble. Each example has a component's name as its ``endpoint``, and the error as its ``detail``."""
     incident = situation.incident
     kind = TroubleKind(incident.scope["trouble"])
-    wording, examples = TROUBLE_WORDING[kind], list(incident.examples)
+    wording = TROUBLE_WORDING[kind]
+    examples = list(incident.examples)
     if kind.notifies_each_report:
         examples.sort(key=lambda example: -example.at)  # the latest report is the reason for this message
     when = f"Found at {situation.time(incident.first_failure_at)}" if kind.is_event else f"Ongoing {situation.since}"
     title = wording.title
     consequence = wording.consequence
-    services = incident.blast_radius.tables
+    services = incident.blast_radius.tables  # those whose counters or logs cannot be read, if that is the trouble
     if incident.finding == "monitoring_blind":
         title = f"counters or logs cannot be read; nothing watches {situation.names(services)}"
     elif incident.finding == "service_idle":
@@ -27,7 +28,8 @@ def describe_trouble(situation: Situation) -> Description:
     elif services:
         title = f"fivenines cannot read all requests of {situation.names(services)}"
     facts = [Fact(e.endpoint[:1].upper() + e.endpoint[1:], e.detail) for e in examples[:MAX_LISTED] if e.detail]
-    if kind is TroubleKind.FAILURES_COUNT_AS_GOOD and examples[MAX_LISTED:]:  # each needs an edit of its own
+    # For this trouble, the operator has to correct the settings of every component, so the rest are named too.
+    if kind is TroubleKind.FAILURES_COUNT_AS_GOOD and examples[MAX_LISTED:]:
         facts.append(Fact("Also", ", ".join(example.endpoint for example in examples[MAX_LISTED:])))
     return Description(
         subject=f"{wording.subject} of {situation.names(services)}" if services else wording.subject,
