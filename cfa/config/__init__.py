@@ -83,10 +83,14 @@ class Objectives(Frozen):
 
         texts = [(str(name), read_text_file(Path(str(name)))) for name in files]
         imported = parse_objectives(texts, services=info.context or ())
-        default = {} if imported.default is None else {"default": imported.default}
-        explicit = {key: data.get(key) or {} for key in ("tables", "slow")}
-        merged = {key: getattr(imported, key) | values for key, values in explicit.items() if isinstance(values, dict)}
-        return default | data | merged
+        # What is written in this section takes precedence over the files.
+        merged = {} if imported.default is None else {"default": imported.default}
+        merged |= data
+        for key in ("tables", "slow"):
+            written = data.get(key) or {}
+            if isinstance(written, dict):  # anything else is left for the field's validation to reject
+                merged[key] = getattr(imported, key) | written
+        return merged
 
 
 def load_burn_rate_rules(name: str) -> tuple[Rule, ...]:
@@ -394,8 +398,11 @@ class CfaConfig(Frozen):
 
     @property
     def default_report(self) -> ReportConfig:
-        """The report on demand if none is chosen. It is never limited, and has no title and no receivers."""
-        unlimited = [report for report in self.all_reports if not report.content]
+        """The settings for a report on demand, if the caller chooses none of the scheduled ones.
+
+        They are copied from a scheduled report that shows everything, without its schedule, title and receivers.
+        """
+        unlimited = [report for report in self.all_reports if not report.content]  # not public, and not filtered
         if not unlimited:
             return ReportConfig(time_zone=self.time_zone)
         plain_weekly_or_first = next((report for report in unlimited if report.id == "week"), unlimited[0])
@@ -419,5 +426,6 @@ class CfaConfig(Frozen):
     @property
     def ledger_urls(self) -> tuple[str, ...]:
         """The URLs of the collectors whose ledgers are summed in reports."""
-        urls = (self.collector, *self.more_ledgers) if self.more_ledgers or not self.feeds else self.feeds
-        return tuple(dict.fromkeys(urls))
+        if self.feeds and not self.more_ledgers:  # if only ``feeds`` lists collectors, their ledgers are summed
+            return tuple(dict.fromkeys(self.feeds))
+        return tuple(dict.fromkeys((self.collector, *self.more_ledgers)))

@@ -76,30 +76,63 @@ class KindTraits(NamedTuple):
 
 KINDS = {
     "slack": KindTraits(
-        "slack", "Slack", "The file with the Slack webhook's URL, or the URL as ${NAME}.",
-        ("url_file", "url"), ("ca_file",), is_secret=True, reader="people",
+        module="slack",
+        title="Slack",
+        shorthand="The file with the Slack webhook's URL, or the URL as ${NAME}.",
+        address=("url_file", "url"),
+        options=("ca_file",),
+        is_secret=True,
+        reader="people",
     ),
     "webhook": KindTraits(
-        "webhook", "webhook", "The URL that notifications are posted to.",
-        ("url", "url_file"), (*_ACCESS_FIELDS, "secret_file"),
+        module="webhook",
+        title="webhook",
+        shorthand="The URL that notifications are posted to.",
+        address=("url", "url_file"),
+        options=(*_ACCESS_FIELDS, "secret_file"),
     ),
     "alertmanager": KindTraits(
-        "alertmanager", "Alertmanager", "The URL of the Alertmanager.",
-        ("url", "url_file"), _ACCESS_FIELDS, reader="pager",
+        module="alertmanager",
+        title="Alertmanager",
+        shorthand="The URL of the Alertmanager.",
+        address=("url", "url_file"),
+        options=_ACCESS_FIELDS,
+        reader="pager",
     ),
     "pagerduty": KindTraits(
-        "pagerduty", "PagerDuty", "The file with PagerDuty's routing key, or the key as ${NAME}.",
-        ("routing_key_file", "routing_key"), ("url", "ca_file", *_API_FIELDS), is_secret=True, reader="pager",
+        module="pagerduty",
+        title="PagerDuty",
+        shorthand="The file with PagerDuty's routing key, or the key as ${NAME}.",
+        address=("routing_key_file", "routing_key"),
+        options=("url", "ca_file", *_API_FIELDS),
+        is_secret=True,
+        reader="pager",
     ),
     "smtp": KindTraits(
-        "mail", "mail", "A mail address, or a mapping with the keys `to` and `server`.", ("smtp",), reader="people"
+        module="mail",
+        title="mail",
+        shorthand="A mail address, or a mapping with the keys `to` and `server`.",
+        address=("smtp",),
+        reader="people",
     ),
     "apprise": KindTraits(
-        "by_apprise", "Apprise", "The file with the Apprise URL, or the URL as ${NAME}.",
-        ("url_file", "url"), is_secret=True, is_http=False, reader="people",
+        module="by_apprise",
+        title="Apprise",
+        shorthand="The file with the Apprise URL, or the URL as ${NAME}.",
+        address=("url_file", "url"),
+        is_secret=True,
+        is_http=False,
+        reader="people",
     ),
-    "log": KindTraits("log", "log", "The path of a log file to write notifications to.", (), ("url",), is_http=False),
-}  # fmt: skip
+    "log": KindTraits(
+        module="log",
+        title="log",
+        shorthand="The path of a log file to write notifications to.",
+        address=(),
+        options=("url",),
+        is_http=False,
+    ),
+}
 _CONNECTION_FIELDS = {name for traits in KINDS.values() for name in (*traits.address, *traits.options)}
 
 # A type checker cannot read a ``Literal`` that is computed.
@@ -302,10 +335,13 @@ class Destination(Access):
     @classmethod
     def _check_url(cls, url: str, info: ValidationInfo) -> str:
         traits = KINDS.get(info.data.get("kind", ""))
-        # Apprise has schemes of its own, such as ``tgram://``, and the log's URL is a path. Neither is checked here.
+        # Apprise has schemes of its own, such as ``tgram://``. It is the one kind with an address that is not HTTP.
         has_own_schemes = traits and traits.address and not traits.is_http
-        is_http = url and not url.startswith(("file://", "/", ".")) and not has_own_schemes
-        return checked_url(url) if is_http else url
+        # The log's URL is a path. If an HTTP destination has one, ``_check_fields_for_kind`` rejects it.
+        is_path = url.startswith(("file://", "/", "."))
+        if not url or is_path or has_own_schemes:
+            return url
+        return checked_url(url)
 
     @model_validator(mode="after")
     def _check_fields_for_kind(self) -> Self:
@@ -349,12 +385,15 @@ class Destination(Access):
         The first tells it from other destinations. The second stays the same if its files move to another folder.
         """
         names = dict.fromkeys((*_ADDRESS_FIELDS, *self.traits.address, *self.traits.options))
-        fields = [getattr(self, name) for name in names if self.kind != "log" and name not in _API_FIELDS]
+        values: list[object]
         if smtp := self.smtp:
-            fields = [smtp.host, smtp.port, *sorted(map(str.lower, smtp.recipients))]
-        portable = [field.name if isinstance(field, Path) else field for field in fields]
-        texts = ("\0".join(map(str, (self.kind, *each))) for each in (fields, portable))
-        return "/".join(hashlib.sha256(text.encode()).hexdigest()[:16] for text in texts)
+            values = [smtp.host, smtp.port, *sorted(map(str.lower, smtp.recipients))]
+        elif self.kind == "log":
+            values = []  # there is only one log, wherever its file is
+        else:
+            values = [getattr(self, name) for name in names if name not in _API_FIELDS]
+        without_folders = [value.name if isinstance(value, Path) else value for value in values]
+        return f"{_digest(self.kind, *values)}/{_digest(self.kind, *without_folders)}"
 
     @property
     def accepted_severities(self) -> frozenset[NotifiedSeverity]:
@@ -365,6 +404,10 @@ class Destination(Access):
     def pages_someone(self) -> bool:
         """True if it accepts pages, and is more than the log."""
         return self.kind != "log" and "page" in self.accepted_severities
+
+
+def _digest(*values: object) -> str:
+    return hashlib.sha256("\0".join(map(str, values)).encode()).hexdigest()[:16]
 
 
 class Route(Frozen):

@@ -154,6 +154,7 @@ def _service_name(slo: Node, services: Collection[str]) -> str | None:
 
 
 def _leaf_text(*nodes: Node | None) -> str:
+    """Return all the scalar values in these nodes, at any depth, joined by spaces."""
     return " ".join(leaf.text() for node in nodes if node for _, leaf in node.leaves())
 
 
@@ -170,13 +171,13 @@ def _parse_objective(slo: Node, indicators: Mapping[str, Node]) -> tuple[float, 
     (objective,) = objectives.items()
     _check_budget(spec)
     indicator = _resolve_indicator(objective, indicators) or _resolve_indicator(spec, indicators)
-    ratio = objective.get("ratioMetrics") or (indicator and indicator.get("ratioMetric"))
+    ratio_metric = objective.get("ratioMetrics") or (indicator and indicator.get("ratioMetric"))
     target = _target_ratio(objective)
-    limit = _latency_limit(objective, indicator, ratio)
+    limit = _latency_limit(objective, indicator, ratio_metric)
     # Without a limit, an SLO about speed would silently be read as one about availability.
     name = slo.get("metadata", "name")
     measures = _annotation(slo, MEASURES_KEY)
-    speed = _SPEED.search(_leaf_text(name, spec.get("indicatorRef"), ratio))
+    speed = _SPEED.search(_leaf_text(name, spec.get("indicatorRef"), ratio_metric))
     if limit is None and speed and "availability" not in _leaf_text(name, measures):
         raise slo.error(
             f"'{speed[0]}' suggests a latency objective", f"if not, annotate it with {MEASURES_KEY}: availability"
@@ -209,7 +210,7 @@ def _resolve_indicator(owner: Node, indicators: Mapping[str, Node]) -> Node | No
     return indicators[reference.text()].get("spec")
 
 
-def _latency_limit(objective: Node, indicator: Node | None, ratio: Node | None) -> float | None:
+def _latency_limit(objective: Node, indicator: Node | None, ratio_metric: Node | None) -> float | None:
     """Return the SLO's latency limit in milliseconds, or None for an availability SLO. Raises if it is ambiguous."""
     threshold = indicator and indicator.get("thresholdMetric")
     op, value = objective.get("op"), objective.get("value")
@@ -219,10 +220,12 @@ def _latency_limit(objective: Node, indicator: Node | None, ratio: Node | None) 
         return _to_milliseconds(value, value.text(), _leaf_text(threshold))
     if (bound := op or value) and not objective.get("ratioMetrics"):  # v1alpha has a value beside each ratio
         raise bound.error("an objective with a threshold", "write a target alone, or a thresholdMetric")
-    if indicator and not ratio:
+    if indicator and not ratio_metric:
         raise indicator.error("an indicator without metric", "write a ratioMetric or a thresholdMetric")
-    if ratio and (bounds := set(_BUCKET.findall(_leaf_text(ratio))) - {"+Inf"}):
-        return _to_milliseconds(ratio, " and ".join(sorted(bounds)), _leaf_text(ratio))
+    # A ratio such as ``duration_seconds_bucket{le="0.5"}`` to ``duration_seconds_bucket{le="+Inf"}`` has a limit too.
+    if ratio_metric and (bounds := set(_BUCKET.findall(_leaf_text(ratio_metric))) - {"+Inf"}):
+        # Several bounds give a text such as "0.1 and 0.5", which is then rejected because it is no number.
+        return _to_milliseconds(ratio_metric, " and ".join(sorted(bounds)), _leaf_text(ratio_metric))
     return None
 
 

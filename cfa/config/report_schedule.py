@@ -17,6 +17,8 @@ _UNITS: dict[str, ScheduleUnit] = {unit + end: unit for unit in get_args(Schedul
 _UNITS["annually"] = "year"
 _DEFAULT_TIME = dt.time(8)
 _DAY_OF_MONTH = re.compile(r"\d+(st|nd|rd|th)")
+_ENDS_IN_BARE_NUMBER = re.compile(r"\D+(?<!\bat) \d\d?")
+"""Matches ``month 15``, whose writer may mean the 15th day, but neither ``month at 15`` nor ``month 15:00``."""
 
 
 class Every(NamedTuple):
@@ -41,7 +43,7 @@ def schedule_doubt(text: str) -> str | None:
     every = parse_every(text)
     if every.unit == "week" and "midnight" in text.lower():
         return "midnight is read as the start of that day; write 00:00, with the next day if you mean its end"
-    if every.unit == "week" or not re.fullmatch(r"\D+(?<!\bat) \d\d?", text.strip().lower()):
+    if every.unit == "week" or not _ENDS_IN_BARE_NUMBER.fullmatch(text.strip().lower()):
         return time_of_day_doubt(text)
     return (
         f"this is read as the first day of each {every.unit} at {every.time:%H:%M}; "
@@ -62,6 +64,6 @@ def _parse(text: str) -> Every:
             raise ValueError("a report covers at least a week")
         case [day] | ["week" | "weekly", day]:
             return Every("week", parse_weekday(day), time)
-    if any(_UNITS.get(word, "week") != "week" for word in words):
+    if any(_UNITS.get(word) in ("month", "quarter", "year") for word in words):
         raise ValueError("such a report is always written on the first day, so name no day, as in 'month 09:00'")
     raise ValueError(f"{text!r} is not one day or one period")
