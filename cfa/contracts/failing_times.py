@@ -39,8 +39,11 @@ class _BadMinutes(NamedTuple):
         return list(zip(self.grid.start[is_wanted].tolist(), self.grid.end[is_wanted].tolist(), strict=True))
 
     def failed_in(self, starts: Array, ends: Array) -> Array:
-        sums = np.append(0, self.failed.cumsum())
-        return np.asarray(sums[self.grid.start.searchsorted(ends)] - sums[self.grid.start.searchsorted(starts)])
+        """Return for each start and end the failed requests of the minutes that begin between them."""
+        failed_before_row = np.append(0, self.failed.cumsum())
+        first_rows = self.grid.start.searchsorted(starts)
+        rows_after_last = self.grid.start.searchsorted(ends)
+        return np.asarray(failed_before_row[rows_after_last] - failed_before_row[first_rows])
 
 
 def failures_in(evidence: UptimeEvidence, counting: Counting, time: CountedTime) -> list[Failures]:
@@ -50,10 +53,12 @@ def failures_in(evidence: UptimeEvidence, counting: Counting, time: CountedTime)
     of_everybody = union(span for downtime in everybody.sources for span in downtime.spans())
     of_requests = minutes.spans()
     failing = union([*of_requests, *of_everybody])
+    # A minute with one failure beside successes may be a background error.
     lone = set(minutes.spans((minutes.failed.round() <= 1) & (minutes.failed < minutes.requests)))
     pauses = Pauses(evidence)
-    whole = pauses.bridged(of_requests, of_everybody)
-    trimmed = [pauses.without_strays(clip(failing, *span), lambda each: each in lone) for span in whole]
+    # Failures with no recovery between them are joined into one outage. A lone error at either end is then cut off.
+    outages = pauses.bridged(of_requests, of_everybody)
+    trimmed = [pauses.without_strays(clip(failing, *outage), lambda minute: minute in lone) for outage in outages]
     times = clip(trimmed, time.start, time.end)
     if not times:
         return []

@@ -1,4 +1,12 @@
-"""Work out the cost of every interval of a service or part, with any choice of its excuses (pure)."""
+"""Work out the cost of every interval of a service or part, with any choice of its excuses (pure).
+
+The intervals near a failure are the *rows* of a :class:`cfa.contracts.intervals.Grid`. Their costs take three steps:
+
+1. Each source's failed share becomes seconds of the row: a tenth of five minutes is 30 seconds. The outages that hit
+   everybody, such as those of the checks, are seconds already.
+2. The highest of these are the row's *failed seconds*.
+3. The contract turns those into downtime. With the threshold ``down_at``, a row costs all its length or nothing.
+"""
 
 from collections.abc import Mapping, Sequence
 from typing import NamedTuple
@@ -28,11 +36,13 @@ class Costs(NamedTuple):
     unexcused: Array
     """The failed requests that have no excuse."""
     everybody_seconds: Array
+    """The seconds of the outages that hit every customer."""
     failed_seconds: Array
     """The failed share by the worst of all sources, as seconds."""
     seconds: Array
+    """The downtime under the contract. It is 0 outside the counted time."""
     estimated: Array
-    """The downtime in the counted time, and the portion of it that is an estimate."""
+    """The portion of ``seconds`` that is an estimate."""
     period_requests: int = 0
     """With ``interval: period``, all requests of the counted time."""
 
@@ -84,6 +94,7 @@ class IntervalCosts:
         everybody = downtime_for_everybody(self._evidence, self._pieces, excuses)
         everybody_seconds = np.max([each.seconds_in(*grid) for each in everybody.sources], axis=0)
         failed = self._highest([everybody_seconds, *(each.seconds for each in sources)])
+        # ``measured`` rests only on recorded outages and exact counts. Any downtime beyond it is an estimate.
         measured = self._highest(
             [everybody.recorded.seconds_in(*grid), *(each.seconds * each.is_exact for each in sources)]
         )
@@ -100,7 +111,7 @@ class IntervalCosts:
         )
 
     def _sources(self, excuses: Sequence[Excuse]) -> list[_Source]:
-        if not self._evidence.requests:
+        if not self._evidence.requests:  # a source of zeros spares the caller a special case for checks alone
             nothing = np.zeros(len(self.grid.start))
             return [_Source(RowCounts(nothing, nothing), nothing, nothing, nothing)]
         sources = zip(self._evidence.requests, self._counts, strict=True)
@@ -124,21 +135,28 @@ class IntervalCosts:
     def _is_exact(self, source: SourceRequests) -> Array:
         """Return for each row whether the source shows that its failed requests belong to that very interval."""
         requests = source.requests
-        doubtful = [np.array(sorted(requests.real_fractions))]  # an older release's record stands in for these
-        if self._counting.interval != "period":
+        # This gathers the starts of the ledger's intervals whose failures cannot be placed exactly. The first are those
+        # whose slots were made up from an older release's record.
+        doubtful = [np.array(sorted(requests.real_fractions))]
+        if self._counting.interval != "period":  # a late count was spread over several intervals
             doubtful.append(requests.slots.starts[requests.slots.is_late])
-        if self._counting.row_seconds < INTERVAL_SECONDS:
+        if self._counting.row_seconds < INTERVAL_SECONDS:  # a sum of five minutes does not say which minute failed
             doubtful.append(requests.sums.starts[requests.sums.failed > 0])
+        # The source may be counted too seldom for intervals of this length.
         if self._counting.is_blurred_by(self._evidence.sample_seconds.get(source.source, 0.0)):
             doubtful.append(requests.intervals)
         times = spans_of(merged(*doubtful))
         return np.asarray(overlap_seconds(times, *self.grid) == 0)
 
     def _highest(self, seconds: Sequence[Array]) -> Array:
+        """Return each row's seconds by its worst source. That is their maximum, unless the period is one interval."""
         return np.asarray(np.choose(self._worst_of(seconds, ties=seconds), seconds))
 
     def _worst_of(self, seconds: Sequence[Array], ties: Sequence[Array]) -> Array:
-        """Return for each row which of several sources has the most seconds in its interval, or else the most ``ties``."""
+        """Return for each row the index of the source with the most ``seconds``. Among equals, ``ties`` decides.
+
+        Both arguments have one array for each source, and the higher value wins.
+        """
         keys = np.array([seconds, ties])  # indexed by [seconds or ties, source, row]
         if self._counting.interval == "period":
             # All rows are one interval, so each is judged by the sums of the whole counted time.

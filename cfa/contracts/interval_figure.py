@@ -1,4 +1,9 @@
-"""Sum and list the downtime of a service or part under a contract that counts by intervals (pure)."""
+"""Sum and list the downtime of a service or part under a contract that counts by intervals (pure).
+
+The intervals near a failure are the *rows* of a grid, and every array here has an entry for each row. Their costs are
+worked out in three *stages*: ``everything`` applies no excuse, ``unplanned`` takes off planned work, and ``unexcused``
+takes off the exclusions too. The last is the downtime that counts.
+"""
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
@@ -79,7 +84,9 @@ class IntervalFigure:
         return self._stages.unexcused.period_requests if self._counting.interval == "period" else None
 
     def _failed_in(self, rows: slice) -> int:
-        return round(float((self._stages.unexcused.unexcused[rows] * self._costs.is_counted[rows]).sum()))
+        """Return the failed requests of some rows that have no excuse, and lie in the counted time."""
+        costs = self._stages.unexcused
+        return round(float((costs.unexcused[rows] * self._costs.is_counted[rows]).sum()))
 
     def unexplained(self, gaps: Sequence[Span]) -> list[Span]:
         """Return the pieces of some gaps that are neither downtime nor excused, and are long enough to count."""
@@ -114,7 +121,7 @@ class IntervalFigure:
 
     def _exclusions(self) -> Iterator[ExclusionRow]:
         evidence = self._evidence
-        applied = evidence.planned_work
+        applied = evidence.planned_work  # a new list, to which each exclusion is added in turn
         after = self._stages.unplanned
         for excuse in evidence.excuses:
             masked = union(
@@ -128,7 +135,8 @@ class IntervalFigure:
             after = self._costs.with_excuses(applied)
             saved = before.seconds - after.seconds
             if (seconds := round(float(saved.sum()), 3)) > 0:
-                # What it leaves of a series may be too short to count. That adds to its seconds, but not to its times.
+                # The rest of an outage may now be shorter than ``min_outage``, and cost nothing either. Those seconds
+                # are credited to the exclusion, but its listed times stay within those that it covers.
                 changed = (float(self._grid.start[saved > 0][0]), float(self._grid.end[saved > 0][-1]))
                 yield ExclusionRow.of(evidence.service, excuse, clip(masked, *changed) or masked, seconds)
 
@@ -143,11 +151,13 @@ class IntervalFigure:
         if has_counts:
             has_failure |= (costs.failed > 0) | (costs.everybody_seconds > 0)
         rows = has_failure & self._may_matter()
+        # A proof without counts shows all failures as seconds, in the column of the checks.
+        checks_seconds = costs.everybody_seconds if has_counts else costs.failed_seconds
         proof = Proof(
             service=str(about),
             start=self._grid.start[rows].astype(int).tolist(),
             seconds=self._grid.seconds[rows].astype(int).tolist(),
-            checks_seconds=column((costs.everybody_seconds if has_counts else costs.failed_seconds)[rows]),
+            checks_seconds=column(checks_seconds[rows]),
             excuse=excuses[rows].tolist(),
             recorded=recorded_in(Grid(self._grid.start[rows], self._grid.end[rows]), self._evidence),
             is_counted=self._costs.is_counted[rows].tolist(),

@@ -54,6 +54,11 @@ class IntervalOutages:
         return [self._described(outage) for outage in sorted(costliest, key=lambda outage: outage.start)]
 
     def _notable(self, failures: Sequence[Failures]) -> Iterator[_Charged]:
+        """Yield the failures that cost downtime, and deserve to be listed as outages.
+
+        Those that hit everybody or overlap an incident always do. Others need ``MIN_FAILURES`` failed requests, or at
+        least two that cost more than ``NOTABLE_SECONDS``.
+        """
         for start, end, failed_requests, has_hit_everybody in failures:
             is_known = has_hit_everybody or bool(clip(self._incident_times, start, end))
             if not is_known and round(failed_requests) <= 1:

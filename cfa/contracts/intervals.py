@@ -35,6 +35,7 @@ class Grid(NamedTuple):
 
     def sums(self, times: Array, amounts: Array) -> Array:
         """Return each row's sum of the amounts whose times lie in it."""
+        # For each time, this is the first row that ends after it. The time lies in it only if that row has begun.
         rows = self.end.searchsorted(times, "right")
         is_inside = rows < self.start.searchsorted(times, "right")
         return np.bincount(rows[is_inside], amounts[is_inside], len(self.start)).astype(float)
@@ -51,8 +52,9 @@ class ForEverybody(NamedTuple):
     """The downtime that hits every customer."""
 
     recorded: Downtime
+    """The recorded outages of checks."""
     of_checks: Downtime
-    """The recorded outages of checks, and those together with the estimate for the times without a record."""
+    """The same, together with the estimate from failed probes for the times without a record."""
     inferred: Sequence[Downtime]
     """What other tenants' requests, or those at a balancer, show."""
 
@@ -80,7 +82,11 @@ def downtime_for_everybody(
 
 
 def grid_of(sources: Sequence[Requests], down: Sequence[Downtime], seconds: int, midnight: int) -> Grid:
-    """Return rows of so many ``seconds`` for all failed requests and all downtime. Hours begin as on the local clock."""
+    """Return rows of so many ``seconds`` that cover all failed requests of the ``sources``, and all downtime.
+
+    Rows of an hour are counted from ``midnight``, any local midnight, so that they begin with the local clock's hours.
+    """
+    # Both arrays hold starts of the ledger's five-minute intervals.
     of_downtime = intervals_of(span for downtime in down for span in downtime.spans())
     failing = merged(of_downtime, *(each.intervals for each in sources))
     if seconds >= INTERVAL_SECONDS:
@@ -100,7 +106,8 @@ def grid_of_outages(of_checks: Downtime, pieces: Sequence[Piece], seconds: int) 
     """Return rows of at most so many ``seconds`` that begin and end with the outages of checks, and with their excuses."""
     intervals = grid_of([], [of_checks], min(seconds, INTERVAL_SECONDS), midnight=0)
     own_edges = np.array([*of_checks.spans(), *(piece.stretch.span for piece in pieces)]).ravel()
-    edges = np.unique(np.concatenate([*intervals, np.floor(own_edges), np.ceil(own_edges)]))
+    # Time is cut at all these edges, in whole seconds. Each piece between two cuts is a row if it has downtime.
+    edges = np.unique(np.concatenate([intervals.start, intervals.end, np.floor(own_edges), np.ceil(own_edges)]))
     is_down = of_checks.seconds_in(edges[:-1], edges[1:]) > 0
     return Grid(edges[:-1][is_down], edges[1:][is_down])
 

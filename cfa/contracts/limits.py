@@ -33,6 +33,7 @@ def _uses_allowance(excuse: Excuse) -> bool:
 
 
 def _used_up_at(allowed_seconds: float, excuses: Sequence[Excuse], time: CountedTime) -> float:
+    """Return when planned work in the counted time has used up its allowance, or the period's end if it never does."""
     planned = union((work.start, work.end) for work in excuses if _uses_allowance(work))
     seconds_left = allowed_seconds
     for start, end in intersect(planned, time.spans):
@@ -52,7 +53,11 @@ def _without_work_in(span: Span, excuses: Sequence[Excuse]) -> Iterator[Excuse]:
 
 
 def _without_short_outages(evidence: UptimeEvidence, least_seconds: float) -> UptimeEvidence:
-    """Drop each unbroken time in which checks failed without an excuse, if it is too short in all periods together."""
+    """Drop each unbroken time in which checks failed without an excuse, if it is shorter than ``least_seconds``.
+
+    An outage that crosses the edge of the period is judged by its whole length. The checks' downtime has two forms, and
+    a short outage is taken out of both: the recorded outages, and the estimate for the times without a record.
+    """
     recorded = [piece.stretch.span for piece in pieces_of(evidence) if not piece.is_excused]
     estimated = evidence.estimated
     # A restart in the middle of an outage adds nothing to its length, but must not cut it in two.
@@ -65,8 +70,9 @@ def _without_short_outages(evidence: UptimeEvidence, least_seconds: float) -> Up
 
     short = [span for span in failing if round(seconds_of(span), 3) < least_seconds]
     outages = (_without_times(outage, short) for outage in evidence.outages)
-    of_estimate = union(whole_intervals(*span) for span in intersect(short, estimated.watched))
-    is_short = are_inside(estimated.failures[START].astype(int), of_estimate)
+    # The estimate has a column for each failed five minutes, so it can lose only whole intervals.
+    short_intervals = union(whole_intervals(*span) for span in intersect(short, estimated.watched))
+    is_short = are_inside(estimated.failures[START].astype(int), short_intervals)
     return replace(
         evidence,
         outages=[outage for outage in outages if outage.stretches],

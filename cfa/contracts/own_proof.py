@@ -23,18 +23,22 @@ from fivenines_core.wire.traffic import TrafficSource
 
 
 def own_proof(about: ServiceOrPart, evidence: UptimeEvidence, stages: Stages[Charges], time: CountedTime) -> Proof:
-    """Return rows that each cost the seconds of their worst source."""
+    """Return a row for each five minutes with downtime, excused or not. It costs the seconds of its worst source.
+
+    ``stages.everything`` has the downtime of requests before any excuse, and ``stages.unexcused`` what is left of it.
+    """
     pieces = pieces_of(evidence)
     of_checks = downtime_for_everybody(evidence, pieces, evidence.excuses).of_checks
     unexcused = [of_checks, *(each.downtime for each in stages.unexcused.by_source)]
-    excused = [downtime_for_everybody(evidence, pieces, []).of_checks, stages.everything.of_requests]
-    grid = grid_of([], [*unexcused, *excused], INTERVAL_SECONDS, time.start)
+    before_excuses = [downtime_for_everybody(evidence, pieces, []).of_checks, stages.everything.of_requests]
+    grid = grid_of([], [*unexcused, *before_excuses], INTERVAL_SECONDS, time.start)
 
     excuses = excuses_in(grid, evidence)
     has_failure = np.any([each.seconds_in(*grid) for each in unexcused], axis=0) | (excuses != "")
     rows = has_failure & are_inside(grid.start, [(time.start, time.end)])
     grid = Grid(grid.start[rows], grid.end[rows])
     checks_seconds = of_checks.seconds_in(*grid)
+    # ``of_requests`` is only what the worst source of requests has beyond the checks, so the sum is the worst of all.
     seconds = checks_seconds + stages.unexcused.of_requests.seconds_in(*grid)
     by_source = _seconds_by_source(grid, evidence, stages, seconds)
     is_counted = are_inside(grid.start, time.spans)
@@ -56,14 +60,16 @@ def own_proof(about: ServiceOrPart, evidence: UptimeEvidence, stages: Stages[Cha
 
 
 def _seconds_by_source(grid: Grid, evidence: UptimeEvidence, stages: Stages[Charges], worst: Array) -> list[Array]:
-    # Sources are compared over all the time of a late count. There, the seconds stand where the figure has put them.
+    """Return each row's seconds by each source of requests. ``worst`` has the seconds that each row costs."""
+    # Where a late count was spread over several rows, the figure compares the sources over all that time, and not row
+    # by row. A source that failed in such a row shows the row's cost, so that no column is higher than that cost.
     is_late = are_inside(grid.start, union(span for each in evidence.requests for span in each.requests.late_time))
     by_source = [each.downtime.seconds_in(*grid) for each in stages.unexcused.by_source]
     return [np.where(is_late & (seconds > 0), worst, seconds) for seconds in by_source]
 
 
 def _seconds_of(source: TrafficSource, evidence: UptimeEvidence, by_source: Sequence[Array]) -> list[float]:
-    """Clients may count both attempts and whole calls, of which the worse is shown."""
+    """Return the column of the servers or the clients. If clients count both attempts and calls, it has the worse."""
     own = [seconds for each, seconds in zip(evidence.requests, by_source, strict=True) if each.source == source]
     return column(np.max(own, axis=0)) if own else []
 
@@ -71,7 +77,8 @@ def _seconds_of(source: TrafficSource, evidence: UptimeEvidence, by_source: Sequ
 def _with_counts(
     proof: Proof, grid: Grid, evidence: UptimeEvidence, stages: Stages[Charges], seconds: Sequence[Array]
 ) -> Proof:
-    readable = evidence.requests[0].readable
+    """Add a part's counts of requests to its proof. ``seconds`` has each source's seconds in each row."""
+    readable = evidence.requests[0].readable  # any source's will do, as it only matters to rows under five minutes
     counts = [counts_in(grid, each.requests, readable) for each in stages.everything.by_source]
     unexcused = [counts_in(grid, each.requests, readable).failed for each in stages.unexcused.by_source]
     # Each row shows the source with the most seconds. Among equals, it is the one with the most failed requests.

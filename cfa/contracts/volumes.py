@@ -21,6 +21,7 @@ from fivenines_core.wire.totals import TotalKey, Totals
 
 _NUMBER_OF_SOURCE = {SOURCES[number]: number for number in TRAFFIC_SOURCES}
 _UNUSED = -1
+"""The row for counts that are not wanted. It indexes a spare last row, which is dropped once the counts are added."""
 
 
 class IntervalVolume(NamedTuple):
@@ -31,7 +32,11 @@ class IntervalVolume(NamedTuple):
 
 
 class Volumes:
-    """The requests of some services and parts. No time may be added twice."""
+    """The requests of some services and parts. No time may be added twice.
+
+    Each call of :meth:`add` stores a *grid* of requests, with a row for each name and source, and a column for each
+    interval. A name and source has the same row in all grids, but those from before it was first seen lack that row.
+    """
 
     def __init__(self, names: Collection[ServiceOrPart], renames: Renames) -> None:
         self.names = frozenset(names)
@@ -52,8 +57,11 @@ class Volumes:
         columns = (totals.start - starts[0]) // INTERVAL_SECONDS
         good, bad = good_and_bad(totals)
         grid = np.zeros((self._row_count + 1, len(starts)), np.int64)  # the last row takes what is unused
-        for rows in np.array([self._rows_of_key[key] for key in totals.keys]).T:
-            np.add.at(grid, (rows[totals.key], columns), good + bad)
+        # Each count is added twice: to the row of its service, and to that of its part. ``totals.key`` has each count's
+        # index into ``totals.keys``.
+        service_row_of_key, part_row_of_key = np.array([self._rows_of_key[key] for key in totals.keys]).T
+        for row_of_key in (service_row_of_key, part_row_of_key):
+            np.add.at(grid, (row_of_key[totals.key], columns), good + bad)
         self._chunks.append((starts, grid[:_UNUSED].astype(np.min_scalar_type(grid.max()))))
 
     def of(self, name: ServiceOrPart) -> dict[int, IntervalVolume]:
@@ -61,7 +69,8 @@ class Volumes:
         by_source = {}
         for number, row in self._rows[name].items():
             chunks = [(starts, grid[row]) for starts, grid in self._chunks if row < len(grid)]
-            by_source[number] = IntervalVolume(*map(np.concatenate, zip(*chunks, strict=True)))
+            all_starts, all_requests = zip(*chunks, strict=True)
+            by_source[number] = IntervalVolume(np.concatenate(all_starts), np.concatenate(all_requests))
         return by_source
 
     def _rows_for(self, key: TotalKey) -> tuple[int, int]:
