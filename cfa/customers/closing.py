@@ -52,9 +52,10 @@ class Closing:
         self._sent = sent
         self._clock = clock
         self._finished: dict[tuple[str, str], ContractPeriod] = {}
-        """By customer and period. It holds until the next period of any customer ends."""
+        """The latest finished periods, by the names of the customer and the period."""
         self._found_at = -inf
         self._next_end = -inf
+        """``_finished`` is valid from ``_found_at`` until this time, at which the next period of any customer ends."""
         self._tried: set[ContractPeriod] = set()
         """The automatic reports that have had their turn. Those that were not released need a review."""
 
@@ -76,7 +77,11 @@ class Closing:
             await sleep(POLL_SECONDS)
 
     async def set_baselines(self) -> None:
-        """Compute the periods that earlier releases sent, before an exclusion or a late count can pass for the upgrade."""
+        """Give a baseline to each report that an older version of fivenines sent (see :mod:`cfa.customers.sent`).
+
+        The desk stores it when it computes the period's drafts. That must happen soon after an upgrade, or an exclusion
+        or a late count would become part of the baseline, and the report would not be marked as changed.
+        """
         customers = {customer.name for customer in self._config.customers}
         periods = {report.period for report in self._sent.without_baseline() if report.customer in customers}
         for name in sorted(periods, reverse=True):
@@ -88,7 +93,8 @@ class Closing:
 
     def ready_at(self) -> dict[str, float]:
         """Return when the newest waiting draft became final, by period. Contracts may end it in different time zones."""
-        return {contract.period.name: final_at(contract) for contract in sorted(self._unsent(), key=final_at)}
+        oldest_first = sorted(self._unsent(), key=final_at)  # so the newest of each period overwrites the others
+        return {contract.period.name: final_at(contract) for contract in oldest_first}
 
     async def release_automatic(self) -> None:
         """Release the reports under ``send: automatically`` that need no review."""

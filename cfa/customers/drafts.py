@@ -79,8 +79,9 @@ class Drafts:
             computed = await asyncio.shield(known.task)
             return computed if known.basis == basis else await self.get(period)
         if known and known.task.exception():
-            del self._computations[period]  # a caller that polls learns of the failure, and its next call tries again
-            return known.task.result()
+            # A caller that polls has given up before the failure. It learns of it now, and its next call tries again.
+            del self._computations[period]
+            return known.task.result()  # this raises the task's exception
         if known and known.basis == basis and self._is_current(known.task.result(), period):
             return known.task.result()
 
@@ -89,7 +90,7 @@ class Drafts:
         self._computations[period] = _Computation(basis, task)
         try:
             return await asyncio.shield(task)
-        except OSError:
+        except OSError:  # such as ``ReportFailed``. This caller learns of it, so the next call can try again at once.
             self._computations.pop(period, None)
             raise
 

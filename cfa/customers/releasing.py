@@ -25,6 +25,7 @@ def state_of(row: CustomerRow, computed_at: float, baseline: Stated | None) -> R
     if not row.sent:
         return "cancelled" if row.withdrawn else "draft"
     latest = row.sent[-1]
+    # After an upgrade, new rules may give other figures than were sent. The baseline has those, and they are no change.
     if stated(row.lines) not in (stated(latest.lines), baseline):
         return "changed"
     if latest.waiting:

@@ -60,7 +60,7 @@ class CustomersApi:
 
     async def send(self, request: web.Request) -> web.Response:
         """Serve ``POST /v1/customers/send``. The reports are stored before the response, and mailed after it."""
-        body = await _signed_body(request)
+        body = await _body_with_author(request)
         if self._config.customer_mail_server is None:
             raise RequestRejected(
                 409, "no_mail_server", "there is no mail server; add customer_mail to the configuration"
@@ -77,7 +77,7 @@ class CustomersApi:
 
     async def cancel(self, request: web.Request) -> web.Response:
         """Serve ``POST /v1/customers/cancel``. The ``digest`` is ignored, because a changed figure is a reason to cancel."""
-        body = await _signed_body(request)
+        body = await _body_with_author(request)
         period = self.period(body.period)
         contracts = periods_for(self._config.customers, self._history, period, self._clock())
         own_periods = {contract.customer.name: contract.period.name for contract in contracts}
@@ -120,7 +120,7 @@ class CustomersApi:
         return computed._replace(drafts=[by_name[name] for name in dict.fromkeys(names)])
 
 
-async def _signed_body(request: web.Request) -> SendBody:
+async def _body_with_author(request: web.Request) -> SendBody:
     body: SendBody = await parse_body(request, SendBody)
     if not body.by.strip() or not body.by.isprintable() or len(body.by) > MAX_AUTHOR_CHARACTERS:
         raise RequestRejected(422, "bad_value", f"by must be a name of up to {MAX_AUTHOR_CHARACTERS} characters")

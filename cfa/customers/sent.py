@@ -1,4 +1,9 @@
-"""Keep the reports that have been released to customers, and who is still owed each (shell)."""
+"""Keep the reports that have been released to customers, and who is still owed each (shell).
+
+A customer is owed a correction if a sent report's figures change, for example through a late count. An upgrade of
+fivenines may change them too, by new rules for downtime, and that alone must not mark the report as changed. So each
+report has a *baseline*: the figures that the present rules first gave for its period.
+"""
 
 import asyncio
 import contextlib
@@ -15,7 +20,7 @@ from cfa.state.database import EngineDatabase
 from fivenines_core.wire.api_customers import SentVersion
 
 RULES_VERSION = 1
-"""It rises with each release whose rules give earlier periods other figures."""
+"""Raise this whenever a new version of fivenines gives past periods other figures. That renews all baselines."""
 
 
 class ReportKey(NamedTuple):
@@ -38,10 +43,7 @@ class SentReport(msgspec.Struct, frozen=True):
     period: str
     sent: SentVersion
     baseline: Stated | None = None
-    """Its figures when the present rules for downtime first gave them. Only a move from these is a change.
-
-    Earlier releases had other rules, so their reports have none until their period has been computed again.
-    """
+    """A report that an older version of fivenines sent has no valid one until its period has been computed again."""
     rules: int = 0
     """The version of the rules that gave the ``baseline``. Releases up to 0.5.0 did not store it."""
     refused_at: float | None = None
@@ -141,8 +143,9 @@ class SentReports:
         reports = []
         for key in keys:
             sent = self._reports[key].sent
-            sent = replace(sent, cancelled=(*_without(sent.cancelled, sent.waiting), *sent.waiting))
-            sent = replace(sent, cancelled_by=by, cancelled_at=now)
+            # An address whose mail was under way at an earlier cancellation is in both lists, and is kept only once.
+            cancelled = (*_without(sent.cancelled, sent.waiting), *sent.waiting)
+            sent = replace(sent, cancelled=cancelled, cancelled_by=by, cancelled_at=now)
             reports.append(self._without_cancelled(replace(self._reports[key], sent=sent)))
         self._reports |= {report.key: report for report in reports}
         self._unstored.update(keys)

@@ -19,7 +19,7 @@ class _Failed(NamedTuple):
 
 
 class SetAside:
-    """Such a report is never given up, because the cause may be a full disk."""
+    """The reports that could not be made. Each is retried and never given up, because the cause may be a full disk."""
 
     def __init__(self) -> None:
         self._failed: dict[ReportKey, _Failed] = {}

@@ -58,6 +58,7 @@ class ContractPages:
         self._pages = {page.customer: page for page in engine.config.status_pages}
         self._computed: _Computed | None = None
         self._tried_with: Corrections = ()
+        """The operators' corrections when the latest computation began. Any other ones call for a new one at once."""
         self._refresh = BackgroundRefresh()
 
     def by_contract(self, page: StatusPage, summary: Summary) -> Summary:
@@ -78,7 +79,8 @@ class ContractPages:
         while True:
             await self._uptime.refresh()
             if self._computed:
-                # The pause is for visitors. On a busy machine it outlasts this loop's sleep, which would skip a turn.
+                # End the pause after the last computation, which is only meant to limit those that visitors start. On a
+                # busy machine it outlasts this loop's sleep, and the loop would skip a turn.
                 self._refresh.rest(0.0)
             self._start_if_due()
             await self._refresh.wait()
@@ -118,6 +120,10 @@ class ContractPages:
         self._refresh.rest(max(MIN_REST_SECONDS, REST_FACTOR * (time.monotonic() - started_at)))
 
     async def _compute(self, now: float, corrections: Corrections) -> _Computed:
+        """Compute the periods that the pages show. Those that cannot have changed are kept from the last computation.
+
+        Nothing is kept if that computation was on another day, or had other corrections.
+        """
         since = now - (DAYS + 1) * DAY_SECONDS
         kept: EncodedPeriods = {}
         last = self._computed

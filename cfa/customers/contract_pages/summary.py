@@ -56,8 +56,10 @@ def _service(
     if not periods:  # the contract has yet to begin
         return replace(service, days=tuple(blank_days))
     latest, *earlier = (period.lines[service.name] for period in reversed(periods))
-    # After a change of the time zone, two periods may share a date. The earlier one has the whole day.
+    # After a change of the time zone, two periods may share a date. The earlier one has the whole day, so it comes
+    # last here, and overwrites the other.
     counted = {day.date: day for line in (latest, *earlier) for day in line.days}
+    # All exclusions of the latest period are listed, but of earlier periods only those of the last 30 days.
     recent = [each for line in earlier for each in line.exclusions if each.ended_at > moment(at - BUDGET_SECONDS)]
     first_midnight = moment(calendar.midnights[0])
     recorded = [

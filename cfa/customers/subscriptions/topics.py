@@ -66,7 +66,11 @@ class Series(NamedTuple):
 
 
 def series_of(summary: public.Summary, windows: Sequence[MaintenanceWindow], region: str) -> dict[str, Series]:
-    """Return the series of each window on a page, by its public id. The page does not say which belong together."""
+    """Return the series of each window on a page, by the window's public id.
+
+    The page does not say which of its windows are repetitions of one maintenance, but ``windows`` do, by their shared
+    ``number``. So the public entry of each is built again here, only for its id.
+    """
     starts = {entry.starts_at.timestamp() for entry in summary.maintenance}
     by_number: dict[int, Series] = {}
     by_entry = {}
