@@ -195,7 +195,7 @@ class Backtest:
         return [page for page in self._alert_pages if since <= page.at <= until and self._is_about(page, recorded)]
 
     def _is_about(self, page: _AlertPage, recorded: Incident) -> bool:
-        if recorded.affected or page.incident.affected:
+        if recorded.affected or page.incident.affected:  # incidents that list services are compared by service
             return any(each.service == page.service for episode in recorded.episodes for each in episode.affected)
         # An incident about tables may spread after its page, so its latest version counts too.
         versions = (page.incident, self._incidents[page.incident.id])
@@ -231,9 +231,11 @@ class Backtest:
             verdict = "missed"
         elif pages:
             verdict = "paged"
-        # The times of a reopened incident are those of its latest episode.
+        # The times of a reopened incident are those of its latest episode. A page from before that episode began is
+        # about an earlier one, and gives no delay. Otherwise a page may come a little before the recorded start.
         began_at = recorded.first_failure_at
-        earliest_at = began_at if recorded.earlier else began_at - OVERLAP_SECONDS
+        has_reopened = bool(recorded.earlier)
+        earliest_at = began_at if has_reopened else began_at - OVERLAP_SECONDS
         delays = [at - began_at for at in page_times if at >= earliest_at]
         return IncidentComparison(
             incident=recorded.id,

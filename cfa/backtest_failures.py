@@ -87,7 +87,9 @@ def _failures_of_service(
     if failures:
         return failures
 
-    # A service pages once it has been down for its ``page_after``, but a return pages only if it lasts.
+    # No page belongs to a known fault, so all of the service's time in the episode is taken as one failure. Even
+    # without ``page_times`` it has paged if it ``was_due``, that is, down for its ``page_after``. The exception is a
+    # return, which pages only if it lasts, unless the service has ``earlier`` failures in the episode too.
     is_short_return = affected.returns is not None and not affected.returns.lasting and not affected.earlier
     if not page_times and (not affected.was_due or is_short_return):
         return []
@@ -105,8 +107,10 @@ def _with_overlap(failure: PagedFailure, outages: Sequence[Outage]) -> PagedFail
     """Widen a failure by ``OVERLAP_SECONDS``, but not into its service's other outages, whose pages are their own."""
     since, until = failure.since - OVERLAP_SECONDS, failure.until + OVERLAP_SECONDS
     for start, end in outages:
+        # An outage with the same start is this failure itself.
         if start < failure.since:
             since = max(since, end or inf)
         elif start > failure.since:
             until = min(until, start)
+    # An outage that overlaps the failure must not make it narrower than it was.
     return replace(failure, since=min(since, failure.since), until=max(until, failure.until))

@@ -65,6 +65,7 @@ def _is_shaded(incident: Incident) -> bool:
 
 
 def _counted_since(book: UptimeBook, service: str, starts: range) -> float:
+    """Return when a service's requests could first be read, or the graph's start if they never could."""
     return min((start for start, _ in book.traffic(service).readable), default=starts.start)
 
 
@@ -98,7 +99,7 @@ class HistoryApi:
             key = (starts, source, in_detail, last_action)
             cached = self._cache.get(key) or _CachedGraphs(starts)
             new = set(names) - cached.graphs.keys()
-            unread: dict[str, Graph] = {}
+            unread: dict[str, Graph] = {}  # placeholders for parts whose counts have not been read; never cached
             if new and source:
                 await self._load_request_graphs(cached, new, source)
             elif new:
@@ -190,12 +191,11 @@ class HistoryApi:
     async def _load_graphs(self, cached: _CachedGraphs, names: set[str], *, in_detail: bool) -> None:
         """Read the named services' counts from all collectors, and add their graphs to ``cached``."""
         catalogue, starts = self._services.catalogue, cached.starts
-        is_fine = starts.step in history.FINE_STEPS
+        is_fine = starts.step in history.FINE_STEPS  # steps shorter than the ledger's come from the engine's own counts
         # This maps the names in the ledgers to the requested names. The ledgers know the store's service as ``STORE``.
         queried = {STORE if name == catalogue.store else name: name for name in names} | {name: name for name in names}
         points, incidents = defaultdict(list), defaultdict(list)
         if not is_fine:
-            # The kind "tables" asks for the counts of good and bad requests.
             kinds = ("tables", "latency") if in_detail else ("tables",)
             for kind in kinds:
                 for point in await self._read_ledgers(kind, queried, starts, cached.missing):
@@ -253,4 +253,9 @@ class HistoryApi:
     async def _read_ledgers(
         self, kind: str, names: Collection[str], starts: range, missing: dict[str, str]
     ) -> list[Point]:
+        """Return the ledgers' counts for each name and step, and add the collectors that fail to ``missing``.
+
+        The ``kind`` "tables" asks for good and bad requests, "latency" for response times, and "cells" for the probes
+        of checks by location.
+        """
         return await read_points(self._engine.config, self._tls, kind, names, starts, missing=missing)

@@ -55,6 +55,7 @@ class PublishingApi:
         counts = (await self._content.situation()).part_counts
 
         def is_idle(part: Part) -> bool:
+            """Return whether the ledger has been read, and has no requests of a part that a page shows."""
             return counts is not None and not counts.sums_of(part.service, part.name)
 
         links = [self._link(page, map(str, filter(is_idle, parts_among(page.shown)))) for page in self._pages]

@@ -37,7 +37,7 @@ class _Cached(NamedTuple):
 
 
 class StatusPageApi:
-    """The content of all status pages. It reads the history of incidents once, and from then on only changes."""
+    """The content of all status pages. It reads all past incidents once, and later only those that may have changed."""
 
     def __init__(self, engine: Engine, database: EngineDatabase, services: ServicesApi, counts: DailyCounts) -> None:
         self._engine = engine
@@ -48,9 +48,11 @@ class StatusPageApi:
         self.part_counts = PublishedCounts(services.uptime, parts_on(self._pages.values()))
         self.by_contract: Callable[[StatusPage, Summary], Summary] | None = None
         """Puts a contract's figures in place of our own. It is set if any contract has its own definition."""
-        self._last_action = 0
         self._incidents: dict[str, Incident] = {}
         self._read_at = 0.0
+        """When ``_incidents`` was last brought up to date, or 0 before the first read."""
+        self._last_action = 0
+        """The number of the latest operator action that this read took into account."""
         self._cached: _Cached | None = None
         self._lock = asyncio.Lock()
 

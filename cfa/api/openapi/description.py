@@ -24,13 +24,14 @@ _SECURITY: dict[str, list[dict[str, list[str]]]] = {
     "operator token": [{"operator_token": []}],
     "standby": [{"pair_token": []}],
 }
+"""The credentials for each kind of access, of which any one is enough. In OpenAPI, ``{}`` makes them optional."""
 
 
 @cache
 def describe() -> dict[str, Any]:
     """Return the body of ``GET /v1/openapi.json``."""
     used = [kind for route in ROUTES for kind in (route.response, route.pending, route.body, *route.query.values())]
-    kinds = [Error, *(kind for kind in used if not isinstance(kind, str))]
+    kinds = [Error, *(kind for kind in used if not isinstance(kind, str))]  # a string is a media type, without a schema
     schemas, components = build_schemas(kinds)
     schema_of = dict(zip(kinds, schemas, strict=True))
     paths: dict[str, dict[str, Any]] = {}

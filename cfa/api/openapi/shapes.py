@@ -11,11 +11,13 @@ from fivenines_core.wire.service_points import MAX_SERVICES
 
 
 def _object(title: str, doc: str = "", /, *, optional: tuple[str, ...] = (), **fields: Any) -> type:
+    """Return a Struct type with a field for each keyword. The fields named in ``optional`` may be absent."""
     specs = [(name, kind, UNSET) if name in optional else (name, kind) for name, kind in fields.items()]
     return defstruct(title, specs, kw_only=True, namespace={"__doc__": doc})
 
 
 def _list(item: Any) -> Any:
+    """Return ``list[item]``. A type checker rejects that expression where ``item`` is a type made by ``_object``."""
     return list[item]
 
 

@@ -67,15 +67,19 @@ class PeopleApi:
         """Raise :class:`RequestRejected` unless a token or a session allows the request. Only the token manages people."""
         if request.path.startswith(("/v1/users", SUBSCRIBERS_PATH)):
             self._access.check_write(request)
-        elif not _session_of(request):
+            return
+        if not _session_of(request):
             self._access.check(request)
-        elif (user := await self._user(request)) and request.method not in READ_METHODS:
-            if user.role != "operator":
-                raise RequestRejected(403, "viewer", f"{user.name} is a viewer, and may only read")
-            # Every change names its author in ``by``, and nobody may act under another person's name.
-            by = request.query.get("by") if request.method == "DELETE" else (await json_body(request, _Author)).by
-            if by != user.name:
-                raise RequestRejected(403, "other_name", f"by must be the name of the signed-in user, {user.name}")
+            return
+        user = await self._user(request)  # this rejects a session that is unknown or has ended, also for a read
+        if request.method in READ_METHODS:
+            return
+        if user.role != "operator":
+            raise RequestRejected(403, "viewer", f"{user.name} is a viewer, and may only read")
+        # Every change names its author in ``by``, and nobody may act under another person's name.
+        by = request.query.get("by") if request.method == "DELETE" else (await json_body(request, _Author)).by
+        if by != user.name:
+            raise RequestRejected(403, "other_name", f"by must be the name of the signed-in user, {user.name}")
 
     async def _session_user(self, request: web.Request) -> User | None:
         return await self._database.run(self._database.use_session, _session_of(request), self._engine.real_time())
@@ -150,9 +154,8 @@ class PeopleApi:
             await self._submit(OperatorAction(kind="acknowledge", by=by, subject=sent.incident.id, services=services))
         facts = [(row.service, row.text) for row in message.services]
         facts += [(fact.label, fact.text) for fact in message.facts]
-        return json_response(
-            LinkedPage(sent.incident.id, message.title, message.lead, facts, body.confirm or not waiting)
-        )
+        is_acknowledged = body.confirm or not waiting
+        return json_response(LinkedPage(sent.incident.id, message.title, message.lead, facts, is_acknowledged))
 
     def _current_message(self, sent: Notification, alerts: list[AlertStatus]) -> Message:
         """Describe the services of a link as they are now. It may be opened long after its message was sent."""
@@ -167,7 +170,7 @@ class PeopleApi:
     async def _open_link(self, text: str) -> tuple[Notification, list[AlertStatus]]:
         """Return the message that carried an acknowledgement link, and the alerts that the link still covers."""
         database, engine = self._database, self._engine
-        link = LinkSigner(await database.run(database.signing_key), ()).verify(text)
+        link = LinkSigner(await database.run(database.signing_key), destinations=()).verify(text)
         sent = None
         if link is not None:
             sent = await database.run(database.notification, link.incident, link.notify, link.n, link.destination)

@@ -76,12 +76,16 @@ def service_days(
     common: Timeline | None = None,
     healthy: Iterable[Span] = (),
 ) -> tuple[Day, ...]:
-    """Return a service's days. One that misses the objective without an incident is put down to its maintenance.
+    """Return a service's days, each with its state and its figures.
+
+    A day that misses the objective without an incident or a disruption is shown as "maintenance" if it had any, and
+    otherwise as "degraded".
 
     Without a ``timeline``, as for the store, a day is judged by its counts.
     ``common`` is the timeline without any maintenance of single tenants, of which other customers must not learn.
     ``healthy`` holds the times in which a service without probes, a job, is known to have worked.
     """
+    # ``disrupted``, ``degraded``, ``maintained`` and ``operational`` are sets of indexes into the calendar.
     general = [impact for impact in impacts if impact.is_outage and not impact.is_limited_to_parts]
     disrupted = calendar.touched_by((failure.start, failure.end) for impact in general for failure in impact.unplanned)
     degraded = calendar.touched_by((failure.start, failure.end) for impact in impacts for failure in impact.unplanned)

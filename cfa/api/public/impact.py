@@ -118,8 +118,11 @@ def impact_of(
     """
     service = timeline.service
     affected = incident.affected_service(service)
-    recovered_at = (affected.recovered_at if affected else recovered_at) or inf
-    outages = [(start, recovered_at if end is None else end) for start, end in incident.outages(service)]
+    if affected:
+        recovered_at = affected.recovered_at
+    # An outage has no end while its incident waits to see whether a recovery lasts. The status page does not wait.
+    latest_end = recovered_at or inf
+    outages = [(start, latest_end if end is None else end) for start, end in incident.outages(service)]
     is_open = bool(outages) and outages[-1][1] == inf
     has_only_stop_left = False  # true if nothing fails any more, and the alert is open only for missing requests
     if known_failures is not None:
@@ -129,15 +132,15 @@ def impact_of(
         return impact_without_outage(incident, WholeService(service), is_open=is_open)
     first_start, _ = outages[0]
     last_start, last_end = outages[-1]
-    during = [window for window in windows if window.start < last_end and first_start < window.end]
-    covered = union([*planned_spans(incident, service, during, expand_scope, at), *followed])
+    overlapping = [window for window in windows if window.start < last_end and first_start < window.end]
+    planned = union([*planned_spans(incident, service, overlapping, expand_scope, at), *followed])
     is_of_traffic = bool(affected and affected.traffic)
     margin_seconds = TRAFFIC_MARGIN_SECONDS if is_of_traffic else ROUNDING_SECONDS
     unplanned: list[ImpactTime] = []
     rows: list[DowntimeRow] = []
     for outage, surroundings in zip(outages, _with_margins(outages, margin_seconds), strict=True):
         recorded = _recorded_rows(incident, outage, surroundings, timeline, at)
-        unplanned += _failures(incident, outage, recorded, timeline, planned=covered, at=at)
+        unplanned += _failures(incident, outage, recorded, timeline, planned=planned, at=at)
         rows += recorded
     # ``was_due`` is false if this service was not down for long enough to page, although another one was.
     is_outage = incident.severity == "page" and (affected is None or affected.was_due)
@@ -163,8 +166,10 @@ def planned_spans(
 ) -> list[Span]:
     """Return the times in which these windows, which overlap an incident, explain a service's failure in it."""
     affected = incident.affected_service(service)
-    planned = []
+    planned = []  # each window that explains the failure, with the time until which it does
     for window in windows:
+        # A window on the whole service explains any failure to its end. A narrower one, such as one on a single zone,
+        # explains a failure only for as long as that stays within the window's scope.
         whole_service = expand_scope({"service": service})
         failing = expand_scope({"service": service, **affected.scope} if affected else incident.scope)
         if window.mute.applies_to(incident.severity, incident.operations, whole_service):
@@ -175,6 +180,7 @@ def planned_spans(
         return []
     latest, _ = planned[-1]
     widened = (_widened(window, end, incident, service, is_latest=window is latest) for window, end in planned)
+    # Planned time that has not ended by ``at`` is left open, like the failure that it explains.
     return union((start // 1, inf if until > at else ceil(until)) for start, until in widened)
 
 
@@ -185,17 +191,17 @@ def followed_spans(incident: Incident, service: str, window: MaintenanceWindow, 
     """
     alert = next((alert for alert in incident.alerts if incident.service_of(alert) == service), None)
     outages = [(start, end or inf) for start, end in incident.outages(service)]
-    own = [(start, end) for start, end in outages if start < window.end and window.start < end]
+    in_window = [(start, end) for start, end in outages if start < window.end and window.start < end]
     # While the window still holds the service's page back, the failure is planned and has no end yet. If it has never
     # paged, it may have begun just before the window. Otherwise only its latest outage within the window is planned.
-    if alert and own and window.mute.id in alert.muted_by:
-        (first_start, _), (last_start, _) = own[0], own[-1]
+    if alert and in_window and window.mute.id in alert.muted_by:
+        (first_start, _), (last_start, _) = in_window[0], in_window[-1]
         is_planned_throughout = not alert.pages and window.start - MAX_LAG_SECONDS <= first_start
         planned_from = first_start if is_planned_throughout else max(window.start, last_start)
         return [(planned_from // 1, inf)]
     # Whatever has paged while the needed service was still down is not explained by it.
     paged_at = min((entry.at for entry in incident.timeline if entry.event == "paged"), default=inf)
-    return [(start, end) for start, end in down if clip(own, start, end) and end <= paged_at]
+    return [(start, end) for start, end in down if clip(in_window, start, end) and end <= paged_at]
 
 
 def _with_margins(outages: Sequence[Span], margin_seconds: float) -> list[Span]:
@@ -239,9 +245,11 @@ def _recorded_rows(
     """Return the record of one of an incident's outages, which lies within ``surroundings``."""
     earliest, latest = surroundings
     rows = _rows_of(incident, surroundings, timeline, at)
-    if not any(row.is_ongoing or row.ended_at >= latest for row in rows):
+    outlasts_margin = any(row.is_ongoing or row.ended_at >= latest for row in rows)
+    if not outlasts_margin:
         return rows
-    # A muted tenant may share the record, and go on failing after the incident has ended.
+    # A muted tenant may share the record, and go on failing after the incident has ended. The margin would then add
+    # that tenant's downtime, so the record is cut at the outage's own end.
     _, ended_at = outage
     return _rows_of(incident, (earliest, min(latest, ended_at + ROUNDING_SECONDS)), timeline, at)
 
@@ -269,7 +277,7 @@ def failed_times(outages: Iterable[DowntimeRow], timeline: Timeline) -> list[Spa
 
 
 def was_down(outage: DowntimeRow, seconds: float) -> bool:
-    """Return whether an outage that no check saw failed at least half of the requests, and cost ``seconds``."""
+    """Return whether an outage that no check saw failed at least half of the requests, and cost ``seconds`` or more."""
     if not outage.seen_by or "checks" in outage.seen_by:
         return False
     return outage.downtime_seconds >= max(seconds, DOWN_SHARE * (outage.ended_at - outage.began_at))
@@ -303,6 +311,7 @@ def _widened(window: MaintenanceWindow, end: float, incident: Incident, service:
     only if a probe has failed after it, not because the first successful probe came later.
 
     If the outage has not outlasted the window, all the rest of it is planned, and the result ends at ``inf``.
+    ``end`` is the time until which the window explains the failure: its own end, or when the failure spread beyond it.
     ``is_latest`` says whether this is the last of the windows that explain the failure.
     """
     start = window.start
@@ -311,7 +320,8 @@ def _widened(window: MaintenanceWindow, end: float, incident: Incident, service:
             start = min([start, *(failed_at for failed_at, _ in outages_in(episode, service))])
     if incident.state == "open":
         # Triage keeps an incident muted until the first failure after the window.
-        has_outlasted = not (is_latest and end == window.end and window.mute.id in incident.muted_by)
+        is_still_muted = is_latest and end == window.end and window.mute.id in incident.muted_by
+        has_outlasted = not is_still_muted
     else:
         has_outlasted = incident.recovery is None or incident.recovery.last_failure_at >= end
     return start, end if has_outlasted else inf

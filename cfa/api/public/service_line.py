@@ -58,6 +58,8 @@ def service_line(
     row = situation.board.row(situation.numbers[name])
     objective = row.objective if target is None else target
     timeline = situation.book.timeline(name)
+    # Maintenance or an exclusion for one tenant changes the uptime, but other customers must not learn of it.
+    # ``common`` is the timeline without those, or None if there are none.
     common = situation.book.common_timeline(name) if row.has_uptime else None
     jobs = situation.evaluator.jobs.jobs
     limited = _incidents_of_parts(situation, name)
@@ -86,8 +88,6 @@ def service_line(
         common=common,
         healthy=job.healthy_spans(situation.at) if job else (),
     )
-    # Maintenance or an exclusion for one tenant changes the uptime, but other customers must not learn of it.
-    # ``common`` is the timeline without those, or None if there are none.
     of_everybody = common or timeline
     end = ceil(situation.at)
     excused = Uptime() if row.uptime is None else of_everybody.uptime(end - BUDGET_SECONDS, end, objective)

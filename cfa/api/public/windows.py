@@ -65,11 +65,13 @@ class PageWindows:
         scope = self._situation.evaluator.triage.expand_scope(mute.scope)
         if not fnmatchcase(self._config.region, scope["region"]):
             return []
+        # Work on one tenant may affect the line of its whole service, but not the line of another tenant.
         names = [name for name in self._names if isinstance(name, WholeService) or _includes_all_of(mute, name)]
         if "service" not in scope:
             return names
-        services = (name for name in names if name.service != self._situation.store_name)
-        return [name for name in services if matches("service", scope["service"], name.service)]
+        # The store's line stands for the tables that belong to no service, so not even the pattern ``*`` includes it.
+        without_store = (name for name in names if name.service != self._situation.store_name)
+        return [name for name in without_store if matches("service", scope["service"], name.service)]
 
     def follow(self, incident: Incident, name: ServiceOrPart) -> list[Span]:
         """Return the times of a failure that maintenance on a needed service explains.
@@ -104,6 +106,10 @@ class PageWindows:
         return "service" not in self._situation.evaluator.triage.expand_scope(mute.scope)
 
     def _is_announced_as_infrastructure(self, mute: Mute) -> bool:
+        """Return whether the page announces the work without naming a service.
+
+        A ``table`` in the scope may be one tenant's, so only the main page announces such work.
+        """
         is_in_region = fnmatchcase(self._config.region, mute.scope.get("region", "*"))
         may_name_a_tenant = "table" in mute.scope and self._page != MAIN_PAGE
         return is_in_region and self._is_infrastructure(mute) and not may_name_a_tenant
