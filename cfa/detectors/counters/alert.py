@@ -62,15 +62,20 @@ class CounterAlert(msgspec.Struct, kw_only=True):
     was_reported: bool = field(default=True, name="is_known")
     """True if the failure was reported, either by its own incident or by another incident that explains it."""
     log_e: float = 0.0
-    """The strongest row's ``log_evidence`` minus its ``log_threshold``."""
+    """The strongest row's ``log_evidence`` minus its ``log_threshold``. From 0 up, that row is significant alone."""
     log_evidence: float = field(default=0.0, name="log_m")
+    """The logarithm of that row's score in the statistical test, which grows with its failures."""
     log_threshold: float = field(default=0.0, name="log_a")
+    """The logarithm of the score from which that row's failures are more than chance."""
     worst_burst: int = field(default=0, name="worst")
     """The highest failure count in two consecutive ticks. That burst may be a fail-over, so it is discounted."""
     latest_failures: int = field(default=0, name="lately")
     """The failures in the latest tick."""
     run_began_at: Timestamp = field(default=NEVER, name="spell_at")
-    """The start of the current run of failures. It moves on after a pause, and past those that a cause explains."""
+    """The start of the failures that another incident, a *cause*, must explain in order to keep this alert from paging.
+
+    After a pause in the failures, it is set to the next failure. When a cause is found, it is set to the latest one.
+    """
     failed_at: Timestamp = NEVER
     """The time of the last failure."""
     tail: int = 0
@@ -106,7 +111,8 @@ class CounterAlert(msgspec.Struct, kw_only=True):
     def recount(self, counter_set: CounterSet, *, after: float, since: float | None = None) -> None:
         """Recompute the counts from the last hour's slots, starting at ``since``.
 
-        If ``since`` is None, start at the estimated change point among the slots from the time ``after`` on.
+        If ``since`` is None, start at the estimated change point among the slots from the time ``after`` on. If the
+        failures have paused since then for long enough to close an alert, start with their last run instead.
         """
         slots = [slot for slot in _recent_slots(counter_set, self.rows) if slot.at >= (since or after)]
         if since is None:
@@ -116,9 +122,11 @@ class CounterAlert(msgspec.Struct, kw_only=True):
         self._add_slots(slots)
 
     def _add_slots(self, slots: list[SlotTotals]) -> None:
+        """Add the counts of past slots, oldest first, and move the start back if they show an earlier failure."""
         self.good += sum(slot.good for slot in slots)
         self.bad += sum(slot.bad for slot in slots)
         failures = [slot.bad for slot in slots] + [0]  # the zero gives a single slot a partner
+        # When the alert is widened, the worst burst of the new rows is added to that of the old ones.
         self.worst_burst += max((first + second for first, second in pairwise(failures)), default=0)
         failing = [slot.at for slot in slots if slot.bad]
         for at in failing:
@@ -143,7 +151,10 @@ class CounterAlert(msgspec.Struct, kw_only=True):
         return good, bad
 
     def has_failing_part(self, tick: TickResult, counter_set: CounterSet) -> bool:
-        """Return whether a part still fails about as badly as the alert did. Large tenants must not hide a small one."""
+        """Return whether one of the alert's parts has failed in this tick at half the alert's failure ratio, or more.
+
+        In the alert's totals, the recovery of large tenants would hide a small one that still fails.
+        """
         if tick.bad is None:
             return False
         parts = self.rows[counter_set.is_part[self.rows]]
@@ -154,7 +165,8 @@ class CounterAlert(msgspec.Struct, kw_only=True):
         return bool(np.any(is_more_than_chance & (bad >= requests * self.failure_ratio / 2)))
 
     def _record_failure_time(self, at: float) -> None:
-        if at - self.failed_at > QUIET_SECONDS[0]:
+        follows_pause = at - self.failed_at > QUIET_SECONDS[0]  # the shortest quiet time that can close an alert
+        if follows_pause:
             self.run_began_at = at
         self.failed_at = at
 
@@ -178,6 +190,8 @@ class CounterAlert(msgspec.Struct, kw_only=True):
 
     def quiet_seconds_needed(self, counter_set: CounterSet) -> float:
         """Return the time without failures after which the alert may close.
+
+        The time is taken from ``QUIET_SECONDS``, and grows with each return of the failure.
 
         Prometheus reports each pod of a service once per scrape interval, and the healthy pods in between. A route must
         therefore stay quiet for clearly longer than the recent pauses between its failures.
@@ -205,6 +219,7 @@ class CounterAlert(msgspec.Struct, kw_only=True):
         if not rows:
             return False
         bad, requests = _totals(counter_set, np.array(sorted(rows), np.int64), self.since, self.failed_at)
+        # The other vantage must count a few failures, and a certain fraction of those that this alert's ratio predicts.
         return bad >= max(MIN_CONFIRMING_FAILURES, MIN_CONFIRMING_FRACTION * self.failure_ratio * requests)
 
     def burned_fraction(self, counter_set: CounterSet) -> float:
@@ -219,11 +234,12 @@ class CounterAlert(msgspec.Struct, kw_only=True):
         failures after a fail-over would look like a trend.
         """
         worst = min(self.worst_burst, self.bad)
-        other_requests = self.attempts + self.tail - worst
+        requests = self.attempts + self.tail  # ``attempts`` leaves out the successes since the last failure
+        other_requests = requests - worst
         other_ratio_low = jeffreys_interval(self.bad - worst, other_requests)[0] if other_requests else 0.0
         trend = FailureTrend(
             failures=worst + other_ratio_low * other_requests,
-            attempts=self.attempts + self.tail,
+            attempts=requests,
             tail=self.tail,
             worst=worst,
             seconds=self._elapsed_seconds(counter_set),

@@ -55,7 +55,15 @@ class WindowAssessment:
             self._recompute_chunk(windows.sums[GOOD][:, chunk], windows.sums[BAD][:, chunk], p0, chunk)
 
     def _recompute_chunk(self, good: Counts, bad: Counts, p0: Floats | float, chunk: slice) -> None:
-        """Apply :func:`cfa.statistics.objective.verdict` to some rows. Each window adds a segment to the last one."""
+        """Apply :func:`cfa.statistics.objective.verdict` to the rows in ``chunk``.
+
+        ``good[w]`` and ``bad[w]`` hold only what window ``w`` has beyond the next shorter one, so the loop keeps
+        running totals: ``valid`` of all requests, and ``failed`` of the bad ones.
+
+        A row within its allowance is OK, if it has enough requests. A row over its allowance is in breach if that
+        cannot be chance. Every other row with requests has not enough evidence.
+        """
+        # With this many requests, a row that fails at the allowed ratio has an even chance of showing a failure.
         requests_for_ok = log(2) / p0
         valid = np.zeros(good.shape[1], np.int64)
         failed = np.zeros(good.shape[1], np.int64)
@@ -66,7 +74,7 @@ class WindowAssessment:
                 any_bad = True
                 failed += bad[w]
                 valid += bad[w]
-            verdict, burn = self.verdict[w, chunk], self.burn[w, chunk]
+            verdict, burn = self.verdict[w, chunk], self.burn[w, chunk]  # views, which are written in place
             observed = valid > 0
             # Adding the two masks gives the verdict's code: 0 is unobserved, 1 is not enough evidence, and 2 is OK.
             verdict[:] = observed
@@ -103,8 +111,8 @@ def is_breach(failures: Counts, attempts: Counts, allowed: Floats) -> NDArray[np
     limit = -log(VERDICT_ALPHA)
     ratio = failures / attempts
     with np.errstate(divide="ignore", invalid="ignore"):
-        rest = np.where(failures < attempts, (attempts - failures) * np.log((1 - ratio) / (1 - allowed)), 0.0)
-    nats = failures * np.log(ratio / allowed) + rest
+        of_successes = np.where(failures < attempts, (attempts - failures) * np.log((1 - ratio) / (1 - allowed)), 0.0)
+    nats = failures * np.log(ratio / allowed) + of_successes  # n·KL
     breached = nats >= limit
     close = np.flatnonzero(~breached & (nats >= limit - CHERNOFF_MARGIN_NATS))
     if len(close):
@@ -124,7 +132,11 @@ CHERNOFF_MARGIN_NATS = 12.0
 
 
 def _log_tail(failures: Counts, attempts: Counts, allowed: Floats) -> Floats:
-    """Return the logarithm of :func:`cfa.statistics.objective.binomial_tail`, vectorized."""
+    """Return the logarithm of :func:`cfa.statistics.objective.binomial_tail`, vectorized.
+
+    ``first`` is the log probability of exactly ``failures``. Each further term of the tail is at most ``ratio`` times
+    the one before, so a geometric series bounds their sum. If the terms do not shrink, the tail counts as 1.
+    """
     f, n = failures.astype(np.float64), attempts.astype(np.float64)
     choose = log_factorial(n) - log_factorial(f) - log_factorial(n - f)
     first = choose + f * np.log(allowed) + (n - f) * np.log1p(-allowed)

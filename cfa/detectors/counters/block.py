@@ -79,12 +79,14 @@ class RowBlock:
         self.assessment = WindowAssessment()
         self.hot: Rows = np.empty(0, np.int64)
         self._turn = 0
+        """The number of ticks with too many rows to update. It chooses the rows whose turn it is."""
 
     def reserve(self, allowed: Sequence[float]) -> None:
         """Append one row for each allowed failure ratio (p0) in ``allowed``."""
         first, self.rows = self.rows, self.rows + len(allowed)
         self.rings.reserve(self.rows)
         self.detector.reserve(self.rows)
+        # The detector lists each distinct ratio once, in ``allowed``. A row's ``level`` is its index in that list.
         levels = {p0: self.detector.level_of(p0) for p0 in dict.fromkeys(allowed)}
         self.detector.level[first : self.rows] = [levels[p0] for p0 in allowed]
 
@@ -96,6 +98,7 @@ class RowBlock:
         self.rings.advance(now)
         for slot in slots:
             self.rings.add(slot.at, slot.counts)
+        # Counts that arrive late go into the windows, but are no evidence, so that past failures page nobody.
         fresh = [slot for slot in slots if slot.at >= now - FRESH_SECONDS - TICK_SECONDS]
         evidence = self._update_evidence(
             sum_slots(fresh, GOOD), sum_slots(fresh, BAD), total_rows, false_pages_per_year
@@ -113,12 +116,24 @@ class RowBlock:
         bads, goods = _counts_at(bad, rows), _counts_at(good, rows)
         log_evidence = self.detector.update_rows(rows, bads, goods)
         if good is not None:
+            # The successes of the other rows are only noted here, and count at each row's next update.
             self.detector.add_successes(good)
         log_thresholds = self.threshold(rows, total_rows, false_pages_per_year)
-        keep = log_evidence - log_thresholds >= HOT_LOG_E
+        is_hot = log_evidence - log_thresholds >= HOT_LOG_E
         is_incomplete = len(rows) < len(due)
-        self.hot = union(minus(self.hot, rows), rows[keep]) if is_incomplete else rows[keep]
-        return RowEvidence(rows[keep], log_evidence[keep], log_thresholds[keep], bads[keep], goods[keep], is_incomplete)
+        if is_incomplete:
+            skipped_hot_rows = minus(self.hot, rows)  # they stay hot until their turn comes
+            self.hot = union(skipped_hot_rows, rows[is_hot])
+        else:
+            self.hot = rows[is_hot]
+        return RowEvidence(
+            rows=rows[is_hot],
+            log_evidence=log_evidence[is_hot],
+            log_thresholds=log_thresholds[is_hot],
+            bad=bads[is_hot],
+            good=goods[is_hot],
+            is_incomplete=is_incomplete,
+        )
 
     def _select_rows(self, due: Rows, failed: Rows) -> Rows:
         """Return all ``due`` rows or, if there are too many, every k-th one with an offset that rotates each tick.
@@ -163,7 +178,8 @@ class RowBlock:
         self.hot = next(arrays).copy()
         saved = {name: next(arrays) for name in BulkSequentialTest.ARRAYS}
         # ``level`` selects each row's objective. The saved one is only compared, because the current one applies.
-        changed = detector.allowed[detector.level[: self.rows]] != saved_allowed[saved.pop("level")]
+        saved_level = saved.pop("level")
+        changed = detector.allowed[detector.level[: self.rows]] != saved_allowed[saved_level]
         for name, array in saved.items():
             getattr(detector, name)[: self.rows] = array
         if changed.any():

@@ -43,6 +43,8 @@ def _is_cause(incident: Incident, at: float) -> bool:
 def _tables_of(incident: Incident) -> tuple[str | None, ...]:
     """Return the tables or services whose failures an incident can explain; None stands for any."""
     if incident.source is DetectorKind.CHECKS:
+        # ``was_due`` is false for a service that was not down for long enough to page. A service that has recovered is
+        # no cause while the incident goes on for others, but all of them linger after the incident has closed.
         return tuple(
             each.service
             for each in incident.affected
@@ -52,7 +54,9 @@ def _tables_of(incident: Incident) -> tuple[str | None, ...]:
 
 
 def _to_cause(incident: Incident, table: str | None) -> PossibleCause:
+    """Return the incident as a cause, with the highest share of a table's requests that it can explain as failing."""
     radius = incident.blast_radius
+    # ``extent`` is the fraction of the requests that pass through what fails, such as a third for one of three zones.
     extent = radius.share_of_operations or radius.share_of_region  # older stored incidents have only the latter
     # A failing storage node may lead all partitions of a small table, and so get all of that table's requests.
     if "node" in incident.scope:

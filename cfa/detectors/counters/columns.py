@@ -54,8 +54,10 @@ class PackedColumn:
         """Return the total count of ``rows``, which must be sorted."""
         if not len(rows):
             return 0
-        total = int(self.narrow[rows[: np.searchsorted(rows, len(self.narrow))]].sum(dtype=np.int64))
+        rows_in_narrow = rows[: np.searchsorted(rows, len(self.narrow))]
+        total = int(self.narrow[rows_in_narrow].sum(dtype=np.int64))
         if len(self.rows):
+            # Look up each row that has a remainder in ``rows``, and add the remainders of those that are found there.
             position = np.minimum(np.searchsorted(rows, self.rows), len(rows) - 1)
             total += int(self.extra[rows[position] == self.rows].sum())
         return total

@@ -3,6 +3,10 @@
 The counts are held in arrays with a *row* for each table's reads and one for its writes. A *roll-up* sums a group of
 tables, or all of them. Until the next tick, new counts wait in the ten-second slot in which the requests were made.
 
+The roll-ups of all tables are called *service-wide*, where "the service" is the database as a whole. The parts of the
+user's own services, such as ``api/acme``, have rows like tables. Each service's parts form one group, and are left out
+of the service-wide roll-ups. :mod:`cfa.detectors.counters.layout` says how rows and roll-ups are numbered.
+
 Time comes only from the feed's entries, so the same entries in the same order give the same results. Right after a tick
 no counts are waiting. A checkpoint made at that moment therefore corresponds to exactly one cursor in the feed.
 """
@@ -31,7 +35,11 @@ from fivenines_core.wire.column_batch import FeedHeader, Frame, Increments
 
 @dataclass(frozen=True, slots=True)
 class TickResult:
-    """The result of a tick. ``good`` and ``bad`` are each row's counts since the previous tick, or None if all zero."""
+    """The result of a tick.
+
+    ``tables`` and ``rollups`` list only the rows and roll-ups that have some evidence of failure, with that evidence.
+    ``good`` and ``bad`` are the counts of every row since the previous tick, or None if all are zero.
+    """
 
     at: int
     tables: RowEvidence
@@ -45,7 +53,11 @@ class TickResult:
         return good, bad
 
     def significant_among(self, row_mask: NDArray[np.bool_], rollup_mask: NDArray[np.bool_]) -> tuple[Rows, Rows]:
-        """Return the rows and the roll-ups that fail, judging only those of ``tables`` and ``rollups`` in the masks."""
+        """Return the rows and the roll-ups whose failures are more than chance, among those that the masks select.
+
+        ``row_mask`` has an element for each of ``tables.rows``, and ``rollup_mask`` one for each of ``rollups.rows``.
+        The two selections are judged as one list, because rows that fail together each need less evidence.
+        """
         rows = self.tables.rows[row_mask]
         rollups = self.rollups.rows[rollup_mask]
         significant = significant_mask(np.concatenate([self.tables.log_e[row_mask], self.rollups.log_e[rollup_mask]]))
@@ -67,7 +79,7 @@ class CounterSet:
         group_pattern: str | None = None,
         has_parts: Callable[[str | None], bool] = lambda _: False,
     ) -> None:
-        """Start without tables. ``has_parts`` tells the services that have parts from those that have tables."""
+        """Start without tables. ``has_parts`` says whether a service's rows count its parts, rather than tables."""
         self.table_index = TableIndex(objective, group_pattern)
         self.tables = RowBlock()
         self.rollups = RowBlock()
@@ -101,17 +113,20 @@ class CounterSet:
     def reserve(self) -> None:
         """Allocate rows for newly registered tables and groups."""
         table_index = self.table_index
+        # A block's ``rows`` is its number of rows, and so also the index of the first row that it lacks.
         new_subjects = range(layout.subject_of(self.tables.rows), len(table_index.tables))
         if not new_subjects:
             return
         self.tables.reserve([table_index.allowed(subject) for subject in new_subjects for _ in BOTH_SIDES])
 
+        # Note each new row's roll-up, and whether it is a part's. Each subject adds its reads' row, then its writes'.
         groups = np.array(table_index.group[new_subjects.start :], np.int64)
         rollups = np.column_stack([layout.group_rollup(groups, side) for side in BOTH_SIDES])
         self._rollup_of = np.concatenate([self._rollup_of, rollups.ravel()])
         are_parts = [self._has_parts(service_of(table)) for table in table_index.tables[new_subjects.start :]]
         self.is_part = np.concatenate([self.is_part, np.repeat(are_parts, ROWS_PER_PAIR)])
 
+        # Add a pair of roll-ups for each new group.
         new_groups = table_index.groups[layout.group_of(self.rollups.rows) :]
         self.rollups.reserve([self._allowed_in_group(group.name) for group in new_groups for _ in BOTH_SIDES])
         self.sums_parts = np.zeros(self.rollups.rows, np.bool_)
@@ -126,7 +141,10 @@ class CounterSet:
         return [self.table_index.tables[subject] for subject in layout.subject_of(rows).tolist()]
 
     def reset_evidence(self, rows: Rows) -> None:
-        """Clear the evidence of ``rows``, and of the roll-ups that are judged together with them."""
+        """Clear the evidence of ``rows``, and of the roll-ups that are judged together with them.
+
+        A part is judged with its own service's roll-up. A table is judged with all roll-ups of tables.
+        """
         self.tables.reset_evidence(rows)
         is_part = self.is_part[rows]
         self.rollups.reset_evidence(np.unique(self.rollup_of(rows[is_part])))
@@ -157,8 +175,9 @@ class CounterSet:
 
     def rollup_vantage(self, rollups: Rows) -> Rows:
         """Return the vantage index of each roll-up row."""
-        of_pairs = [*range(len(VANTAGES)), *(group.vantage for group in self.table_index.groups)]
-        return np.repeat(np.array(of_pairs, np.int64), ROWS_PER_PAIR)[rollups]
+        # The roll-ups come in pairs: first a service-wide pair for each vantage, and then a pair for each group.
+        vantage_by_pair = [*range(len(VANTAGES)), *(group.vantage for group in self.table_index.groups)]
+        return np.repeat(np.array(vantage_by_pair, np.int64), ROWS_PER_PAIR)[rollups]
 
     # --- Counts ---
 
@@ -263,11 +282,15 @@ class CounterSet:
         return TickResult(now, tables, rollups, sum_slots(slots, GOOD), sum_slots(slots, BAD))
 
     def _close_slot(self, slot: int) -> SlotCounts:
-        """Return a slot's pending counts, padded to include rows that were added later."""
-        kinds = enumerate(self._pending[slot])
-        return SlotCounts(
-            slot, tuple(None if counts is None else self._pending_counts(slot, kind)[:-1] for kind, counts in kinds)
-        )
+        """Return a slot's pending counts, with exactly one element for each row."""
+        by_kind: list[Counts | None] = []
+        for kind, counts in enumerate(self._pending[slot]):
+            if counts is None:
+                by_kind.append(None)
+            else:
+                padded = self._pending_counts(slot, kind)  # grown to include the rows that were added later
+                by_kind.append(padded[:-1])  # without the spare element
+        return SlotCounts(slot, tuple(by_kind))
 
     def _advance_to_slot(self, received_at: float, at: int) -> int:
         """Advance the feed time to ``received_at``, and return the slot for a count made in the second ``at``."""

@@ -1,6 +1,10 @@
 """Build the details of an incident about failing tables: summary text, statistics and affected tables (pure).
 
-The input is an alert, which lists the failing rows. A row is one table's reads or writes.
+The input is an alert, which lists the failing rows. A row is one table's reads or writes. The rows may
+also count the parts of a service, such as ``api/acme``, and the "failures" may be slow responses.
+
+"Side" has two meanings here. An incident's ``side`` says who sees the failure: the client, the server or both. A row's
+side, as in ``SIDES`` and ``side_of``, says whether it counts reads or writes.
 """
 
 from collections.abc import Sequence
@@ -135,7 +139,8 @@ def _evidence(alert: CounterAlert, counter_set: CounterSet, context: AlertContex
         log_threshold=alert.log_threshold,
         hosts=context.hosts,
         budget_burned=alert.burned_fraction(counter_set),
-        # Across all rows, chance reaches the threshold (log_e = 0) about false_pages times a year.
+        # ``log_e`` is the logarithm of the evidence divided by its threshold. Across all rows, chance reaches the
+        # threshold about ``false_pages`` times a year, and ten times the threshold a tenth as often.
         would_happen_once_in_years=once_in_years(alert.log_e - log(counter_set.false_pages)),
     )
 
@@ -165,6 +170,7 @@ def _worst_tables(alert: CounterAlert, counter_set: CounterSet) -> tuple[str, ..
     burn = np.nan_to_num(counter_set.tables.assessment.burn[FIVE_MINUTES, alert.rows])
     limit = 4 * MAX_TABLES_NAMED  # a table has two rows, so more rows are taken than tables will be named
     if len(burn) > limit:  # sorting a million rows to name fifty would take most of the tick
+        # ``cutoff`` is the lowest of the ``limit`` highest burn rates. Any number of rows may tie with it.
         cutoff = np.partition(burn, len(burn) - limit)[len(burn) - limit]
         chosen = np.concatenate([np.flatnonzero(burn > cutoff), np.flatnonzero(burn == cutoff)[:limit]])
     else:
@@ -216,9 +222,10 @@ def _summary(alert: CounterAlert, counter_set: CounterSet, context: AlertContext
 def _affected_text(alert: CounterAlert) -> str:
     """Return the beginning of the summary, such as "Table orders" or "3 parts of api"."""
     count = len(alert.subjects())
-    name = next(iter(alert.scope.values()))
+    name = next(iter(alert.scope.values()))  # a scope's first entry names the table, part, service or group
     if alert.kind == "table":
-        return name if "service" in alert.scope or service_of(name) else f"Table {name}"
+        is_service_or_part = "service" in alert.scope or service_of(name)
+        return name if is_service_or_part else f"Table {name}"
     if alert.kind == "group":
         return f"{count} parts of {name}" if "service" in alert.scope else f"{count} tables of {name}"
     if alert.kind == "tables":

@@ -74,17 +74,19 @@ class TableIncidents(AlertTracker):
             return []
         if any(alert.kind == "service" and within(rows, alert.rows).all() for alert in alerts):
             return []  # no scope is wider than the service
+        # The scope is chosen for all that fails: this tick's rows, and those of the open alerts.
         failing_rows: Rows = union(rows, *(alert.rows for alert in alerts))
         # If there were too many rows to test them all in this tick, ``rows`` may lack some.
         if tick.tables.is_incomplete and len(rollups):
             failing_rows = union(failing_rows, self._rows_behind_rollups(vantage, rollups, counter_set))
-        if not len(failing_rows):
+        if not len(failing_rows):  # only a roll-up shows the failure so far
             failing_rows = self._rows_behind_rollups(vantage, rollups, counter_set)
         kind, scope = self._choose_scope(vantage, distinct(subject_of(failing_rows)), rollups, counter_set)
         if kind == "table":
             for subject in distinct(subject_of(rows)).tolist():
                 self._assign_table(vantage, subject, rows, tick, counter_set)
             return []
+        # One alert takes in all the others: the one with the widest scope, and among equals the oldest.
         widest = max(alerts, key=lambda alert: (SCOPE_KINDS.index(alert.kind), -alert.since), default=None)
         if widest is not None:
             return self._widen_alert(widest, (kind, scope), failing_rows, tick, counter_set)
@@ -139,9 +141,10 @@ class TableIncidents(AlertTracker):
         """Add one table's failing rows to the open alert that covers the table, or start an alert for it."""
         table_rows = rows[subject_of(rows) == subject]
         for alert in self.open:
-            if alert.vantage == vantage and (
-                alert.kind != "table" or within(subject_of(table_rows), subject_of(alert.rows)).any()
-            ):
+            if alert.vantage != vantage:
+                continue
+            # An alert about several tables takes in any further one. An alert about one table takes only its rows.
+            if alert.kind != "table" or within(subject_of(table_rows), subject_of(alert.rows)).any():
                 alert.widen(table_rows, counter_set)
                 return
         name = counter_set.table_index.tables[subject]
@@ -163,18 +166,18 @@ class TableIncidents(AlertTracker):
         counter_set: CounterSet,
     ) -> list[IncidentEvent]:
         """Widen an alert to cover ``rows``, and fold the vantage's other open alerts into it."""
-        before = alert.scope
+        scope_before = alert.scope
         kind, scope = kind_and_scope
         alert.widen(rows, counter_set)
         if SCOPE_KINDS.index(kind) > SCOPE_KINDS.index(alert.kind):
             alert.kind, alert.scope = kind, scope
         others = [other for other in self.open if other is not alert and other.vantage == alert.vantage]
-        name = alert.incident.id if alert.incident else ""
-        events = [
-            event for other in others for event in self._close_alert(other, "folded", tick.at, counter_set, into=name)
-        ]
+        incident_id = alert.incident.id if alert.incident else ""
+        events = []
+        for other in others:
+            events += self._close_alert(other, "folded", tick.at, counter_set, into=incident_id)
         alert.children += [other.incident.id for other in others if other.incident is not None]
-        if alert.incident is not None and alert.scope != before:
+        if alert.incident is not None and alert.scope != scope_before:
             events += self._apply(alert, AlarmSignal.NEWS, "rescoped", tick.at, counter_set)
         return events
 
@@ -182,6 +185,7 @@ class TableIncidents(AlertTracker):
 def count_active_tables(counter_set: CounterSet, vantage: int) -> int:
     """Return the number of tables for which a vantage counted requests in the last hour."""
     burn = counter_set.tables.assessment.burn[HOUR, : counter_set.tables.rows]
+    # A row without requests has a burn rate of NaN. A table is idle if both of its rows, which are adjacent, have none.
     idle = np.isnan(burn).reshape(-1, ROWS_PER_PAIR).all(axis=1)
     is_table = ~counter_set.is_part[::ROWS_PER_PAIR]
     return int(np.count_nonzero(is_table & ~idle & (counter_set.table_index.vantages == vantage)))

@@ -89,10 +89,13 @@ class InheritedIncidents(AlertTracker):
         return any(service in self._standings[ticket.id].services for ticket in tickets)
 
     def has_reported(self, alert: CounterAlert, severity: Severity, counter_set: CounterSet) -> bool:
-        """Return whether incidents of at least this severity stand for a new alert."""
+        """Return whether inherited incidents of at least this severity already stand for a new alert's rows.
+
+        Each of its tables needs such an incident. If the alert is only about parts, one of them is enough.
+        """
         incidents = (self.standing_for(table, counter_set) for table in counter_set.names_of(alert.rows))
         are_reported = [incident is not None and incident.severity in (severity, "page") for incident in incidents]
-        # A new alert about parts is about one service's slowness, which has one incident for all of them.
+        # Only slowness still opens alerts about parts, and a slow service has one incident for all its parts.
         is_of_one_service = counter_set.is_part[alert.rows].all()
         return any(are_reported) if is_of_one_service else all(are_reported)
 
@@ -122,16 +125,21 @@ class InheritedIncidents(AlertTracker):
 
 
 def _owner(table: str) -> str:
+    """Return the service of a part, or ``STORE`` for a database table."""
     return service_of(table) or STORE
 
 
 def _covers(alert: CounterAlert, table: str, counter_set: CounterSet) -> bool:
-    """Return whether the failure of a part belongs to an alert that stands for its service."""
+    """Return whether an inherited alert accounts for the failures of ``table``, a part of one of its services.
+
+    It does if the part is one of its rows. An alert about several parts also covers any other that fails only mildly.
+    """
     if table in counter_set.names_of(alert.rows):
         return True
     if alert.kind == "table":
         return False
     # When a few percent of all requests fail, it takes long to show in a small tenant. That is no new failure.
+    # The part has a subject for each vantage that counts it.
     subjects = [numbers[table] for numbers in counter_set.table_index.number_of if table in numbers]
     ratios = [recent_ratio_low(counter_set, rows_of(subject)) for subject in subjects]
     return max(ratios, default=0.0) < min(PAGE_FAILURE_RATIO, MAX_RATIO_FACTOR * alert.failure_ratio)
@@ -149,7 +157,11 @@ def _services_named(incident: Incident) -> set[str]:
 
 
 def _services_reached(incident: Incident) -> set[str]:
-    """Return the services that an incident names, and those whose destinations may have got it all the same."""
+    """Return the services whose destinations may have been told of an incident.
+
+    Routes match every table in its blast radius, so it may have reached more services than it names, unless it was held
+    back.
+    """
     is_held_back = bool(incident.muted_by) and incident.paged_at is None
     if is_held_back:
         return _services_named(incident)
@@ -161,7 +173,10 @@ def _rows_of_services(alert: CounterAlert, services: set[str], counter_set: Coun
 
 
 def _narrow(alert: CounterAlert, services: set[str], counter_set: CounterSet) -> None:
-    """Leave only ``services`` in an alert, so that it reaches no further team, and its all-clear waits for none."""
+    """Remove all services but these from an alert.
+
+    The teams of the removed services are then not told of it, and its all-clear does not wait for their recovery.
+    """
     rows = _rows_of_services(alert, services, counter_set)
     if alert.incident is None or len(rows) in (0, len(alert.rows)):
         return
@@ -177,21 +192,25 @@ def _services_known_to_reader(alert: CounterAlert, incident: Incident, counter_s
     services = sorted(_services_named(incident))
     if incident.acknowledged_at is None or len(services) <= 1:
         return services
-    # When a service joined was not stored. It was named in the detector's first report after it had begun to fail.
+    # The time at which a service joined was not stored, so it is estimated. A service was named in the first event
+    # after it had begun to fail. It is therefore known if it began to fail before the last event up to the
+    # acknowledgement.
     assert alert.incident is not None
-    reports = [entry.at for entry in alert.incident.timeline if entry.at <= incident.acknowledged_at]
+    event_times = [entry.at for entry in alert.incident.timeline if entry.at <= incident.acknowledged_at]
+    last_event_at = max(event_times, default=incident.opened_at)
     starts = {
         service: _failing_since(_rows_of_services(alert, {service}, counter_set), alert.since, counter_set)
         for service in services
     }
-    # The service that failed first is known in any case.
-    known_until = max(max(reports, default=incident.opened_at) - TICK_SECONDS / 2, min(starts.values()))
+    # The starts are estimates, so half a tick is taken off as a margin. The first service to fail is known in any case.
+    known_until = max(last_event_at - TICK_SECONDS / 2, min(starts.values()))
     return [service for service in services if starts[service] <= known_until]
 
 
 def _failing_since(rows: Rows, not_before: float, counter_set: CounterSet) -> float:
     """Estimate from their counts when ``rows`` began to fail."""
     slots = list(counter_set.tables.rings.recent_slots(THIRTY_DAYS, rows))
+    # Drop the slots before the one in which ``not_before`` lies.
     begun_earlier = sum(at <= not_before for at, _, _ in slots)
     slots = slots[max(begun_earlier - 1, 0) :]
     if not any(bad for _, _, bad in slots):

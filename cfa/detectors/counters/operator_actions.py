@@ -34,13 +34,19 @@ class CounterTriage:
     def __init__(self, region: str, incidents: TableIncidents, counter_set: CounterSet) -> None:
         self._region, self._incidents, self._counter_set = region, incidents, counter_set
         self.triage = Triage(
-            Evidence(self._expand_scope, self._explaining_ids, lambda incident, *_: not incidents.is_quiet(incident))
+            Evidence(
+                expand_scope=self._expand_scope,
+                explaining_ids=self._explaining_ids,
+                is_failing=lambda incident, *_: not incidents.is_quiet(incident),
+            )
         )
         self.causes: tuple[PossibleCause, ...] = ()
         """The incidents from other detectors that had paged as of the last tick."""
         self._actions_to_replay: deque[tuple[RecordedAction, float]] = deque()
+        """The actions that the previous run applied, each with the tick after which it did so."""
         self._causes_to_replay: deque[CausesAtTick] = deque()
         self._committed_tick = 0.0
+        """The last tick whose effects the previous run has stored. The replay ends there."""
 
     def _expand_scope(self, scope: Mapping[str, str]) -> Mapping[str, str]:
         """Return ``scope`` together with the wider scopes that contain it, including the table's group."""
@@ -68,7 +74,7 @@ class CounterTriage:
 
     def start_replay(self, actions: Iterable[RecordedAction], inputs: TableInputs, at: float) -> None:
         """Queue the actions and causes that the previous process run recorded from tick ``at`` on, for replay."""
-        tick_of = dict(inputs.placed)
+        tick_of = dict(inputs.placed)  # by the action's number; only the actions that were applied have a tick
         self._actions_to_replay = deque(
             (recorded, tick_of[recorded.number]) for recorded in actions if recorded.number in tick_of
         )

@@ -10,6 +10,10 @@ so such tables are left to the canary detector. The second is the counts from st
 front of them have already counted the same requests.
 
 A *subject* is a table as one vantage counts it. It has a *row* in the count arrays for each side: reads and writes.
+
+The trackers (:mod:`cfa.detectors.counters.tracker`) follow the alerts and open their incidents. They call back to ask
+who reports an alert (``_alert_context``), and whether another incident, a *cause*, explains it. For example, a zone
+outage that has paged explains why many tables fail, so they open no incident of their own.
 """
 
 from collections import Counter
@@ -68,8 +72,8 @@ ONE_CUSTOMER_ALONE = "one_customer_alone"
 class FailureReports:
     """The hosts that report failures of one table's reads or writes.
 
-    ``customers`` and ``trusted`` map each host to its number of failures. ``calls`` and ``calls_failed`` count
-    clients' SDK calls; a call includes all its retries.
+    ``customers`` (the clients) and ``trusted`` map each host to its number of failures. ``calls`` and ``calls_failed``
+    count clients' SDK calls; a call includes all its retries.
     """
 
     customers: dict[str, int] = field(default_factory=dict)
@@ -83,7 +87,10 @@ class FailureReports:
     @property
     def is_one_client(self) -> bool:
         """True if the failures may be one client's own fault: no trusted host and no second client confirms them."""
-        return not self.trusted and sum(count >= CLIENT_VOTES for count in self.customers.values()) < 2
+        if self.trusted:
+            return False
+        clients_with_enough_failures = sum(failures >= CLIENT_VOTES for failures in self.customers.values())
+        return clients_with_enough_failures < 2
 
 
 class _StoredTables(TypedDict):
@@ -124,6 +131,7 @@ class RequestFailureDetector:
         self.counter_set = CounterSet(objective, false_pages_per_year, groups, inventory.has_traffic_alert)
         self.alerts = TableIncidents(region, self._alert_context, self._is_already_reported, self._has_ended_with_cause)
         self.inherited = InheritedIncidents(self._alert_context)
+        """The incidents about services' parts that an older release left open, until they close."""
         self._trackers: dict[str, AlertTracker] = {"inherited": self.inherited, "incidents": self.alerts}
         """All sets of alerts, by their key in a snapshot."""
         self._triage, self._probed_tables = triage, probed_tables
@@ -134,6 +142,7 @@ class RequestFailureDetector:
         self.dropped_requests = 0
         """The number of requests ignored because the limits left no room for their table or part."""
         self._failure_reports: dict[tuple[str, int], FailureReports] = {}
+        """The reports by the table's name and the side's index. Both vantages share one entry."""
         self._attempt_reporters: set[tuple[str, str]] = set()
         """The (client, table) pairs for which the client reports every single attempt.
 
@@ -144,6 +153,7 @@ class RequestFailureDetector:
         """Count a feed entry from a client or server."""
         if entry.vantage is Vantage.CANARY:
             return
+        # ``past`` has the hourly sums of older requests, read from a log or from the history in Prometheus.
         past = entry.traffic_times.past if entry.traffic_times else ()
         for parts in (*entry.by_part, *past):
             self._count_parts(parts, entry.received_at)
@@ -161,7 +171,10 @@ class RequestFailureDetector:
                     reports.calls_failed += bad
 
     def _should_count(self, series: Series) -> bool:
-        """Return whether to count a series: attempts always, calls only from hosts that report no attempts."""
+        """Return whether to count a series: attempts always, calls only from hosts that report no attempts.
+
+        A client that reports attempts is remembered here, so that its calls are left out from then on.
+        """
         reporter = (series.host, series.table)
         if series.level is Level.ATTEMPT and series.vantage is Vantage.CUSTOMER:
             self._attempt_reporters.add(reporter)
@@ -188,9 +201,11 @@ class RequestFailureDetector:
         series = parts.series
         subjects = self._subjects_by_part.setdefault((series.vantage, series.table), {})
         for outcome, by_part in parts.counts.items():
-            counts = by_part if by_part.keys() <= subjects.keys() else self._admit_parts(series, by_part, subjects)
+            are_all_known = by_part.keys() <= subjects.keys()
+            counts = by_part if are_all_known else self._admit_parts(series, by_part, subjects)
             self.counter_set.reserve()
-            rows = row_of(np.fromiter(map(subjects.get, counts), np.int64), SIDES.index(series.operation.side))
+            counted_subjects = np.fromiter(map(subjects.get, counts), np.int64)
+            rows = row_of(counted_subjects, SIDES.index(series.operation.side))
             self.counter_set.add_rows(at, parts.at, rows, KIND_OF[outcome], np.fromiter(counts.values(), np.int64))
             # This detector has incidents about parts only if an older release has left them open.
             if outcome.is_bad and self.inherited.open:
@@ -214,7 +229,8 @@ class RequestFailureDetector:
         table_index = self.counter_set.table_index
         if (subject := table_index.find_subject(vantage, table)) is not None:
             return subject
-        if self._inventory.has_traffic_alert(service_of(table)):
+        is_part = self._inventory.has_traffic_alert(service_of(table))
+        if is_part:
             if self._part_subjects >= MAX_PART_SUBJECTS:
                 return None
             self._part_subjects += 1
@@ -251,7 +267,10 @@ class RequestFailureDetector:
         return self.counter_set.table_index.name_of(row), side_of(row)
 
     def _refresh_muted_incidents(self) -> None:
-        """Keep the figures of muted incidents current. Each may page at any tick, because it has just got worse."""
+        """Update the figures of muted incidents at every tick, instead of once a minute.
+
+        An incident that a cause explains pages as soon as it gets worse, and that page should show the new figures.
+        """
         for alert in self.alerts.open:
             if alert.incident is not None and self._triage.view(alert.incident).muted_by:
                 details = details_of(alert, self.counter_set, self._alert_context(alert))
@@ -290,14 +309,17 @@ class RequestFailureDetector:
             return True
         # The other vantage may have an incident with the same scope. That one does not count while a cause explains
         # it, because it then pages nobody, and the cause does not explain this alert.
-        same = [other for other in self.alerts.all_incidents if other.state == "open" and other.scope == incident.scope]
-        return any(not self._triage.is_explained(other) for other in same)
+        same_scope = [
+            other for other in self.alerts.all_incidents if other.state == "open" and other.scope == incident.scope
+        ]
+        return any(not self._triage.is_explained(other) for other in same_scope)
 
     def _has_ended_with_cause(self, alert: CounterAlert, at: int) -> bool:
         """Return whether an incident that explains the alert has closed, and the tables have failed less since then.
 
-        A table with few requests takes minutes to prove by itself that a zone's outage is over. A mild fault in that
-        time would inherit the outage's start, operations and failure ratio, and then its own cause could not explain it.
+        The alert is then closed early. Suppose that a zone's outage has failed a table with few requests, which would
+        take minutes to prove its recovery. If a second, mild fault came in that time, it would be added to the old
+        alert. It would have the outage's start, operations and failure ratio, and so would not match its real cause.
         """
         incident = self.alerts.draft_incident(alert, at, self.counter_set)
         # Take every cause since the first failure, because that may be long before the alert had enough evidence.
@@ -338,6 +360,7 @@ class RequestFailureDetector:
         """
         incident = alert.with_recent_ratio(incident, self.counter_set)
         incident = replace(incident, first_failure_at=max(incident.first_failure_at, alert.run_began_at))
+        # No incident from the same vantage's counts can be a cause, and neither can an inherited one.
         own_ids = self.alerts.ids_of(alert.vantage) | {old.id for old in self.inherited.all_incidents}
         others = (
             triaged.view(triaged.incident)
@@ -351,15 +374,18 @@ class RequestFailureDetector:
         return causes
 
     def adopt(self, incident: Incident, vantage: Vantage, tables: Iterable[str]) -> None:
-        """Take over an open incident that another detector opened, when an older snapshot is loaded."""
-        index, scope_table = VANTAGES.index(vantage), incident.scope.get("table")
-        subjects = [
-            self.counter_set.table_index.register(index, table) for table in ([scope_table] if scope_table else tables)
-        ]
+        """Take over an open incident that another detector opened, when an older snapshot is loaded.
+
+        If the incident's scope names no table, it becomes a service-wide alert about all ``tables``.
+        """
+        vantage_index = VANTAGES.index(vantage)
+        scope_table = incident.scope.get("table")
+        failing_tables = [scope_table] if scope_table else tables
+        subjects = [self.counter_set.table_index.register(vantage_index, table) for table in failing_tables]
         self.counter_set.reserve()
         evidence = incident.evidence
         alert = CounterAlert(
-            vantage=index,
+            vantage=vantage_index,
             kind="table" if scope_table else "service",
             scope=incident.scope,
             rows=np.array(

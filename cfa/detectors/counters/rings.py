@@ -78,6 +78,7 @@ class SegmentedWindows:
         self.sums: list[Counts] = [np.zeros((len(SEGMENTS), self.capacity), np.int64) for _ in range(KINDS)]
         self.chunks_made = 0
         self._scratch = np.zeros(self.capacity, np.int64)
+        """The work array in which chunks are added up when they are merged."""
         self._packed: dict[int, list[Any]] = {}
         """The serialized columns of each chunk by its number, which :meth:`state` reuses."""
 
@@ -111,7 +112,9 @@ class SegmentedWindows:
         """Shift all counts ``seconds`` earlier after the clock was set back, to within one slot width."""
         self.now -= seconds
         for i, segment in enumerate(SEGMENTS):
-            self.slots[i] = {(slot * segment.width - seconds) // segment.width: p for slot, p in self.slots[i].items()}
+            self.slots[i] = {
+                (slot * segment.width - seconds) // segment.width: chunks for slot, chunks in self.slots[i].items()
+            }
 
     def _oldest_slot(self, segment: int) -> int:
         width = SEGMENTS[segment].width
@@ -196,9 +199,10 @@ class SegmentedWindows:
 
     def state(self) -> dict[str, Any]:
         """Return the state to store in a snapshot. Chunks are immutable, so each is serialized only once."""
-        before, self._packed = self._packed, {}
+        already_packed = self._packed
+        self._packed = {}  # rebuilt, so that it drops the chunks that have been merged or have expired
         for chunk in (chunk for slots in self.slots for chunks in slots.values() for chunk in chunks):
-            self._packed[chunk.number] = before.get(chunk.number) or [
+            self._packed[chunk.number] = already_packed.get(chunk.number) or [
                 _serialize_column(column) for column in chunk.columns
             ]
         slots = [

@@ -56,6 +56,7 @@ class SlowSpell(msgspec.Struct):
 
     table: ServiceName
     endpoint: str
+    """The name of the check, or empty for other responses."""
     since: Timestamp
     last_at: Timestamp = NEVER
     latency: list[int] = []
@@ -64,12 +65,18 @@ class SlowSpell(msgspec.Struct):
 
     def example(self, limit_ms: float) -> FailureExample:
         """Return the spell as an example for an incident, with its start and the bounds of its median latency."""
-        bucket = bisect_left(list(accumulate(self.latency)), sum(self.latency) / 2)
-        bounds = (0.0, *latency_bounds(limit_ms))[bucket : bucket + 2]
-        # The last bucket has no upper bound, and ``high`` is then empty.
-        low, *high = (f"{ms / 1000:g} s" if ms >= 1000 else f"{ms:g} ms" for ms in bounds)
-        detail = f"typically {low} to {high[0]}" if high else f"typically over {low}"
+        median_bucket = bisect_left(list(accumulate(self.latency)), sum(self.latency) / 2)
+        lower_bounds = (0.0, *latency_bounds(limit_ms))  # each bucket ends where the next begins
+        low = _latency_text(lower_bounds[median_bucket])
+        if median_bucket + 1 < len(lower_bounds):
+            detail = f"typically {low} to {_latency_text(lower_bounds[median_bucket + 1])}"
+        else:
+            detail = f"typically over {low}"
         return warning_example(self.since, "slow", self.endpoint or self.table, detail)
+
+
+def _latency_text(ms: float) -> str:
+    return f"{ms / 1000:g} s" if ms >= 1000 else f"{ms:g} ms"
 
 
 class _StoredSlowness(StoredCounters):
@@ -81,7 +88,7 @@ class _StoredSlowness(StoredCounters):
 class SlowResponseDetector(RequestFailureDetector):
     """A counter detector that counts responses within the latency limit as good and slower ones as bad.
 
-    Failed requests are not counted.
+    Failed requests are not counted. Wherever the base class speaks of failures, it means slow responses here.
     """
 
     stored_type = _StoredSlowness
@@ -95,12 +102,15 @@ class SlowResponseDetector(RequestFailureDetector):
         inventory: Inventory,
     ) -> None:
         objectives = {table: latency_objective.objective for table, latency_objective in slow.items()}
-        super().__init__(
-            (region, Objective(max(objectives.values()), objectives), false_pages_per_year, None), triage, inventory
-        )
+        default_objective = max(objectives.values())
+        group_pattern = None
+        settings = (region, Objective(default_objective, objectives), false_pages_per_year, group_pattern)
+        super().__init__(settings, triage, inventory)
         self._slow = slow
         self._spells: dict[tuple[str, str], SlowSpell] = {}
+        """The latest spell by its ``table`` and ``endpoint``."""
         self._places = SlowPlaces()
+        """The recent responses by zone and by version, which show where a service is slow."""
         self._trackers["slow_services"] = SlowServices(self._places, self._alert_context, self._is_already_reported)
 
     def _limit(self, table: str) -> float | None:
@@ -129,7 +139,8 @@ class SlowResponseDetector(RequestFailureDetector):
         check = series.endpoint if series.vantage is Vantage.CANARY and is_check(series.operation) else None
         key = (counted_name(series), check or "")
         spell = self._spells.get(key)
-        if any(slow) and (spell or len(self._spells) < MAX_SUBJECTS):
+        has_room = spell is not None or len(self._spells) < MAX_SUBJECTS
+        if any(slow) and has_room:
             if spell is None or spell.is_over:
                 spell = self._spells[key] = SlowSpell(*key, at)
             only_slow = [0] * fast_buckets + [*slow]
@@ -149,12 +160,12 @@ class SlowResponseDetector(RequestFailureDetector):
 
     def slow_names(self) -> set[str]:
         """Return the parts, such as ``api/acme``, that are slow in a ticket or page. ``api/`` stands for the checks."""
-        # After a restart, ``burn`` has no rows until the first tick.
+        # A burn rate of at most 1 meets the objective. After a restart, ``burn`` has no rows until the first tick.
         fast_rows = np.flatnonzero(self.counter_set.tables.assessment.burn[FIVE_MINUTES] <= 1)
         names: set[str] = set()
         for alert in self._trackers["slow_services"].open:
             if alert.incident and alert.incident.severity != "watch":
-                # An alert keeps every part until all have recovered.
+                # An alert keeps every part until all have recovered, so those that are fast again are left out here.
                 names.update(self.counter_set.names_of(np.setdiff1d(alert.rows, fast_rows)))
         return names
 

@@ -74,6 +74,10 @@ class SlowPlaces:
 
 
 def _only_slow_place(places: list[PlaceCounts], allowed: float) -> str | None:
+    """Return the place with the most slow responses, if it is clearly slower than the others together.
+
+    It needs more than one slow response, and more than ``allowed``. The others need enough responses to compare with.
+    """
     if not places:
         return None
     *others, worst = sorted(places, key=lambda place: place.slow)

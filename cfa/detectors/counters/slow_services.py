@@ -59,7 +59,10 @@ class SlowServices(AlertTracker):
         return events
 
     def _scope_of(self, alert: CounterAlert, counter_set: CounterSet) -> dict[str, str]:
-        """Return the alert's scope. An open incident may lose its zone or version, but never gains one."""
+        """Return the alert's scope. An open incident may lose its zone or version, but never gains one.
+
+        ``places`` names the zone and the version in which the slow responses are concentrated now, if they are.
+        """
         service = _service_of(alert)
         first, *others = set(counter_set.names_of(alert.rows))
         is_one_part = not others and not _is_of_checks(first)
@@ -79,6 +82,7 @@ class SlowServices(AlertTracker):
         return same[-1] if same else None
 
     def _severity(self, alert: CounterAlert, counter_set: CounterSet) -> tuple[Severity, str]:
+        """Return the severity and its reason. Only the checks can page; slow real requests give a ticket."""
         severity, reason = super()._severity(alert, counter_set)
         check_rows = alert.rows[[_is_of_checks(name) for name in counter_set.names_of(alert.rows)]]
         if len(check_rows) == len(alert.rows):
@@ -106,16 +110,20 @@ def _service_of(alert: CounterAlert) -> str:
 
 def _slow_rows_by_service(tick: TickResult, counter_set: CounterSet) -> dict[str, Rows]:
     """Return the rows of each service that the tick shows to be slow."""
-    # ``groups`` has the group's name for each roll-up. A service's parts form a group with the service's name. The
-    # service-wide roll-ups come first, and belong to no group.
+    # A service's parts form a group with the service's name, and each group has a roll-up for reads and one for writes.
+    # The roll-ups of all database tables (``SERVICE_ROWS``) come first, and belong to no group.
     names = [group.name for group in counter_set.table_index.groups for _ in BOTH_SIDES]
-    groups = np.array([""] * SERVICE_ROWS + names)
+    group_of_rollup = np.array([""] * SERVICE_ROWS + names)
+    # The tick lists only the rows and roll-ups that have some evidence, so only their services need to be judged.
     rollups_of_rows = counter_set.rollup_of(tick.tables.rows)
-    with_evidence = np.union1d(rollups_of_rows, tick.rollups.rows)
+    rollups_with_evidence = np.union1d(rollups_of_rows, tick.rollups.rows)
+    rollups_of_services = rollups_with_evidence[counter_set.sums_parts[rollups_with_evidence]]
     slow_rows = {}
-    of_services = with_evidence[counter_set.sums_parts[with_evidence]]
-    for service in np.unique(groups[of_services]).tolist():
-        rows, rollups = tick.significant_among(groups[rollups_of_rows] == service, groups[tick.rollups.rows] == service)
+    for service in np.unique(group_of_rollup[rollups_of_services]).tolist():
+        rows, rollups = tick.significant_among(
+            row_mask=group_of_rollup[rollups_of_rows] == service,
+            rollup_mask=group_of_rollup[tick.rollups.rows] == service,
+        )
         if not len(rows):
             # Many small tenants may show together what none of them shows alone. So take the rows of the slow roll-ups
             # that have more slow responses than allowed.

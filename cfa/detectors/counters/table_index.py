@@ -54,6 +54,7 @@ class TableIndex:
         self._row_of = np.zeros(1024, np.int64)
         self.series = 0
         self._vantages = np.zeros(0, np.int64)
+        """A copy of ``vantage`` as an array, which :attr:`vantages` renews when subjects were added."""
 
     @property
     def row_of_series(self) -> NDArray[np.int64]:
@@ -99,11 +100,13 @@ class TableIndex:
         count = frame.header.count
         if count and int(frame.numbers[0]) != self.series:
             raise FrameError(f"requested series {self.series}, but got {int(frame.numbers[0])}")
+        # A page has a column for each label, with a text for each series. Turn three of them into arrays of numbers, in
+        # which -1 marks a text that is not evaluated here, such as the vantage "canary".
         columns = {column.dimension: column for column in frame.columns}
         vantage = _map_texts(columns.get("vantage"), count, {str(v): n for n, v in enumerate(VANTAGES)})
         side = _map_texts(columns.get("operation"), count, {str(o): SIDES.index(o.side) for o in OperationClass})
-        # A series without a level counts single attempts. In all three arrays, -1 marks a value that is not evaluated.
-        level = _map_texts(columns.get("level"), count, {str(Level.ATTEMPT): 0}, none=0)
+        # A series without a level counts single attempts.
+        level = _map_texts(columns.get("level"), count, {str(Level.ATTEMPT): 0}, if_missing=0)
         evaluated = (vantage >= 0) & (side >= 0) & (level >= 0)
         rows = np.full(count, NO_ROW, np.int64)
         subjects = self._register_subjects(columns.get("table"), vantage, evaluated)
@@ -132,11 +135,11 @@ class TableIndex:
             selected = evaluated & (vantage == v)
             if selected.any():
                 # Register each table once, in the order of its first series.
-                used, first = np.unique(codes[selected], return_index=True)
-                numbers = np.zeros(len(column.texts) + 1, np.int64)
-                for code in used[np.argsort(first)].tolist():
-                    numbers[code] = self.register(v, column.texts[code - 1])
-                subjects[selected] = numbers[codes[selected]]
+                used_codes, first_positions = np.unique(codes[selected], return_index=True)
+                subject_by_code = np.zeros(len(column.texts) + 1, np.int64)
+                for code in used_codes[np.argsort(first_positions)].tolist():
+                    subject_by_code[code] = self.register(v, column.texts[code - 1])
+                subjects[selected] = subject_by_code[codes[selected]]
         return subjects
 
     def register(self, vantage: int, table: str) -> int:
@@ -179,11 +182,14 @@ class TableIndex:
         self._append_series_rows(rows)
 
 
-def _map_texts(column: Texts | None, count: int, known: Mapping[str, Any], none: int = -1) -> NDArray[np.int64]:
-    """Map each row's text to a number through ``known``; unknown texts give -1, and missing ones ``none``."""
+def _map_texts(column: Texts | None, count: int, known: Mapping[str, Any], if_missing: int = -1) -> NDArray[np.int64]:
+    """Map the text of each of ``count`` series to a number through ``known``. An unknown text gives -1.
+
+    A column lists each of its texts once, and has a code for each series: 0 for no text, or n for ``texts[n - 1]``.
+    """
     if column is None:
-        return np.full(count, none, np.int64)
-    values = np.array([none, *(known.get(text, -1) for text in column.texts)], np.int64)
-    if column.codes is None:
-        return np.full(count, values[1] if column.texts else none, np.int64)
-    return values[column.codes]
+        return np.full(count, if_missing, np.int64)
+    number_by_code = np.array([if_missing, *(known.get(text, -1) for text in column.texts)], np.int64)
+    if column.codes is None:  # all series have the same text, or all have none
+        return np.full(count, number_by_code[1] if column.texts else if_missing, np.int64)
+    return number_by_code[column.codes]

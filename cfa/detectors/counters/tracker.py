@@ -2,6 +2,14 @@
 
 A failure is first tracked as an *alert*, and gets an incident once it has lasted long enough. Subclasses decide which
 rows share an alert. The terms are explained in :mod:`cfa.detectors.counters`.
+
+At each tick, :meth:`AlertTracker.evaluate`
+
+1. adds the tick's counts to the open alerts,
+2. starts or widens alerts for the rows that fail (``_cover_failing_rows``), and
+3. closes each alert, or else opens, escalates or refreshes its incident (``_evaluate_alert``).
+
+An alert is *quiet* while its latest ticks look like a recovery. It closes once that has lasted long enough.
 """
 
 from abc import ABC, abstractmethod
@@ -89,6 +97,7 @@ class AlertTracker(ABC):
 
     def evaluate(self, tick: TickResult, counter_set: CounterSet) -> list[IncidentEvent]:
         """Update the alerts from a tick's result, and return the incident events in order."""
+        # The (good, bad) counts of this tick are keyed by ``id``, because an alert is not hashable.
         tick_counts = {id(alert): alert.count_tick(tick) for alert in self.open}
         events = self._cover_failing_rows(tick, counter_set)
         for alert in list(self.open):
@@ -148,12 +157,16 @@ class AlertTracker(ABC):
         return []
 
     def _update_evidence(self, alert: CounterAlert, tick: TickResult) -> None:
-        """Record on the alert the strongest evidence among its rows."""
+        """Record on the alert the strongest evidence that any of its rows has had so far.
+
+        ``log_e`` is the logarithm of the evidence divided by its threshold, so a row is significant alone from 0 up.
+        """
         for evidence, rows in ((tick.tables, alert.rows), (tick.rollups, _service_rows(alert))):
             inside = within(evidence.rows, rows)
             if inside.any():
                 best = int(np.argmax(np.where(inside, evidence.log_e, -np.inf)))
                 log_e = float(evidence.log_e[best])
+                # A new alert has only zeros, which the first real evidence replaces even if its ``log_e`` is negative.
                 is_first_evidence = alert.incident is None and not alert.log_threshold
                 if is_first_evidence or log_e > alert.log_e:
                     alert.log_e = log_e
@@ -175,8 +188,9 @@ class AlertTracker(ABC):
         at = tick.at
         good, bad = tick_counts
         # Once requests stop, no recovery can show. So the alert closes after a pause much longer than their usual one.
-        request_gap = (alert.requested_at - alert.since) / max(1, alert.good + alert.bad)
-        if at - alert.requested_at >= max(VANISHED_SECONDS, PAUSES_VANISHED * request_gap):
+        usual_pause = (alert.requested_at - alert.since) / max(1, alert.good + alert.bad)
+        present_pause = at - alert.requested_at
+        if present_pause >= max(VANISHED_SECONDS, PAUSES_VANISHED * usual_pause):
             return "attempts_vanished"
         if not is_quiet_tick(bad, good + bad, alert.failure_ratio) or alert.has_failing_part(tick, counter_set):
             alert.quiet_good = alert.quiet_bad = 0
@@ -186,9 +200,12 @@ class AlertTracker(ABC):
             # The quiet period includes this tick's ten seconds.
             alert.quiet_since = float(at - TICK_SECONDS)
         alert.quiet_good, alert.quiet_bad = alert.quiet_good + good, alert.quiet_bad + bad
-        needed = alert.quiet_seconds_needed(counter_set)
         return close_reason(
-            at - alert.quiet_since, needed, alert.quiet_bad, alert.quiet_good + alert.quiet_bad, alert.failure_ratio
+            seconds=at - alert.quiet_since,
+            needed=alert.quiet_seconds_needed(counter_set),
+            failures=alert.quiet_bad,
+            attempts=alert.quiet_good + alert.quiet_bad,
+            failure_ratio=alert.failure_ratio,
         )
 
     def resolve(self, incident_id: str, counter_set: CounterSet, reason: str = RESOLVED) -> list[IncidentEvent]:
@@ -206,16 +223,19 @@ class AlertTracker(ABC):
         if not into:
             counter_set.reset_evidence(alert.rows)
         alert.closed_at = float(at)
-        # Try to open a ticket for a copy of the alert. If that gives no events, another incident reports this failure.
-        alert.was_reported = alert.incident is not None or not self._apply(
-            structs.replace(alert), AlarmSignal.TICKET, reason, at, counter_set
-        )
+        alert.was_reported = alert.incident is not None or self._is_reported_elsewhere(alert, reason, at, counter_set)
         self.closed = [*self.closed, alert][-MAX_CLOSED_KEPT:]
         if alert.incident is None:
             return []
         if into:
             alert.incident = replace(alert.incident, folded_into=into)
         return self._apply(alert, AlarmSignal.FOLD if into else AlarmSignal.CLEAR, reason, at, counter_set)
+
+    def _is_reported_elsewhere(self, alert: CounterAlert, reason: str, at: int, counter_set: CounterSet) -> bool:
+        """Return whether another incident reports the failure of an alert that has no incident of its own."""
+        # Try to open a ticket for a copy, so that the alert stays as it is. ``_apply`` refuses if it is reported.
+        copy = structs.replace(alert)
+        return not self._apply(copy, AlarmSignal.TICKET, reason, at, counter_set)
 
     def _apply(
         self, alert: CounterAlert, signal: AlarmSignal, reason: str, at: int, counter_set: CounterSet
@@ -278,9 +298,11 @@ def severity_of(alert: CounterAlert, counter_set: CounterSet) -> tuple[Severity,
     """Return the severity and its reason: a page if the failure is severe or endangers the budget, else a ticket."""
     if alert.quiet_since is not None:
         return "ticket", "evidence_not_sustained"
-    # A few requests may overstate the ratio by chance, so its lower confidence bound is used for them.
-    few = alert.attempts < MIN_ATTEMPTS_FOR_RATIO
-    failure_ratio = jeffreys_interval(alert.bad, alert.attempts)[0] if few and alert.attempts else alert.failure_ratio
+    if alert.attempts and alert.attempts < MIN_ATTEMPTS_FOR_RATIO:
+        # A few requests may overstate the ratio by chance, so its lower confidence bound is used for them.
+        failure_ratio, _ = jeffreys_interval(alert.bad, alert.attempts)
+    else:
+        failure_ratio = alert.failure_ratio
     if failure_ratio >= (SERVICE_PAGE_RATIO if alert.kind == "service" else PAGE_FAILURE_RATIO):
         return "page", "evidence_and_sustained_failure"
     if alert.projected_burn(counter_set) >= PAGE_BUDGET_FRACTION:
