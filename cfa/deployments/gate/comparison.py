@@ -65,12 +65,16 @@ class VersionComparison:
     def __init__(self, source: str, versions: Mapping[str, Counts], rollout: Rollout) -> None:
         self._source, self._rollout = source, rollout
         self._named = versions.get(rollout.version, no_counts())[rollout.start :]
+        """The requests that named the new version. Like ``_unnamed`` and ``_others``, they begin with the rollout."""
         self._unnamed = np.zeros_like(self._named)
+        """The requests that named no version. If the gate was given no version, they are in ``_named`` instead."""
         if rollout.version != UNNAMED and UNNAMED in versions:
             self._unnamed[_AFTER_RESTART] = versions[UNNAMED][rollout.start :][_AFTER_RESTART]
         self._others = other_version_counts(versions, rollout.version)[rollout.start :]
+        """The requests that named another version."""
         earlier = (counts for name, counts in versions.items() if name in rollout.predecessors)
         self._before = sum(earlier, no_counts())[: rollout.baseline_end]
+        """The requests from before the deployment, to the versions that it replaced."""
         self.saw_version = bool(self._named.any())
 
     def default_latency_objective(self) -> SlowObjective | None:
@@ -96,6 +100,7 @@ class VersionComparison:
         named, unnamed, others, before = (
             _bad_and_total(counts, limit_ms) for counts in (self._named, self._unnamed, self._others, self._before)
         )
+        # ``charged`` are the unnamed requests that count as the new version's.
         if not self.saw_version:
             charged = unnamed  # this source has nothing else to measure the version by
         elif limit_ms is None:
@@ -118,7 +123,7 @@ class VersionComparison:
             result="over objective" if evidence_above(bad, total, allowed) >= SUSPECT else "ok",
         )
 
-        # First compare with the other versions.
+        # The finding becomes "worse" if either of two comparisons shows that. First compare with the other versions.
         finished = named[_FINISHED]
         if _breaches(finished, allowed, others) and evidence_worse(finished, others[_FINISHED]) >= WORSE:
             return replace(finding, result="worse")
@@ -128,6 +133,7 @@ class VersionComparison:
         alone = (named + unnamed)[_FINISHED][ran_alone]
         had_requests = before[:, TOTAL] > 0
         just_before = before[had_requests][-JUST_BEFORE_SLOTS:]
+        # A service that was failing just before the deployment, or whose other versions fail too, has another fault.
         if _breaches(alone, allowed, before, just_before, others):
             bad_before, total_before = _sums(before)
             # The two periods have no slots in common, so each is compared as one total.

@@ -93,14 +93,13 @@ def decide(query: GateQuery, inputs: GateInputs) -> GateResponse:
     # Without a version to look for, all requests count as one version's, and only ``since`` divides old from new.
     if not query.version:
         sources = {source: {UNNAMED: sum(by_version.values(), no_counts())} for source, by_version in sources.items()}
-    since = None
-    if query.since is not None:
-        # Convert the time to a slot index. -1 means that the deployment began before the oldest slot.
-        since = min(max(int(query.since // SLOT_SECONDS) - oldest_slot(inputs.at), -1), SLOTS - 1)
-    rollout = infer_rollout(sources, query.version, since, query.bake / SLOT_SECONDS)
+    since_slot = None if query.since is None else _slot_index(query.since, now=inputs.at)
+    rollout = infer_rollout(sources, query.version, since_slot, start_up_slots=query.bake / SLOT_SECONDS)
     evidence, failure_bound = _collect_findings(sources, rollout, inputs)
-    # Add up the gaps between the version's responses. A long silence counts only as ``stale_seconds``.
-    baked = float(np.minimum(np.diff(rollout.answered) * SLOT_SECONDS, inputs.stale_seconds).sum())
+    # The version has been watched ("baked") for the sum of the gaps between the slots in which it responded. A long
+    # silence counts only as ``stale_seconds``.
+    gaps_seconds = np.diff(rollout.answered) * SLOT_SECONDS
+    baked = float(np.minimum(gaps_seconds, inputs.stale_seconds).sum())
     decision: Decision = "hold"
     if worse := next((finding for finding in evidence if finding.result == "worse"), None):
         decision = "roll_back"
@@ -131,6 +130,12 @@ def decide(query: GateQuery, inputs: GateInputs) -> GateResponse:
     )
 
 
+def _slot_index(at: float, now: float) -> int:
+    """Return the index of a time's slot: -1 if it is before the oldest slot, and the last if it is in the future."""
+    index = int(at // SLOT_SECONDS) - oldest_slot(now)
+    return min(max(index, -1), SLOTS - 1)
+
+
 def _collect_findings(sources: Sources, rollout: Rollout, inputs: GateInputs) -> tuple[list[GateFinding], float]:
     """Return each source's findings, and the highest of the sources' upper bounds on the failure ratio.
 
@@ -142,8 +147,9 @@ def _collect_findings(sources: Sources, rollout: Rollout, inputs: GateInputs) ->
         comparison = VersionComparison(source, versions, rollout)
         errors = comparison.evaluate(inputs.allowed)
         findings.append(errors)
-        # Canaries count even if no response names the version to them. Until some source has seen the version respond,
-        # nothing is ruled out, so the bound is 1.
+        # A source gives a bound only if it has seen the version. Canaries always give one if they have probed, even if
+        # no response has named the version. Until some source has seen it respond, nothing is ruled out: the bound is
+        # 1.
         if comparison.saw_version or (source == CANARIES and errors.total):
             bounds[source] = failure_ratio_bound(errors.bad, errors.total) if len(rollout.answered) else 1.0
         if slow := inputs.slow or comparison.default_latency_objective():
@@ -161,6 +167,7 @@ def _missing_data_reason(rollout: Rollout, inputs: GateInputs, versions: list[st
     if len(rollout.answered):
         last = int(rollout.answered[-1])
         return None if last >= fresh else f"its last response was {(SLOTS - 1 - last) * SLOT_SECONDS} s ago"
+    # The version has not responded. If requests were counted and none has named it, a more exact reason follows below.
     if not rollout.version or not inputs.sources or rollout.version in versions:
         return "no request has been counted yet"
     if versions:

@@ -22,6 +22,7 @@ Silence from the other versions is not enough, because an outage would silence t
 """
 
 Sources = Mapping[str, Mapping[str, Counts]]
+"""The counts by source, such as the canaries, and then by version. ``Counts`` has a row for each slot."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -55,10 +56,11 @@ def infer_rollout(sources: Sources, version: str, since: int | None, start_up_sl
     own_requests = own_counts.sum(axis=1)
     other_counts = sum((other_version_counts(versions, version) for versions in sources.values()), no_counts())
     others_answered = np.flatnonzero(other_counts.any(axis=1))
-    earliest = 0 if since is None else since + 1
+    earliest = 0 if since is None else since + 1  # the slot ``since`` itself may hold requests from before
     answered = np.flatnonzero(own_requests[earliest:]) + earliest
     if since is None:
         start = int(answered[0]) if len(answered) else SLOTS  # without a response, no slot is the version's
+        # The last slot up to ``start`` in which another version responded may hold the restart, so it is no baseline.
         baseline_end = int(max(others_answered[others_answered <= start], default=start))
     else:
         start = int(answered[0]) if len(answered) else earliest
@@ -68,13 +70,17 @@ def infer_rollout(sources: Sources, version: str, since: int | None, start_up_sl
     # only in slots 12 and 20, and ``start`` is 10, these are 10 to 11, 13 to 19, and 21 to the end.
     alone = np.zeros(SLOTS, np.bool_)
     interruptions = others_answered[others_answered >= start]
-    for first, end in zip((start, *(interruptions + 1)), (*interruptions, SLOTS), strict=True):
+    run_starts = (start, *(interruptions + 1))
+    run_ends = (*interruptions, SLOTS)
+    for first, end in zip(run_starts, run_ends, strict=True):
         if len(answered):
-            alone[first:end] = first <= start + SWITCH_SLOTS or own_requests[first:end].sum() >= MIN_RESPONSES_ALONE
+            has_replaced_at_once = first <= start + SWITCH_SLOTS
+            alone[first:end] = has_replaced_at_once or own_requests[first:end].sum() >= MIN_RESPONSES_ALONE
         else:
             alone[first:end] = end - first >= start_up_slots
 
     # The predecessors are the versions in the baseline's last slot with a response. There may be no such slot.
     last_slot = others_answered[others_answered < baseline_end][-1:]
     names = {name for versions in sources.values() for name, counts in versions.items() if counts[last_slot].any()}
-    return Rollout(version, start, baseline_end, frozenset(names - {version} | {UNNAMED}), alone, answered)
+    predecessors = frozenset((names - {version}) | {UNNAMED})  # requests without a version always count as baseline
+    return Rollout(version, start, baseline_end, predecessors, alone, answered)

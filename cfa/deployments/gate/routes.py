@@ -82,6 +82,7 @@ class GateApi:
         evaluator = self._engine.evaluator
         if not self._engine.is_receiving:
             return "monitoring is blind: the alarm engine gets nothing from the collector"
+        # An observer is one host's view of one version: a canary that probes it, or a server that runs it.
         observers = evaluator.versions.services.get(service, {})
         canaries = {observer.host for observer in observers if observer.source == CANARIES}
         settings = evaluator.config.inventory.services.get(service or "")
@@ -91,6 +92,10 @@ class GateApi:
             return "monitoring is blind: every canary of this service is silent or untrusted"
         # A server that has crashed reports no failures, so every host that ran the version must still be readable.
         running = {observer.host for observer in observers if not version or observer.version == version}
-        hosts = (host for target in evaluator.servers.targets.values() for host in target.is_read_by_host.items())
-        down = sorted(name for name, is_read in hosts if name in running and not is_read)
-        return f"the metrics of {down[0]} cannot be read: it may have crashed" if down else None
+        unreadable = [
+            host
+            for target in evaluator.servers.targets.values()
+            for host, is_read in target.is_read_by_host.items()
+            if host in running and not is_read
+        ]
+        return f"the metrics of {min(unreadable)} cannot be read: it may have crashed" if unreadable else None

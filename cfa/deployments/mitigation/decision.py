@@ -69,8 +69,9 @@ class UndoReason(StrEnum):
 class MitigationRecord:
     """The record of one mitigation action. Times are UTC epoch seconds.
 
-    ``done_at`` is set if the hook succeeded and ``error`` if it failed. ``failures`` and ``steady_since`` track the
-    incident's failure count, which shows whether the action helped.
+    ``done_at`` is set if the hook succeeded and ``error`` if it failed. The last three fields show whether the action
+    helped: ``failures`` is the incident's highest failure count so far, and ``steady_since`` is when it last grew. Once
+    it has stopped growing, ``recovered_at`` is set.
     """
 
     key: str
@@ -185,8 +186,11 @@ def _check_zones(
         return MitigationReason.MANY_ZONES
     zone = zone_of(incident.scope, inputs.zone_of_router)
     # The incident's own zone is not counted, because another action there takes no further zone out of service.
-    zones_out = {zone_of(t.scope, inputs.zone_of_router) for t in inputs.taken if t.in_force} - {None, zone}
-    return MitigationReason.REDUNDANCY if zone is not None and len(zones_out) >= config.zones_out_at_most else None
+    zones_acted_on = {zone_of(action.scope, inputs.zone_of_router) for action in inputs.taken if action.in_force}
+    other_zones_out = zones_acted_on - {None, zone}
+    if zone is not None and len(other_zones_out) >= config.zones_out_at_most:
+        return MitigationReason.REDUNDANCY
+    return None
 
 
 def suspect_zones(inputs: MitigationInputs) -> set[str] | None:

@@ -104,7 +104,7 @@ class DowntimeMeter(EndedStretches):
         failures = (vote.failed_at for address in addresses for vote in targets[address].votes.values())
         failed_at = max(failures, default=NEVER)
         known_until = failed_at + timing.overdue_seconds
-        changed_at = whole_second(_changed_at(evaluated, timing))
+        changed_at = whole_second(_changed_at(evaluated, timing))  # when ``evaluated`` went down or came up
 
         previous = self.down.get(check)
         if previous is None:

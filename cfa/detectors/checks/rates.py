@@ -107,7 +107,10 @@ class IsolatedFailure(NamedTuple):
     location: str
     successes_before: int
     successes_while_held: int = 0
-    """The successes while the failure was held, to see whether an outage would follow. The test leaves them out."""
+    """The successes that the test leaves out, because they came while a failure was *held*.
+
+    The caller holds each failure for a while before it counts it as isolated, to see whether an outage follows.
+    """
 
 
 class ChronicTest(msgspec.Struct, array_like=True):

@@ -199,9 +199,10 @@ class ServiceResults:
             check.addresses = addresses
 
     def _has_moved(self, name: str, at: float) -> bool:
-        """Return whether each address that is configured now is down, or has been up for as long as a recovery takes.
+        """Return whether a check's move to newly configured addresses is complete, so that the old ones may be retired.
 
-        Until then, retiring the old address would be an all-clear before anything is known of the new ones.
+        Each new address must be down, or have been up for as long as a recovery takes. Until then, retiring the old
+        address would be an all-clear before anything is known of the new ones.
         """
         check = self.checks[name]
         probed = [target for target in check.targets.values() if target.last_at >= check.moved_at]

@@ -192,7 +192,8 @@ class ServiceVotes:
 
         ``last_at`` is the start of its latest probe.
         """
-        # Usually the probes stop with the removal, and only the results that were on their way still arrive.
+        # Usually the probes stop with the removal, and only the results that were on their way still arrive. The check
+        # is gone once the time for those has passed, if no probe has started later.
         removed_at = self.environment.removed_at(check)
         if removed_at is not None:
             last_arrival_at = removed_at + IN_FLIGHT_SECONDS
