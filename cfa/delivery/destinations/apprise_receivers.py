@@ -22,12 +22,14 @@ def for_each_target(plugin: Any) -> list[Any]:
     copies = []
     for name, targets in lists.items():
         for target in targets:
+            # Empty all of the copy's lists of targets, and then put this one target back.
             single = copy.copy(plugin)
-            for each in lists:
-                setattr(single, each, [])
+            for list_name in lists:
+                setattr(single, list_name, [])
             setattr(single, name, [target])
             copies.append(single)
-    # A plugin's length is its number of requests, retries included. One that batches its targets makes fewer.
+    # A plugin's length is its number of requests, retries included. It is divided only if it makes one request for each
+    # target. One that sends to several targets in a single request stays whole.
     request_count = len(plugin) // (getattr(plugin, "retry", 0) + 1)
     if request_count > 1 and len(copies) == request_count:
         return copies
@@ -40,7 +42,8 @@ def receiver_name(url: str) -> str:
 
     Whoever knows a topic's name can read it. The digest is deliberately slow, so that nobody can guess that name.
     """
-    parts = sorted(re.split(r"[/?&,]|%2C", url))  # plugins write sets in any order
+    # A plugin may write the same URL with its targets or parameters in another order, so the URL's pieces are sorted.
+    parts = sorted(re.split(r"[/?&,]|%2C", url))  # %2C is an encoded comma
     digest = hashlib.pbkdf2_hmac("sha256", " ".join(parts).encode(), salt=b"fivenines", iterations=50_000, dklen=6)
     return f"{_scheme(url)}:{digest.hex()}"
 
@@ -57,5 +60,5 @@ def is_owed(receiver: str, only: Sequence[str], receivers: Sequence[str]) -> boo
 
 
 def _scheme(name: str) -> str:
-    """Return the scheme of a name or URL, which is the same with and without TLS."""
+    """Return the scheme of a name or URL without the "s" for TLS: both ``ntfy`` and ``ntfys`` give ``ntfy``."""
     return name.partition(":")[0].rstrip("s")

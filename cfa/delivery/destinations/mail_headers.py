@@ -15,7 +15,9 @@ class LiteralMessage(EmailMessage):
     """A mail whose headers say what they were given."""
 
     def __setitem__(self, name: str, value: Any) -> None:
-        """Add a header."""
+        """Add a header, and protect its text if Python might decode it."""
+        # A ``BaseHeader`` has been parsed already. The ``Content-`` headers must be parsed, as Python reads them
+        # itself.
         if "=?" in value and not isinstance(value, BaseHeader) and not name.startswith("Content-"):
             value = _LiteralHeader(value)
             value.name = name
@@ -23,13 +25,21 @@ class LiteralMessage(EmailMessage):
 
 
 class _LiteralHeader(str):
-    """Python neither parses nor folds a value that has its header's ``name``."""
+    """A header's text that Python leaves as it is.
+
+    Python takes a value whose attribute ``name`` is the header's name for a finished header. It does not parse such a
+    value, and calls its ``fold`` to write it.
+    """
 
     __slots__ = ("name",)
     name: str
 
     def fold(self, *, policy: Policy) -> str:
-        """Return the header as it is sent. Text is encoded once more, whereas an address must never be."""
+        """Return the header as it is sent.
+
+        Text is encoded as a whole, so that a mail client's decoding gives back the original. Addresses must not be
+        encoded, and are only put on a line each.
+        """
         if self.name in ("From", "To"):
             folded = f"{policy.linesep} ".join(self.split())
         else:

@@ -24,7 +24,8 @@ def refusal(status: int, response: str, wait_seconds: float, *, service: str = "
 
 def describe(response: str, secret_url: str = "") -> str:
     """Return the start of a response on one line. Error pages often repeat the URL, so its parts are removed."""
-    # The scheme and the names of parameters are no secrets. Everything else may be, in quoted form or not.
+    # The scheme and the names of parameters are no secrets. Everything else may be, percent-encoded or not. For
+    # example, https://example.com/hooks/T0123?token=a%2Bb has the parts example.com, hooks, T0123, a%2Bb and a+b.
     values = re.sub(r"\w+://|(?<=[?&])[\w+:-]+=", " ", secret_url)
     parts = {form for part in re.split(r"[\s/:@?&,]+", values) for form in (part, unquote(part))}
     secrets = [part for part in parts if len(part) >= MIN_EMBEDDED_CHARS]

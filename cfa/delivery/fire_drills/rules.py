@@ -102,6 +102,7 @@ def update_late_tickets(
     # In the scope of such a ticket, the key ``fire_drill`` holds the name of the destination.
     drill_tickets = [incident for incident in known if "fire_drill" in incident.scope]
     open_tickets = {incident.scope["fire_drill"]: incident for incident in drill_tickets if incident.state == "open"}
+    # Whoever has resolved a ticket since this drill's pages became late does not want another for the same drill.
     late_at = drill.opened_at + config.objective_seconds
     resolved = {
         incident.scope["fire_drill"]
@@ -115,7 +116,7 @@ def update_late_tickets(
         if verdict is False and ticket is None and delivery.destination not in resolved:
             events += _open_late_ticket(config, drill, delivery, now)
         elif verdict is True and ticket is not None and ticket.opened_at < drill.opened_at:
-            events.append(close_incident(ticket, now, IN_TIME))
+            events.append(close_incident(ticket, now, IN_TIME))  # the ticket is from an earlier drill
     return events
 
 

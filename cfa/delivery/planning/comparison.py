@@ -95,7 +95,10 @@ class AlertFacts:
         return self.routing.origin if self.routing else None
 
     def reported(self, stage: Stage, now: float) -> Reported:
-        """Return what the destination knows after a message that brings it up to date."""
+        """Return what the destination knows after a message that brings it up to date.
+
+        The waits for reminders and escalations count from ``now``, so an earlier time continues an earlier wait.
+        """
         return Reported(
             service=self.alert.service,
             stage=stage,
@@ -195,14 +198,18 @@ def _after_earlier_page(facts: AlertFacts, announced: Reported | None, _now: flo
     has_relied_on_cause = may_be_acknowledged and alert.has_outlasted_causes
     if not has_relied_on_cause:
         return Step(replace(announced, pages=alert.pages), "update", OUTLASTED)
-    # For all that fivenines knows, nobody has answered the first page. Its escalation must not start to wait anew.
+    # The first page may have been acknowledged in a pager, but fivenines has not heard so. The new page keeps the first
+    # one's time, so that the wait for an escalation does not begin anew.
     if announced.awaits_acknowledgement:
-        return Step(facts.reported("page", announced.at), "trigger", OUTLASTED)
-    return None
+        return Step(facts.reported("page", now=announced.at), "trigger", OUTLASTED)
+    return None  # the first page is known to be acknowledged, so the other rules decide as for a new alert
 
 
 def _under_shared_page(facts: AlertFacts, announced: Reported | None, now: float, /) -> Step | None:
-    """Let services that fail together share one page."""
+    """Let services that fail together share one page.
+
+    The alert is recorded as paged. An update adds it to the page, unless the destination knows of it already.
+    """
     page = facts.shared_page
     if page is None:
         return None
@@ -214,7 +221,8 @@ def _under_shared_page(facts: AlertFacts, announced: Reported | None, now: float
     waiting_since = page.at if page.stage == "page" else now
     told = replace(facts.reported("page", waiting_since), page_sent_at=page.page_sent_at)
     is_known = facts.was_just_named or announced is not None
-    # After a mute, a pager has the service only under its old page. The update puts it under the new one too.
+    # A service that paged before a mute, and pages again because the mute has ended (``released_at``), is known. But a
+    # pager lists it only under the page from before the mute. It takes an update to list it under the shared page too.
     has_only_old_page = announced is not None and facts.alert.released_at is not None
     if is_known and not facts.needs_own_entry and not has_only_old_page:
         return Step(told)
@@ -253,7 +261,8 @@ def _follow_up(facts: AlertFacts, told: Reported, now: float) -> Step:
     if alert.muted_by:
         return Step(told)
     if alert.changes > told.changes:
-        # The acknowledgement was for an earlier return, so this one waits for its own.
+        # The service has failed again since the destination heard of an acknowledgement. That was for the earlier
+        # failure, so the alert awaits an acknowledgement again, and its reminders count from now.
         if alert.reason == RETURNED and told.stage == "acknowledged" and not alert.is_acknowledged:
             told = replace(told, stage="returned", at=now)
         return Step(replace(told, changes=alert.changes, where_it_fails=facts.where_it_fails), "update", alert.reason)

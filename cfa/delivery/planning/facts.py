@@ -176,11 +176,13 @@ def _is_part_of_same_failure(context: PlanningContext, alert: AlertStatus, page:
     # ``page_sent_at`` is not, so the earlier of the two counts.
     paged_at = min(page.told.page_sent_at, page.alert.changed_at)
 
-    # After a mute, each service waits for its own next probe. The first page names those that are still waiting.
+    # After a mute, each service pages only once its own next probe has failed. The first of those pages also names the
+    # services that are still waiting, so it covers this one if its failure and the end of its mute both came before.
     if alert.released_at is not None:
         return max(began_at, alert.released_at) <= paged_at
 
-    # Any other special reason, such as the recovery of its cause, is news that the other page did not bring.
+    # An alert ordinarily pages for the incident's own reason, or because a return has lasted (``STAYS_DOWN``). Any
+    # other reason, such as the recovery of its cause, is news that the other page did not bring.
     if alert.reason not in (tracked.incident.reason, STAYS_DOWN):
         return False
 
@@ -192,11 +194,12 @@ def _is_part_of_same_failure(context: PlanningContext, alert: AlertStatus, page:
         return began_at - _seconds_unseen(context, affected) <= paged_at
 
     # A flapping service, or one that needs another, can join an incident at any time, so its start must be checked.
-    needs_member = not tracked.alerts.keys().isdisjoint(context.inventory.dependencies_of(alert.service))
-    if affected.returns or alert.causes or needs_member:
+    needed = context.inventory.dependencies_of(alert.service)
+    needs_service_in_incident = not tracked.alerts.keys().isdisjoint(needed)
+    if affected.returns or alert.causes or needs_service_in_incident:
         return began_at <= paged_at
 
-    # An ordinary failure is grouped into an incident only if it may have begun before the page.
+    # Any other service needs no check here: it was put into this incident only if it may have failed before the page.
     return True
 
 
@@ -217,7 +220,8 @@ def _was_just_named(context: PlanningContext, alert: AlertStatus) -> bool:
     fired_at = alert.changed_at
     if last is None or not alert.is_firing_unmuted or fired_at - last.at > MERGE_SECONDS:
         return False
-    # ``state_then`` is the state in which that message must have shown the service.
+    # If the service's mute had ended by the time of that message, the message showed it as failing, although it was
+    # still waiting for a probe. Otherwise the message can only have shown it as pending.
     was_being_released = alert.released_at is not None and alert.released_at <= last.at
     state_then = "failing" if was_being_released else "pending"
     named = (each.service for each in last.incident.affected if each.state == state_then)
@@ -260,10 +264,14 @@ def _cause_acknowledged_by(context: PlanningContext) -> str:
 
 
 def _has_lost_cause(context: PlanningContext, alert: AlertStatus) -> bool:
-    """Return whether the latest message blamed a cause that has recovered, and no other message will say so."""
+    """Return whether the latest message blamed a cause that has recovered while this service still fails.
+
+    This is false if another message will bring that news anyway.
+    """
     last = context.record.last
     cause = last.incident.cause if last else None
-    # An alert with ``causes`` is announced again once it has outlasted them.
+    # An alert with ``causes`` is announced again once it has outlasted them. If the cause is one of the destination's
+    # own alerts, its recovery is reported as such.
     if cause is None or alert.causes or context.record.open_alert(cause):
         return False
     tracked = context.tracked

@@ -9,6 +9,10 @@ the shop. When the shop recovers, the second key is resolved. The first stays op
 
 ``steps`` says what the message does for each service, and a step's ``told`` is what the pager knows afterwards. Its
 stage is "named" for a follower, which has no page of its own and *borrows* the key of its cause's page.
+
+:func:`change_in_pager` works in four steps: it opens a new key if the action calls for one, puts the services under the
+keys, closes the keys that are left empty, and then writes the events and entries. ``held`` lists the suffixes of the
+open keys, the oldest first, and ``of_pages`` leaves out the ticket's.
 """
 
 from typing import NamedTuple
@@ -127,13 +131,14 @@ def _add_to_page(context: PlanningContext, keys: Keys, steps: Steps, suffix: str
         if told is None or told.stage == "ticket" or is_muted or suffix in suffixes:
             continue
         before = context.record.open_alert(service)
-        if before is None or not of_pages(suffixes):
+        if before is None or not of_pages(suffixes):  # the service has no page yet
             suffixes.append(suffix)
         elif _is_no_longer_follower(before, told):
             # The shop now has a page of its own, so it gives up the key that it had borrowed from the database.
             borrowed = {entry.suffix for entry in before.entries if entry.is_borrowed}
             keys[service] = [each for each in suffixes if each not in borrowed] + [suffix]
         elif told.pages > before.pages and action is not PagerAction.REPEAT_PAGE:
+            # The service calls for another page. A repeated page is for a failure that one of its keys has already.
             suffixes.append(suffix)
 
 
@@ -144,7 +149,7 @@ def _is_no_longer_follower(before: Reported, told: Reported) -> bool:
 
 def _keys_to_close(held: list[str], keys: Keys) -> list[str]:
     """Return the keys of pages that hold no service any more. A ticket's key stays open until all alerts have ended."""
-    if not keys:
+    if not keys:  # no service stays open
         return held
     in_use = {suffix for suffixes in keys.values() for suffix in suffixes}
     return [suffix for suffix in of_pages(held) if suffix not in in_use]
@@ -197,7 +202,7 @@ def _entry(
         labels = dict(entry.labels)
         # The cause label lets Alertmanager inhibit (suppress) the shop's alert while the database's is open. Once the
         # database no longer explains the shop's failure, the label is dropped. Alertmanager then sees a new alert.
-        is_inhibited = labels.get(CAUSE_LABEL) in keys
+        is_inhibited = labels.get(CAUSE_LABEL) in keys  # the service that the label names stays open here
         if is_inhibited and context.tracked.alerts[service].has_outlasted_causes:
             del labels[CAUSE_LABEL]
         return PagerEntry(service, suffix, labels, is_borrowed=entry.is_borrowed and is_follower)
@@ -213,7 +218,10 @@ def _entry(
 
 
 def _cause_in_page(context: PlanningContext, service: str, suffix: str, keys: Keys) -> str | None:
-    """Return the service in the same page that this one needs. Of several, it is the one that needs the fewest."""
+    """Return the service that this one needs and that is under the same key, for the cause label, or None.
+
+    If there are several, the one that itself needs the fewest services is taken, as it is nearest to the root cause.
+    """
     if context.tracked.alerts[service].has_outlasted_causes:
         return None
     needs_of = context.inventory.dependencies_of

@@ -224,7 +224,11 @@ class Planner:
     # --- After a restart ---
 
     def recall(self, incident: Incident, sent: Iterable[Notification], counts: Counts, now: float) -> None:
-        """Track a stored incident. ``sent`` has each destination's latest notification, the newest last."""
+        """Track a stored incident, and rebuild the records of what its destinations were told.
+
+        ``sent`` has each destination's latest notification, the newest last. It and ``counts`` name the destinations as
+        they were stored, which may differ from their names now.
+        """
         tracked = self._track(incident)
         # The numbering continues even for a destination that has received nothing, because a new notification with a
         # number that was used before would be dropped as a duplicate.

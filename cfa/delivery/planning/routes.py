@@ -143,11 +143,13 @@ class Routes:
         return destinations
 
     def _routed(self, incident: Incident, severity: NotifiedSeverity, affected: AffectedService | None) -> list[str]:
+        """Return the names that accept the severity and that the routes choose. Several may share an address."""
         names = self._without_idle_teams(self.accepting(severity), severity)
         routed = self._chosen_by_routes(names, incident, severity, affected)
         if _is_trouble_of_one_service(incident):
-            # Every team has a route for troubles of the monitoring. This one concerns only the team that would get the
-            # service's outages, so the other teams are left out, unless those outages reach nothing but the log.
+            # Every team has a route for troubles of the monitoring. But this trouble concerns only the team that would
+            # get the service's outages, so the other teams are left out. Destinations without a team stay. If those
+            # outages would reach nothing but the log, no team is left out.
             for_outage = self._chosen_by_routes(names, _as_outage(incident), severity, affected)
             if any(name != LOG_NAME for name in for_outage):
                 return [name for name in routed if name in for_outage or name not in self._of_teams]
@@ -185,7 +187,9 @@ class Routes:
             return names
         routes = [route for route in self._routes if _takes(route, incident, severity)]
         tables = _further_tables(incident, affected)
-        # If two tenants fail, the enclosing scope is their service, and each tenant has a single scope.
+        # If api/acme and api/globex fail, the enclosing scope is the service api, and each tenant has a single scope.
+        # ``for_all`` are the routes that match the enclosing scope. ``for_each`` has a list of routes for each single
+        # one.
         enclosing_scope, *single_scopes = _scopes(incident, affected)
         for_all = [route for route in routes if _matches(route, enclosing_scope, tables)]
         for_each = [[route for route in routes if _matches(route, scope, tables)] for scope in single_scopes]
@@ -287,12 +291,20 @@ def _names_any(names: Sequence[str], tables: Collection[str]) -> bool:
 
 
 def _further_tables(incident: Incident, affected: AffectedService | None) -> Collection[str]:
-    """Return everything that an incident affects, if it is routed as a whole."""
+    """Return the tables and services that a route may match besides the one in the scope.
+
+    An incident that is routed as a whole, such as a zone's outage, matches by everything that it affects. A service
+    that is routed by itself has no further tables.
+    """
     return () if affected else incident.blast_radius.tables
 
 
 def _scopes(incident: Incident, affected: AffectedService | None) -> list[dict[str, str]]:
-    """Return the scope that encloses all failures, and then that of each. A service is under the key ``table`` too."""
+    """Return the scope that encloses all of a service's failures, followed by the scope of each failing check or part.
+
+    An incident that is routed as a whole has only its own scope. A scope that names a service but no table gets the
+    service's name under the key ``table`` too, so that routes can match either key.
+    """
     if affected is None:
         return [with_table_alias(incident.scope)]
     scopes = [affected.scope, *affected.failure_scopes]

@@ -126,16 +126,17 @@ def _shown_at_end(context: PlanningContext, incident: Incident, steps: Steps) ->
 
     # The services with news are those that end now. If none has news, all ended services count.
     ending_now = [service for service in ended if steps[service].kind] or ended
-    # This set holds True if one of them has recovered, and False if one was closed without a recovery.
-    recovery_states = {
+    # The ways in which they end: True for a recovery, and False for a closing without one. The set may hold both.
+    ways_of_ending = {
         affected_services[service].has_recovered for service in ending_now if service in affected_services
     }
     shown = set()
     for service in ended:
-        # The first page after a mute may have named a service that then proved to be healthy.
+        # A service that was muted throughout is left out, unless the last message named it. The first page after a mute
+        # names the services that still wait for a probe, and one of them may then prove to be healthy.
         was_named = last_message is not None and service in last_message.incident.services
         was_muted_throughout = steps[service].told is None and alerts[service].muted_by and not was_named
-        has_ended_alike = service in affected_services and affected_services[service].has_recovered in recovery_states
+        has_ended_alike = service in affected_services and affected_services[service].has_recovered in ways_of_ending
         if has_ended_alike and not was_muted_throughout:
             shown.add(service)
     return narrowed(incident, shown, context.at)

@@ -4,9 +4,11 @@ A notification that may not be sent yet waits, and is later combined with the ot
 supports that. When a destination works again after failed deliveries, it *catches up*: the waiting notifications of
 each incident are condensed into one, and all incidents that have ended meanwhile share one message.
 
-Each pending notification is a *row* of the outbox table. A destination may have several recipients, such as mail
-addresses. If a delivery reaches only some of them, the row stays pending, and its ``notification.only`` lists the
-recipients that are left.
+Each pending notification is a *row* of the outbox table, and an incident's rows are its *backlog*. :meth:`Pacer.choose`
+picks the *batches* of rows to send now, and :meth:`Pacer.messages` turns a batch into notifications.
+
+A destination may have several recipients, such as mail addresses. If a delivery reaches only some of them, the row
+stays pending, and its ``notification.only`` lists the recipients that are left.
 
 A fire drill (a test page) never delays a real notification. It is sent alone and last, and counts towards neither
 grouping nor the rate limit.
@@ -107,7 +109,10 @@ class Pacer:
         return [_together(due)], wait
 
     def _catch_up_batches(self, due: Sequence[Backlog], backlogs: Sequence[Backlog]) -> list[Batch]:
-        """Return a batch for each open incident, and then one for all that have ended, if they can be combined."""
+        """Return a batch for each due incident. Those that have ended share the last one, if the destination can batch.
+
+        ``backlogs`` also has the backlogs that are not ``due``.
+        """
         ended = [backlog for backlog in due if _has_ended(backlog)]
         if not ended or not self._can_batch:
             return [_together([backlog]) for backlog in due]

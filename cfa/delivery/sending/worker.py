@@ -130,7 +130,9 @@ class DestinationWorker:
             # last row, so it gets the acknowledgement link of that row.
             last_row = replace(rows[numbers[-1]], at=message.at)
             link = self._outbox.sign(last_row).link
-            signed.append(replace(message, link=link, failing_again=self._outbox.failing_again(message)))
+            # A late all-clear must say so if one of its services has failed again in the meantime.
+            failing_again = self._outbox.failing_again(message)
+            signed.append(replace(message, link=link, failing_again=failing_again))
         try:
             remark = await self._send(signed, list(rows))
         except DeliveryFailed as failure:
@@ -144,7 +146,8 @@ class DestinationWorker:
     async def _send(self, notifications: Sequence[Notification], numbers: Sequence[int] = ()) -> str | None:
         """Make one attempt, and return the destination's remark on a partial success, such as a rejected recipient.
 
-        Raises ``DeliveryFailed``, also for an unexpected exception in the destination's code.
+        ``numbers`` are the outbox rows that the notifications stand for; a resend has none. Raises ``DeliveryFailed``,
+        also for an unexpected exception in the destination's code.
         """
         at = self._outbox.clock()
         if len(notifications) > 1 and isinstance(self._destination, BatchingDestination):
@@ -226,7 +229,7 @@ class DestinationWorker:
         # Recipients are listed only after a partial delivery. After a complete failure, every list is empty.
         has_reached_some = any(recipients_left.values())
         if has_reached_some:
-            # One recipient's request for a pause must not hold back the pages of the others.
+            # The failure is only noted. One recipient's request for a pause must not hold back the others' pages.
             self._outbox.remarks[self._destination.name] = str(failure)
         else:
             self._paused_until = max(self._paused_until, now + failure.wait_seconds)
@@ -304,7 +307,8 @@ class DestinationWorker:
                 deliveries.create_task(self._resend(notification, now))
 
     async def _resend(self, notification: Notification, now: float) -> None:
-        # Only the state of the alerts is repeated. The events could open an alert again that has ended.
+        # Only the state of the alerts is repeated. The ``events``, which open and close a pager's alerts, are left out,
+        # because they could open an alert again that has ended.
         repeated = replace(notification, events=())
         try:
             await self._send([repeated])
