@@ -145,8 +145,9 @@ class HttpClient:
     async def _reuse(self, connection: HttpConnection, message: bytes, request: AttemptRequest, trace: Trace) -> bool:
         """Exchange the request on a pooled connection. Return False if a check needs a new connection instead."""
         settings = request.settings
-        is_old = connection.chain and monotonic() - connection.opened_at > RECHECK_CERTIFICATE_SECONDS
-        if settings and is_old and expiry_warning(connection.chain, settings.min_days, time()):
+        # A connection keeps the certificates of its handshake, so only a new one can show that they were renewed.
+        may_be_renewed = connection.chain and monotonic() - connection.opened_at > RECHECK_CERTIFICATE_SECONDS
+        if settings and may_be_renewed and expiry_warning(connection.chain, settings.min_days, time()):
             connection.abort()
             return False
         try:
@@ -260,7 +261,8 @@ def new_call_id() -> str:
 def format_host_header(endpoint: EndpointConfig, port: int) -> str:
     """Return the Host header as SDKs write it, without the port if that is the scheme's default.
 
-    It names the endpoint's own port, even if the address has another one; ``port`` is for one found by SRV.
+    The header names the endpoint's configured port, even if the chosen address has another. ``port`` is that address's
+    port, which is used only if the configured one is 0, meaning that it is looked up in an SRV record.
     """
     name, port = endpoint.host, endpoint.port or port
     host = f"[{name}]" if ":" in name else name

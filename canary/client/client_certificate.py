@@ -70,7 +70,12 @@ async def _is_refused(sock: socket.socket, settings: ConnectionSettings, host: s
     tls = _observing_context(settings, received).wrap_bio(incoming, outgoing, server_hostname=settings.tls_name(host))
 
     async def drive(step: Callable[[], object]) -> None:
-        """Exchange records until ``step`` succeeds, or a session ticket shows that the server has accepted us."""
+        """Exchange records until ``step`` succeeds, or a session ticket shows that the server has accepted us.
+
+        ``step`` is the handshake or a read. It works only on the two buffers, and raises ``SSLWantReadError`` while it
+        needs more from the server. Then ``outgoing`` is sent, the server's reply is put in ``incoming``, and it is
+        called again.
+        """
         while _NEW_SESSION_TICKET not in received:
             with contextlib.suppress(ssl.SSLWantReadError):
                 # An empty read means that the server has closed the connection.
@@ -81,7 +86,10 @@ async def _is_refused(sock: socket.socket, settings: ConnectionSettings, host: s
             await loop.sock_sendall(sock, outgoing.read())
             if _NEW_SESSION_TICKET not in received:
                 data = await loop.sock_recv(sock, 65536)
-                incoming.write(data) if data else incoming.write_eof()
+                if data:
+                    incoming.write(data)
+                else:
+                    incoming.write_eof()
 
     began = monotonic()
     try:

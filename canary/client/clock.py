@@ -12,10 +12,15 @@ MIN_STEP_SECONDS = 1.0
 
 
 class Clock:
-    """Converts monotonic time to UTC epoch seconds. It rereads the system clock each second to follow steps.
+    """Converts monotonic time to UTC epoch seconds, by adding the offset between the two clocks.
 
-    A time before a step forward, or before the machine slept, keeps the old reading. Otherwise a probe in flight would
-    be dated in the time that was skipped, and count as downtime there. ``utc_now`` replaces the system clock.
+    The offset is measured again each second, to follow a *step*: a jump of the system clock against the monotonic one,
+    because it was set or the machine slept. A time from before the latest step is converted with the old offset if the
+    step went forward. Otherwise a probe in flight would be dated in the time that was skipped, and count as downtime
+    there.
+
+    ``skew`` returns the injected error in seconds; the default, ``float``, always returns 0.0. ``utc_now`` replaces the
+    system clock.
     """
 
     def __init__(self, skew: Callable[[], float] = float, utc_now: Callable[[], float] | None = None) -> None:
@@ -23,7 +28,7 @@ class Clock:
         self._utc_now = utc_now or time.time
         self._read_at = time.monotonic()
         self._offset = self._utc_now() - self._read_at
-        self._stepped_after, self._step_seconds = -inf, 0.0
+        self._last_read_before_step, self._forward_step_seconds = -inf, 0.0
 
     def wall(self, monotonic: float | None = None) -> float:
         """Return the UTC epoch seconds at a monotonic time, by default now."""
@@ -31,7 +36,8 @@ class Clock:
         if now - self._read_at > 1.0:
             offset = self._utc_now() - now
             if abs(step := offset - self._offset) > MIN_STEP_SECONDS:
-                self._stepped_after, self._step_seconds = self._read_at, max(0.0, step)
+                self._last_read_before_step, self._forward_step_seconds = self._read_at, max(0.0, step)
             self._offset, self._read_at = offset, now
         at = now if monotonic is None else monotonic
-        return at + self._offset - (self._step_seconds if at <= self._stepped_after else 0.0) + self._skew()
+        skipped_since = self._forward_step_seconds if at <= self._last_read_before_step else 0.0
+        return at + self._offset - skipped_since + self._skew()

@@ -29,7 +29,16 @@ IsEnough = Callable[[Response], Awaitable[bool]]
 
 
 class HttpConnection(asyncio.Protocol):
-    """One TCP or TLS connection. ``usable`` is True if another request may be sent."""
+    """One TCP or TLS connection. ``usable`` is True if another request may be sent.
+
+    ``data_received`` feeds the response to a parser, and ``_deliver`` passes the result to the request's callback. Two
+    kinds of response need more than that:
+
+    * A body in many tiny chunks is parsed a portion at a time, so that it does not hold up other probes. Reading is
+      paused after each portion, and ``_catch_up`` continues in the next iteration of the event loop.
+    * A body of unknown length may never end. If the request has an ``is_enough``, ``_evaluate_open_body`` shows it the
+      body so far at intervals, and ends the response once that suffices.
+    """
 
     __slots__ = (
         "_backlog",
@@ -53,11 +62,9 @@ class HttpConnection(asyncio.Protocol):
         self._callback: ResponseCallback | None = None
         self._is_enough: IsEnough | None = None
         self._poll: asyncio.TimerHandle | asyncio.Task[None] | None = None
+        """The timer that will start ``_evaluate_open_body``, and then the task that runs it."""
         self._backlog: bytes | None = None
-        """What has arrived since the parser fell behind. None while it keeps up.
-
-        The parser decodes only so many chunks at a time, so that a body in tiny chunks does not hold up other probes.
-        """
+        """What has arrived since the parser fell behind. None while it keeps up."""
         self.usable = False
         self.chain: Chain = ()
         """The certificates of a check's connection."""

@@ -24,7 +24,7 @@ class Certificate:
 
 
 Chain = tuple[Certificate, ...]
-"""The certificates from a server's own to the trusted one, ordered by expiry."""
+"""A server's certificate and its issuers, up to the trusted one. They are sorted so that the first expires first."""
 
 
 def read_chain(ssl_object: ssl.SSLObject | None) -> Chain:

@@ -133,7 +133,9 @@ class PathMap:
         server = address if address in known else _ip(address)  # the port counts only where it is configured
         if len(known) < ADDRESSES_MAX:
             known.add(server)
-        return msgspec.structs.replace(path, router=server) if server in known and len(known) > 1 else path
+        # An address beyond ``ADDRESSES_MAX`` was not added, and is not named.
+        is_one_of_several = server in known and len(known) > 1
+        return msgspec.structs.replace(path, router=server) if is_one_of_several else path
 
     def _node_zone(self, node: str) -> str | None:
         """Return the configured zone that the node's name starts with, if any."""

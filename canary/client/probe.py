@@ -39,7 +39,8 @@ T = TypeVar("T", bound=Closeable)
 class HostTools:
     """The clients and resources that the checks of one canary host share.
 
-    ``host`` is its name and ``zone`` its location. ``stood_still`` returns the time of all its stalls so far.
+    ``host`` is its name and ``zone`` its location. ``stood_still`` returns the total seconds so far for which its event
+    loop has stalled, that is, has not run. The default, ``float``, always returns 0.0.
     """
 
     def __init__(
@@ -82,16 +83,17 @@ class Probe:
     ``turn`` selects the target's address in rotation, unless ``address`` (``IP:port``) names one.
     """
 
-    __slots__ = ("_running_deadline", "address", "tools", "trace", "turn")
+    __slots__ = ("_deadline_less_stalls", "address", "tools", "trace", "turn")
 
     def __init__(self, tools: HostTools, turn: int, deadline: float, address: str | None = None) -> None:
         self.tools, self.turn, self.address, self.trace = tools, turn, address, Trace()
-        self._running_deadline = deadline - tools.stood_still()
+        # The stalls so far are subtracted here and all stalls are added in ``deadline``, which leaves the later ones.
+        self._deadline_less_stalls = deadline - tools.stood_still()
 
     @property
     def deadline(self) -> float:
         """The deadline, extended by the time for which the canary has stood still since the probe began."""
-        return self._running_deadline + self.tools.stood_still()
+        return self._deadline_less_stalls + self.tools.stood_still()
 
     @contextlib.asynccontextmanager
     async def time_limit(self) -> AsyncIterator[None]:

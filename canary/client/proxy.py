@@ -78,7 +78,8 @@ class Proxy:
         )
         reply = b""
         while not reply.endswith((b"\n\r\n", b"\n\n")) and len(reply) < MAX_REPLY_BYTES:
-            # Never read past the blank line: what follows is the target's, such as a mail server's greeting.
+            # Never read past the blank line: what follows is the target's, such as a mail server's greeting. At the
+            # start of a line, one more byte may complete the blank line. Anywhere else, it takes at least two.
             piece = await loop.sock_recv(sock, 1 if reply.endswith((b"\n", b"\n\r")) else 2)
             reply += piece
             if not piece or not reply.startswith(b"HTTP/"[: len(reply)]):

@@ -87,7 +87,7 @@ class ResponseParser:
         # ``surplus`` is the number of bytes after the end of the body, or None if the body has not ended.
         if self._chunks is not None:
             surplus = self._chunks.decode(data, body)
-        elif len(data) == length and not body:
+        elif len(data) == length and not body:  # the whole body has arrived in one piece, so it need not be copied
             response.body = data
             return response
         else:
@@ -198,20 +198,29 @@ def _parse_length(text: str) -> int:
 
 
 class _ChunkDecoder:
-    """Decodes a chunked body (RFC 9112, section 7.1), and drops its trailers."""
+    r"""Decodes a chunked body (RFC 9112, section 7.1), and drops its trailers.
+
+    For example, ``5\r\nhello\r\n0\r\n\r\n`` is a size, that many bytes and a line break, then the size 0, which ends
+    the chunks. Any trailers follow, up to a blank line.
+    """
 
     def __init__(self) -> None:
         self.is_behind = False
-        self._line = b""
+        self._undecoded = b""
+        """The bytes left over from the last call: an incomplete line, or all the rest if ``is_behind``."""
         self._remaining = 0
         """The bytes of the current chunk that have yet to be read."""
-        self._after_chunk = False
+        self._expects_chunk_end = False
+        """True if the next line is the line break that ends a chunk, and False if it is a chunk's size."""
         self._trailer_bytes: int | None = None
         """The size of the trailers so far. None until the final, empty chunk has been read."""
 
     def decode(self, data: bytes, body: bytearray) -> int | None:
-        """Append the content of ``data`` to ``body``. At the body's end, return the number of bytes left over."""
-        data, position, self.is_behind = self._line + data, 0, False
+        """Append the content of ``data`` to ``body``. At the body's end, return the number of bytes left over.
+
+        Before the end, return None. ``is_behind`` then says whether it stopped at ``CHUNK_LINES_PER_FEED`` lines.
+        """
+        data, position, self.is_behind = self._undecoded + data, 0, False
         for _ in range(CHUNK_LINES_PER_FEED):
             if self._remaining:
                 piece = data[position : position + self._remaining]
@@ -220,28 +229,28 @@ class _ChunkDecoder:
             end = data.find(b"\n", position)
             if end < 0:
                 break
-            if self._is_last_line(data[position:end]):
+            if self._consume_line(data[position:end]):
                 return len(data) - end - 1
             position = end + 1
         else:
             self.is_behind = True
-        self._line = data[position:]
-        if len(self._line) > MAX_CHUNK_LINE_BYTES and not self.is_behind:
+        self._undecoded = data[position:]
+        if len(self._undecoded) > MAX_CHUNK_LINE_BYTES and not self.is_behind:
             raise MalformedHttp("invalid chunk size")
         return None
 
-    def _is_last_line(self, line: bytes) -> bool:
+    def _consume_line(self, line: bytes) -> bool:
         """Consume a chunk's size, the line break after a chunk, or a trailer. Return True if the body ends here."""
         if self._trailer_bytes is not None:
             self._trailer_bytes += len(line)
             if self._trailer_bytes > MAX_HEADER_BYTES:
                 raise MalformedHttp("the trailers are too large")
             return line in (b"", b"\r")
-        if not self._after_chunk:
+        if not self._expects_chunk_end:
             size = _CHUNK_SIZE.match(line)
             if size is None:
                 raise MalformedHttp("invalid chunk size")
             self._remaining = int(size[0], 16)
             self._trailer_bytes = None if self._remaining else 0
-        self._after_chunk = not self._after_chunk
+        self._expects_chunk_end = not self._expects_chunk_end
         return False

@@ -16,7 +16,10 @@ MAX_REPLY_BYTES = 16 * 1024
 
 
 class _Step(NamedTuple):
-    """A command, a pattern for the last line of its reply, and the start of that line if the server agrees."""
+    """A command, a pattern for the last line of its reply, and the start of that line if the server agrees.
+
+    A greeting has no command. In a command, ``%b`` stands for our own address.
+    """
 
     name: str
     command: bytes
@@ -26,6 +29,12 @@ class _Step(NamedTuple):
 
 _LINE = rb"\A.*\n"
 _SMTP_LINE = rb"(?m)^(?!\d{3}-).*\n"
+"""The last line of an SMTP reply, such as ``250 OK``. Those before it have a hyphen, as in ``250-STARTTLS``."""
+_IMAP_TAGGED_LINE = rb"(?m)^(?!\* ).*\n"
+"""The line that answers an IMAP command, such as ``A1 OK``. Any before it begin with an asterisk."""
+_FIRST_BYTE = rb"(?s)\A."
+_POSTGRES_SSL_REQUEST = struct.pack("!II", 8, 80877103)
+"""The message's length and a fixed code. The server replies with one byte: S to accept TLS, or N."""
 _DIALOGUES = {
     "smtp": (  # RFC 3207
         _Step("greeting", b"", _SMTP_LINE, b"220"),
@@ -34,10 +43,10 @@ _DIALOGUES = {
     ),
     "imap": (  # RFC 9051, section 6.2.1
         _Step("greeting", b"", _LINE, b"* OK"),
-        _Step("STARTTLS", b"A1 STARTTLS\r\n", rb"(?m)^(?!\* ).*\n", b"A1 OK"),
+        _Step("STARTTLS", b"A1 STARTTLS\r\n", _IMAP_TAGGED_LINE, b"A1 OK"),
     ),
     "pop3": (_Step("greeting", b"", _LINE, b"+OK"), _Step("STLS", b"STLS\r\n", _LINE, b"+OK")),  # RFC 2595, section 4
-    "postgres": (_Step("SSLRequest", struct.pack("!II", 8, 80877103), rb"(?s)\A.", b"S"),),
+    "postgres": (_Step("SSLRequest", _POSTGRES_SSL_REQUEST, _FIRST_BYTE, b"S"),),
 }
 
 

@@ -11,7 +11,11 @@ _RECORD_BYTES = 16_384
 
 
 class TlsLayer(asyncio.Protocol):
-    """The protocol of a plain transport, and the transport of ``protocol``. ``handshake`` has the handshake's outcome."""
+    """Sits between the transport ``plain`` and ``protocol``, and encrypts what passes between them.
+
+    It has two roles. To ``plain`` it is the protocol, which receives data. To ``protocol`` it is the transport, which
+    can be written to. The handshake begins at once, and the future ``handshake`` gets its outcome.
+    """
 
     __slots__ = ("_incoming", "_is_established", "_outgoing", "_plain", "_protocol", "_tls", "handshake")
 
@@ -24,7 +28,7 @@ class TlsLayer(asyncio.Protocol):
         self._is_established = False
         self.handshake: asyncio.Future[None] = asyncio.get_running_loop().create_future()
         plain.set_protocol(self)
-        self.data_received(b"")
+        self.data_received(b"")  # this sends the handshake's first message
 
     def get_extra_info(self, name: str) -> Any:
         """Return ``ssl_object``, or a property of the plain transport."""
@@ -63,7 +67,8 @@ class TlsLayer(asyncio.Protocol):
                 if not self.handshake.done():
                     self.handshake.set_result(None)
                 if not self._incoming.pending:
-                    # The waiting task runs first, so its request shares a packet with the handshake's last message.
+                    # Hold back our last handshake message until the task that awaits ``handshake`` has run. That task
+                    # writes its request, so that both go out in one packet.
                     self.handshake.get_loop().call_soon(self._flush)
                     return
             while self._incoming.pending or self._tls.pending():

@@ -12,6 +12,10 @@ from fivenines_core.model.settings import Holds, Unset
 
 _PLACEHOLDER = re.compile(rb"\{\{\s*(\w+)\s*\}\}")
 
+_CHARACTER_CLASS = re.compile(r"\[[^]]*]")
+_REQUIRED_LINE_ENDING = re.compile(r"(?<!\\)\\[rn](?![*?])|[\r\n](?![*?])")
+r"""A line ending in a user's pattern, escaped or literal, with no * or ? after it: ``OK\n``, but not ``OK\n?``."""
+
 
 def _validate_bytes_pattern(text: str) -> str:
     try:
@@ -61,8 +65,8 @@ class TalkStep(BaseModel):
                 raise ValueError(f"a step has either {first} or {second}")
         if not (self.sends or self.expect is not None or self.expect_bytes or self.starttls):
             raise ValueError("a step needs send, expect or starttls: true")
-        # Look for a line ending that the pattern requires: one outside [...] and without a * or ? after it.
-        if re.search(r"(?<!\\)\\[rn](?![*?])|[\r\n](?![*?])", re.sub(r"\[[^]]*]", "", self.expect or "")):
+        # A line ending within a class, as in [^\r\n], is not required, so the classes are removed first.
+        if _REQUIRED_LINE_ENDING.search(_CHARACTER_CLASS.sub("", self.expect or "")):
             raise ValueError("expect is matched against one line without its line ending; write $ for the end")
         return self
 

@@ -122,6 +122,7 @@ class DnsExpectations(BaseModel):
         return self
 
     def _minimum(self, rcode: object) -> int:
+        """Return ``min_answers``. It defaults to 1 for NOERROR, and to 0 for another code or a list of codes."""
         return self.min_answers if self.min_answers is not None else int(rcode == "NOERROR")
 
     async def problem(self, wire: bytes, search: Search) -> tuple[str, str] | None:
@@ -145,11 +146,14 @@ class DnsExpectations(BaseModel):
 
         rrsets = (rrset for rrset in message.answer if self.type in ("ANY", dns.rdatatype.to_text(rrset.rdtype)))
         records = [record.to_text() for rrset in rrsets for record in rrset]
-        served = {text.lower(): self._canonical(text) or text.lower() for text in records}
-        actual = set(served.values())
-        # An expected TXT record without quotes, such as a b, may mean "a" "b" or "a b". The first reading is used if
-        # the server has sent such a record.
-        wanted = {served.get(_quote_words(text)) or self._canonical(text) or text for text in self.expect_answers}
+        canonical_by_served_text = {text.lower(): self._canonical(text) or text.lower() for text in records}
+        actual = set(canonical_by_served_text.values())
+        wanted = set()
+        for text in self.expect_answers:
+            # An expected TXT record without quotes, such as a b, may mean the two strings "a" "b", or the one string
+            # "a b". It is taken for separate strings only if the server has sent exactly those.
+            as_separate_strings = canonical_by_served_text.get(_quote_words(text))
+            wanted.add(as_separate_strings or self._canonical(text) or text)
         if missing := wanted - actual:
             shown = shorten(", ".join(sorted(missing)), 80)  # to leave room for the answer
             return "dns_wrong_answers", f"no {shown} among {', '.join(sorted(actual)) or 'none'}"
@@ -192,9 +196,13 @@ def _quote_words(text: str) -> str:
 
 
 def _join_strings(text: str) -> str:
-    """Return a TXT record as one quoted text, wherever the server splits it (RFC 7208, section 3.3)."""
+    """Return a TXT record as one quoted text, wherever the server splits it (RFC 7208, section 3.3).
+
+    For example, ``"v=spf1 " "-all"`` and the unquoted ``v=spf1 -all`` both become ``"v=spf1 -all"``.
+    """
     from dns.tokenizer import Token, Tokenizer
 
-    tokens = Tokenizer(text).get_remaining() if text.lstrip("( \n").startswith('"') else [Token(0, text)]
+    is_quoted = text.lstrip("( \n").startswith('"')  # a zone file may put the strings in parentheses
+    tokens = Tokenizer(text).get_remaining() if is_quoted else [Token(0, text)]
     joined = b"".join(token.unescape_to_bytes().value for token in tokens)
     return json.dumps(joined.decode(errors="backslashreplace"), ensure_ascii=False)

@@ -21,6 +21,7 @@ _IDENTIFIER, _SEQUENCE = slice(4, 6), slice(6, 8)
 _EXTENDED_ERROR = struct.Struct("=IBBBBII")
 """``sock_extended_err`` of ip(7). The address of the error's sender follows it."""
 _PMTUDISC_DO = 2
+"""The value of ``IP_MTU_DISCOVER`` that forbids fragmenting."""
 
 
 class _Family(NamedTuple):
@@ -32,6 +33,7 @@ class _Family(NamedTuple):
     advice: tuple[int, ...]
     """The types of message, such as a redirect, after which the request is still delivered."""
     level: int
+    """The level for ``setsockopt``. In IPv4, the options below are IP_TTL, IP_RECVERR and IP_MTU_DISCOVER."""
     ttl_option: int
     errors_option: int
     mtu_option: int
@@ -127,13 +129,14 @@ class Echo:
         with contextlib.suppress(BlockingIOError):
             request, ancillary, _, _ = self._sock.recvmsg(1024, 1024, socket.MSG_ERRQUEUE)
             _level, _type, report = ancillary[0]
-            number, _, icmp_type, _, _, _, _ = _EXTENDED_ERROR.unpack_from(report)
-            # A raw socket gets the errors of all pings to this address. A router may quote only the header.
+            error_number, _, icmp_type, _, _, _, _ = _EXTENDED_ERROR.unpack_from(report)
+            # A raw socket gets the errors of all pings to this address. A router may quote only the request's header,
+            # so ours are recognized by the identifier, which ``send`` takes from the payload's first two bytes.
             is_foreign = self._sock.type == socket.SOCK_RAW and request[_IDENTIFIER] != self._payload[:2]
             if is_foreign or icmp_type in self._family.advice:
                 return
             sender = socket.inet_ntop(self._sock.family, report[_EXTENDED_ERROR.size :][self._family.address_at])
-            raise AttemptFailed("ping_rejected", f"{self._describe(number, icmp_type)}, reported by {sender}")
+            raise AttemptFailed("ping_rejected", f"{self._describe(error_number, icmp_type)}, reported by {sender}")
 
     def _describe(self, number: int, icmp_type: int) -> str:
         if (self._sock.family, icmp_type) in _TTL_EXCEEDED:

@@ -51,12 +51,14 @@ class Route:
     """Makes asyncpg connect as every other check does, with the canary's resolver, proxy and timing.
 
     asyncpg cannot be given a socket. So this object poses as its event loop, and replaces ``create_connection``.
+
+    ``sslmode`` is as in libpq: ``disable`` never uses TLS, ``prefer`` uses it if it can, and the others require it.
     """
 
     def __init__(self, probe: Probe, check: AddressedCheck, tls: ConnectionSettings, sslmode: str) -> None:
         self.probe, self.connections = probe, DriverConnections(check_name=sslmode != "verify-ca")
         self._check, self._tls, self._sslmode = check, tls, sslmode
-        self._loop, self._is_connected = asyncio.get_running_loop(), False
+        self._loop, self._has_connected_before = asyncio.get_running_loop(), False
         self._is_tls_offered = False
 
     def __getattr__(self, name: str) -> Any:
@@ -66,10 +68,10 @@ class Route:
     async def create_connection(self, factory: Callable[[], asyncio.Protocol], *_: object) -> tuple[Any, Any]:
         """Open the session's connection, or another to the same address: for a second login, or to cancel."""
         probe, host = self.probe, self._check.host_and_port[0]
-        if self._is_connected:
+        if self._has_connected_before:
             # A further connection gets its own trace, so that it does not overwrite the times of the first.
             probe = Probe(probe.tools, probe.turn, probe.deadline, probe.trace.address)
-        self._is_connected = True
+        self._has_connected_before = True
         sock = await self.connections.open_socket(probe, self._check)
         if not await self._negotiate_tls(sock):
             return await self.connections.attach(probe, sock, factory)
