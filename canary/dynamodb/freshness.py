@@ -18,6 +18,7 @@ class Freshness:
         self.ages: dict[str, float] = {}
         self._limit = limit_seconds
         self._first_seen: dict[str, tuple[float | None, float]] = {}
+        """By region: the UTC time in its latest heartbeat, and the monotonic time at which we first read that."""
         self._stale: set[str] = set()
         self._warned_at = float("-inf")
 
@@ -31,7 +32,9 @@ class Freshness:
         known = self._first_seen.get(source)
         if known is None or known[0] != written:
             known = self._first_seen[source] = (written, at)
-        age = self.ages[source] = max(at - known[1], 0.0 if written is None else wall - written)
+        _, first_seen_at = known
+        age_by_writers_clock = 0.0 if written is None else wall - written
+        age = self.ages[source] = max(at - first_seen_at, age_by_writers_clock)
         self._stale = self._stale | {source} if age > self._limit else self._stale - {source}
 
     def unreadable(self, source: str) -> None:

@@ -196,7 +196,8 @@ def _check_missing(
     if item is None or not applicable_facts:
         return None
     newest = applicable_facts[-1]
-    # Any version from the floor upwards may take effect after the newest write.
+    # Any version from the floor upwards may take effect after the newest write. A floor of 0 is ruled out because
+    # ``last_delete`` is also 0 when there was no delete.
     own_delete_may_follow = newest.floor > 0 and item.last_delete >= newest.floor
     earlier_boots_delete_may_follow = item.brief and not newest.settled
     if newest.deletes or own_delete_may_follow or earlier_boots_delete_may_follow:

@@ -52,6 +52,7 @@ class KeyDiscovery:
         self._signer = signer
         self._clock = clock
         self._turn = 0
+        """It advances after each failed read, so that the next one tries another endpoint, host or address."""
         self._partition_changed = asyncio.Event()
         self._may_have_split = False
         """True once the configured number of partitions may be too low, so that discovery must not stop at it."""
@@ -79,9 +80,11 @@ class KeyDiscovery:
             self._partition_changed.clear()
             self._adopt(await self._discover())
             await asyncio.sleep(RELEARN_GAP_SECONDS)
-            missing = self._reports_partitions and len(self.keys) < self._config.partitions and not self._may_have_split
+            has_too_few_keys = self._reports_partitions and len(self.keys) < self._config.partitions
+            # With ``_may_have_split``, the search did not rely on the configured number, so it counts as complete.
+            is_incomplete = has_too_few_keys and not self._may_have_split
             try:
-                async with asyncio.timeout(INCOMPLETE_GAP_SECONDS if missing else SEARCH_GAP_SECONDS):
+                async with asyncio.timeout(INCOMPLETE_GAP_SECONDS if is_incomplete else SEARCH_GAP_SECONDS):
                     await self._partition_changed.wait()
             except TimeoutError:
                 # After a split, our key may stay in the half that keeps the old name. No response would then reveal the
@@ -152,11 +155,13 @@ class KeyDiscovery:
         get_item = requests.get(self._table.name, (pk, "learn"), strong=False)
         trace = await client.attempt(
             AttemptRequest(
-                endpoint,
-                Connection.POOLED,
-                self._turn,
-                lambda host: requests.request(get_item, host, self._signer, self._clock.wall(), call_id=new_call_id()),
-                monotonic() + self._config.deadline_seconds,
+                endpoint=endpoint,
+                connection=Connection.POOLED,
+                turn=self._turn,
+                build=lambda host: requests.request(
+                    get_item, host, self._signer, self._clock.wall(), call_id=new_call_id()
+                ),
+                deadline=monotonic() + self._config.deadline_seconds,
             )
         )
         verdict = trace.verdict or classify_response(trace.status or 0, trace.headers, trace.body)

@@ -89,10 +89,14 @@ class OperationBuilder:
         return self._builders[cell.operation](cell, key, turn)
 
     def _item_kind(self, cell: Cell, turn: ProbeTurn) -> ItemKind:
+        """Return the kind of item for this turn. A probe that repeats a given key always uses the main item."""
         return ItemKind.MAIN if turn.key else item_kind(cell.operation, turn.number, len(turn.keys))
 
     def _prefix(self, cell: Cell, host: Host | None = None) -> str:
-        """Return the sort key prefix of the cell's items that ``host`` writes. The default is this host."""
+        """Return the sort key prefix of the cell's items that ``host`` writes, by default this host's cached one.
+
+        An item's sort key is this prefix and the name of its kind, as in ``…/standard/pooled/main``.
+        """
         if host is not None:
             return item_prefix(self._region, host.name, cell.endpoint, cell.connection)
         known = self._prefixes.get(cell.index)
@@ -121,19 +125,21 @@ class OperationBuilder:
 
     def _read(self, cell: Cell, key: PartitionKey, turn: ProbeTurn) -> PendingOperation:
         kind = self._item_kind(cell, turn)
-        other = peer(self._all_hosts, self._host, turn.number, len(turn.keys)) if kind is ItemKind.PEER else None
-        name = ItemKind.BRIEF if kind is ItemKind.BRIEF else ItemKind.MAIN
+        # A peer's item is stored as that host's main item. Without another zone, this host reads its own instead.
+        peer_host = peer(self._all_hosts, self._host, turn.number, len(turn.keys)) if kind is ItemKind.PEER else None
+        stored_kind = ItemKind.BRIEF if kind is ItemKind.BRIEF else ItemKind.MAIN
+        item = (key.pk, self._prefix(cell, peer_host) + stored_kind)
         strong = cell.operation is OperationClass.STRONG_READ
-        return self.read_item((key.pk, self._prefix(cell, other) + name), key, turn, strong=strong, own=other is None)
+        return self.read_item(item, key, turn, strong=strong, own=peer_host is None)
 
     def read_item(
         self, item: ItemKey, key: PartitionKey, turn: ProbeTurn, *, strong: bool, own: bool = True
     ) -> PendingOperation:
         """Build a GetItem for an item of this host or of a host in another zone."""
-        history, before = self._history, self._history.begin_read(item, turn.at)
+        history, baseline = self._history, self._history.begin_read(item, turn.at)
 
         def check(body: bytes, at: float) -> WrongResponse | None:
-            return history.end_read(item, before, responses.parse_get_item(body, item), strong=strong, at=at, own=own)
+            return history.end_read(item, baseline, responses.parse_get_item(body, item), strong=strong, at=at, own=own)
 
         return PendingOperation(
             requests.get(self._table, item, strong=strong), key, check, _ignore_end, one_partition=True
@@ -148,11 +154,11 @@ class OperationBuilder:
 
         def check(body: bytes, at: float) -> WrongResponse | None:
             items, last_key = responses.parse_query(body, key.pk, prefix)
-            for sort_key, before in expected.items():
+            for sort_key, baseline in expected.items():
                 # An item beyond the end of this page is not missing.
                 if last_key is None or sort_key <= last_key:
                     got = items.get(sort_key)
-                    wrong = self._history.end_read((key.pk, sort_key), before, got, strong=True, at=at)
+                    wrong = self._history.end_read((key.pk, sort_key), baseline, got, strong=True, at=at)
                     if wrong is not None:
                         return wrong
             return None
@@ -165,11 +171,11 @@ class OperationBuilder:
         first = turn.keys.index(key) if key in turn.keys else 0
         chosen = [turn.keys[(first + i) % len(turn.keys)] for i in range(min(BATCH_KEYS, len(turn.keys)))]
         items = tuple((chosen_key.pk, self._prefix(cell) + ItemKind.MAIN) for chosen_key in chosen)
-        befores = {item: self._read_baseline(item, turn) for item in items}
+        baselines = {item: self._read_baseline(item, turn) for item in items}
 
         def check(body: bytes, at: float) -> WrongResponse | None:
             for item, got in responses.parse_batch_get(body, self._table, items).items():
-                wrong = self._history.end_read(item, befores[item], got, strong=True, at=at)
+                wrong = self._history.end_read(item, baselines[item], got, strong=True, at=at)
                 if wrong is not None:
                     return wrong
             return None
@@ -198,11 +204,11 @@ class OperationBuilder:
         return PendingOperation(request, key, _check_json_object, ended, one_partition=False)
 
     def _transact_get(self, items: tuple[ItemKey, ...], key: PartitionKey, turn: ProbeTurn) -> PendingOperation:
-        befores = [self._read_baseline(item, turn) for item in items]
+        baselines = [self._read_baseline(item, turn) for item in items]
 
         def check(body: bytes, at: float) -> WrongResponse | None:
-            for item, before, got in zip(items, befores, responses.parse_transact_get(body, items), strict=True):
-                wrong = self._history.end_read(item, before, got, strong=True, at=at)
+            for item, baseline, got in zip(items, baselines, responses.parse_transact_get(body, items), strict=True):
+                wrong = self._history.end_read(item, baseline, got, strong=True, at=at)
                 if wrong is not None:
                     return wrong
             return None

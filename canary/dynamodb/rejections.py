@@ -13,6 +13,7 @@ from fivenines_core.wire.own_faults import HOST_FAULTS, OWN_FAULTS
 WAIT_SECONDS = 3.0
 LIST_TABLES = "DynamoDB_20120810.ListTables"
 KEY, TABLE = "key", "table"
+"""The things that a store can reject or accept are these two, and each operation, which is named by its ``target``."""
 
 T = TypeVar("T")
 
@@ -28,19 +29,24 @@ class _HeldAttempt(NamedTuple, Generic[T]):
 class RejectionTracker(Generic[T]):
     """Holds one host's rejected attempts on one table until their cause is known.
 
-    ``target`` is the operation, as in ``X-Amz-Target``. All times are monotonic.
+    An attempt enters through :meth:`hold`. It leaves through :meth:`accepted` as the store's fault, or through
+    :meth:`overdue` as the canary's own. ``target`` is the operation, as in ``X-Amz-Target``. All times are monotonic.
     """
 
     def __init__(self) -> None:
         self._waiting: list[_HeldAttempt[T]] = []
         self._own_faults: list[_HeldAttempt[T]] = []
-        self._accepted: set[str] = set()
+        """The attempts that are already known to be the canary's fault, until :meth:`overdue` returns them."""
+        self._known_to_work: set[str] = set()
         """The key, table and operations that the store has accepted and has not persistently rejected since."""
 
     def hold(self, attempt: T, at: float, reason: str, target: str) -> bool:
         """Hold an attempt that failed at ``at``. Return False, without holding it, if it should be recorded at once."""
-        # Without a connection nothing was rejected. A table that existed and then vanished is not a setup mistake.
-        if reason not in OWN_FAULTS or reason in HOST_FAULTS or (reason == "table_missing" and TABLE in self._accepted):
+        # ``OWN_FAULTS`` are the reasons that the canary may have caused. Among them, ``HOST_FAULTS`` are problems of
+        # its machine, such as having no network, in which the store has rejected nothing.
+        if reason not in OWN_FAULTS or reason in HOST_FAULTS:
+            return False
+        if reason == "table_missing" and TABLE in self._known_to_work:  # a table that has vanished is no setup mistake
             return False
         rejected = {"permission_missing": target, "table_missing": TABLE}.get(reason, KEY)
         self._waiting.append(_HeldAttempt(at, reason, rejected, attempt))
@@ -48,14 +54,16 @@ class RejectionTracker(Generic[T]):
 
     def accepted(self, started_at: float, target: str) -> list[T]:
         """Record a success that began at ``started_at``, and return the held attempts that were the store's fault."""
-        if target in self._accepted and not self._waiting:  # almost always
+        if target in self._known_to_work and not self._waiting:  # almost always
             return []
+        # A success shows that the key, the table and its operation work, except that ListTables names no table.
         now_accepted = {KEY, target} if target == LIST_TABLES else {KEY, TABLE, target}
         settled = [held for held in self._waiting if held.at <= started_at and held.rejected in now_accepted]
         self._waiting = [held for held in self._waiting if held not in settled]
-        self._own_faults += [held for held in settled if held.rejected not in self._accepted]
-        store_faults = [held.attempt for held in settled if held.rejected in self._accepted]
-        self._accepted |= now_accepted
+        # If the rejected thing had worked before too, the store was at fault. If not, the setup was only now corrected.
+        self._own_faults += [held for held in settled if held.rejected not in self._known_to_work]
+        store_faults = [held.attempt for held in settled if held.rejected in self._known_to_work]
+        self._known_to_work |= now_accepted
         return store_faults
 
     def overdue(self, at: float) -> list[tuple[str, T]]:
@@ -65,6 +73,9 @@ class RejectionTracker(Generic[T]):
         for held in late:
             # If the key or the table is rejected, forget everything that was accepted. If one operation is forbidden,
             # forget only that operation.
-            self._accepted = self._accepted - {held.rejected} if held.rejected not in (KEY, TABLE) else set()
+            if held.rejected in (KEY, TABLE):
+                self._known_to_work.clear()
+            else:
+                self._known_to_work.discard(held.rejected)
         own_faults, self._own_faults = self._own_faults + late, []
         return [(held.reason, held.attempt) for held in own_faults]

@@ -131,10 +131,10 @@ class SdkStream:
         endpoint = next(each for each in self._endpoints if each.name == cell.endpoint)
         max_attempts = self._policy.max_attempts
         return AttemptRequest(
-            endpoint,
-            Connection.POOLED,
-            number + attempt - 1,  # each retry goes to the next address
-            lambda host: requests.request(
+            endpoint=endpoint,
+            connection=Connection.POOLED,
+            turn=number + attempt - 1,  # each retry goes to the next address
+            build=lambda host: requests.request(
                 operation.request,
                 host,
                 signer,
@@ -143,8 +143,8 @@ class SdkStream:
                 attempt=attempt,
                 attempts=max_attempts,
             ),
-            began + context.config.deadline_seconds,
-            call_id,
+            deadline=began + context.config.deadline_seconds,
+            call_id=call_id,
         )
 
     def _record(

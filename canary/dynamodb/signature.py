@@ -26,10 +26,11 @@ def signing_key(secret: str, day: str, region: str, service: str) -> bytes:
     return _hmac(_hmac(_hmac(key, region), service), "aws4_request")
 
 
-def _block(key: bytes, pad: int) -> "hashlib._Hash":
-    """Return the SHA-256 state after one of HMAC's two key blocks (RFC 2104).
+def _keyed_hash(key: bytes, pad: int) -> "hashlib._Hash":
+    """Return a SHA-256 that has consumed the key, with each byte XORed with ``pad``.
 
-    The state is copied for each message, so the key is hashed only once a day.
+    HMAC is ``sha256((key ^ 0x5C) + sha256((key ^ 0x36) + message))`` (RFC 2104). The signer keeps the outer and the
+    inner hash in this state and copies them for each message, so the key is hashed only once a day.
     """
     return hashlib.sha256(bytes(byte ^ pad for byte in key.ljust(64, b"\0")))
 
@@ -46,7 +47,7 @@ class Signer:
         self._day = ""
         self._inner = self._outer = hashlib.sha256()
         self._second = -1
-        self._date = self._scope = self._signed_headers = self._preamble = ""
+        self._date = self._scope = self._signed_headers = self._authorization_prefix = ""
         self.use(access_key_id, secret)
 
     @property
@@ -61,19 +62,21 @@ class Signer:
 
     def sign(self, *, host: str, target: str, body_sha256: str, at: float) -> tuple[str, str]:
         """Return the values of ``X-Amz-Date`` and ``Authorization`` at UTC time ``at``."""
-        date = self._date_at(int(at))
+        date = self._advance_to(int(at))
         scope, token = self._scope, f"x-amz-security-token:{self.token}\n" if self.token else ""
         canonical = (
             f"POST\n/\n\ncontent-type:{CONTENT_TYPE}\nhost:{host}\nx-amz-date:{date}\n{token}x-amz-target:{target}\n\n"
             f"{self._signed_headers}\n{body_sha256}"
         )
         digest = hashlib.sha256(canonical.encode()).hexdigest()
+        # The signature is the HMAC of the "string to sign" under the day's key.
         inner, outer = self._inner.copy(), self._outer.copy()
         inner.update(f"AWS4-HMAC-SHA256\n{date}\n{scope}\n{digest}".encode())
         outer.update(inner.digest())
-        return date, f"{self._preamble}{outer.hexdigest()}"
+        return date, f"{self._authorization_prefix}{outer.hexdigest()}"
 
-    def _date_at(self, second: int) -> str:
+    def _advance_to(self, second: int) -> str:
+        """Return the ``X-Amz-Date`` of this second. On a new day or after ``use``, also derive the day's key."""
         if second != self._second:
             self._second, self._date = second, amz_date(second)
             if not self._date.startswith(self._day) or not self._day:
@@ -83,10 +86,12 @@ class Signer:
     def _begin_day(self, day: str) -> None:
         self._day = day
         key = signing_key(self._secret, day, self._region, self._service)
-        self._inner, self._outer = _block(key, 0x36), _block(key, 0x5C)
+        self._inner, self._outer = _keyed_hash(key, 0x36), _keyed_hash(key, 0x5C)
         self._scope = f"{day}/{self._region}/{self._service}/aws4_request"
         credential = f"{self._access_key_id}/{self._scope}"
         self._signed_headers = (
             f"content-type;host;x-amz-date;{'x-amz-security-token;' if self.token else ''}x-amz-target"
         )
-        self._preamble = f"AWS4-HMAC-SHA256 Credential={credential}, SignedHeaders={self._signed_headers}, Signature="
+        self._authorization_prefix = (
+            f"AWS4-HMAC-SHA256 Credential={credential}, SignedHeaders={self._signed_headers}, Signature="
+        )

@@ -89,7 +89,10 @@ class TableProber:
     def prepare(
         self, tick: Tick, quarantined: QuarantineTarget | None = None, confirmation: Confirmation | None = None
     ) -> TableProbe | None:
-        """Build the probe for a tick, signed already if its address is known. Return None if it cannot be sent."""
+        """Build the probe for a tick, signed already if its address is known. Return None if it cannot be sent.
+
+        An extra probe passes either ``quarantined`` or ``confirmation``, which may name the partition key to repeat.
+        """
         keys, repeated = self.keys, confirmation or quarantined
         if not keys:
             return None
@@ -98,7 +101,9 @@ class TableProber:
             return None
         try:
             at = self._context.clock.wall(tick.intended)
-            turn = ProbeTurn(tick.number, keys, tick.intended, int(at * 1000), repeated.key if repeated else None)
+            wall_ms = int(at * 1000)
+            repeated_key = repeated.key if repeated else None
+            turn = ProbeTurn(tick.number, keys, tick.intended, wall_ms, repeated_key)
             operation = self._operations.build(tick.cell, turn)
             request = self._request(tick, operation, len(keys), at, confirmation)
             probe = TableProbe(tick, operation, request, at, quarantined, confirmation)
@@ -199,7 +204,8 @@ class TableProber:
         trusted = self._context.recorder.record(result) is None
         if operation.one_partition:
             self._probed_table.keys.observe_partition(operation.key.pk, trace.headers.get("x-partition"))
-        # Keep probing this cell often. For a scheduled probe, that begins when the collector reports its failure.
+        # A failed confirmation starts or extends the close watch, which probes this cell frequently. For a scheduled
+        # probe, that happens only once the collector has reported its failure back (``TableWorker.on_failure``).
         if probe.confirmation is not None and trusted and verdict.outcome.is_bad:
             self._context.close_watch.failed(probe.tick.cell, trace.address, monotonic())
         if probe.confirmation is None and probe.tick.cell.operation in KEYED:

@@ -26,16 +26,23 @@ def missed_probes(
     since = max(since, until - MAX_REPORTED_SECONDS)
     counts: dict[tuple[str, Connection, OperationClass, int, str], int] = {}
     for cell, phase, cadence in _cells(config, host, host_count):
-        # Probe n is planned for (n + phase) × cadence. Each number here is that of the first probe from a time on.
-        first, last = (math.ceil(at / cadence - phase) for at in (since, until))
+        # The probes are numbered, so the count for an interval is the difference of the numbers at its two ends.
+        number_at_start = _next_probe_number(since, phase, cadence)
+        number_at_until = _next_probe_number(until, phase, cadence)
         start = since
-        while first < last:
+        while number_at_start < number_at_until:
             end = min(until, (start // INTERVAL_SECONDS + 1) * INTERVAL_SECONDS)
-            following = math.ceil(end / cadence - phase)
-            if following > first:
-                counts[cell.endpoint, cell.connection, cell.operation, int(start), CANARY_DOWN] = following - first
-            first, start = following, end
+            number_at_end = _next_probe_number(end, phase, cadence)
+            missed = number_at_end - number_at_start
+            if missed > 0:
+                counts[cell.endpoint, cell.connection, cell.operation, int(start), CANARY_DOWN] = missed
+            number_at_start, start = number_at_end, end
     return as_unobserved(counts)
+
+
+def _next_probe_number(at: float, phase: float, cadence: float) -> int:
+    """Return the number of the first probe from UTC time ``at`` on. Probe n is planned for (n + phase) × cadence."""
+    return math.ceil(at / cadence - phase)
 
 
 def _cells(config: CanaryConfig, host: Host, host_count: int) -> Iterator[tuple[Cell, float, float]]:

@@ -31,7 +31,10 @@ _HOUR_SECONDS, _DAY_SECONDS, _ALL_TIME_SECONDS = 3600, 86400, 1 << 40
 
 @dataclass(frozen=True, slots=True)
 class BoundBatch:
-    """A batch tied to the stream (collector) that it was, or may have been, sent to. ``body`` is its encoding."""
+    """A batch tied to the stream that it was, or may have been, sent to. ``body`` is its encoding.
+
+    A *stream* is the sequence of batches for one collector. Each stream has its own boot id, in ``batch.boot``.
+    """
 
     stream: str
     batch: Batch
@@ -56,7 +59,7 @@ class SpoolStorage(Protocol):
     def bind(self, bound: BoundBatch, *, now: float, instead_of: str | None = None) -> None:
         """Record that the entries last taken now form this batch.
 
-        With ``instead_of``, the batch has instead been moved here from the stream with that boot id.
+        If ``instead_of`` is given, no entries were taken: the batch was moved from the stream that has this boot id.
         """
         ...
 
@@ -96,10 +99,13 @@ def compact_unobserved(lost: Sequence[Unobserved], max_rows: int = DROPPED_ROWS_
         for row in rows:
             start = row.at // seconds * seconds
             key = (row.endpoint, row.connection, row.operation, start, row.reason)
-            before = counts.get(key)
-            # A row for an hour or more keeps the time of its first part, as the period may have begun long before.
-            first_row = replace(row, at=start if seconds == INTERVAL_SECONDS else row.at)
-            counts[key] = replace(before, count=before.count + row.count) if before else first_row
+            if merged := counts.get(key):
+                counts[key] = replace(merged, count=merged.count + row.count)
+            elif seconds == INTERVAL_SECONDS:
+                counts[key] = replace(row, at=start)
+            else:
+                # An hour or more may have begun long before the loss, so the merged row keeps its first row's time.
+                counts[key] = row
         rows = tuple(counts.values())
         if len(rows) <= max_rows:
             break
@@ -113,26 +119,34 @@ def split_content(content: BatchContent, size: int = 300) -> list[BatchContent]:
     """
     if len(content.readings) <= size and len(content.unobserved) <= size and cost(content) <= MAX_BATCH_COST:
         return [content]
-    result = _pack_readings([r for r in content.readings if len(r.failures) <= size], size)
+    result = _pack_readings([reading for reading in content.readings if len(reading.failures) <= size], size)
     for reading in content.readings:
-        chunks = [reading.failures[i : i + size] for i in range(0, len(reading.failures), size)]
-        if len(chunks) <= 1:
-            continue
-        # Each chunk becomes a reading that counts only its own failures. A last reading gets the remaining counts and
-        # the latencies, so that nothing is counted twice.
-        rest = dict(reading.counts)
-        for chunk in chunks:
-            counts = {outcome: sum(f.outcome is outcome for f in chunk) for outcome in {f.outcome for f in chunk}}
-            for outcome, count in counts.items():
-                rest[outcome] -= count
-            result.append(BatchContent(readings=(replace(reading, counts=counts, latency=(), failures=chunk),)))
-        left = {outcome: count for outcome, count in rest.items() if count}
-        if left:
-            result.append(BatchContent(readings=(replace(reading, counts=left, failures=()),)))
+        if len(reading.failures) > size:
+            result += [BatchContent(readings=(piece,)) for piece in _split_reading(reading, size)]
     result += [
         BatchContent(unobserved=content.unobserved[i : i + size]) for i in range(0, len(content.unobserved), size)
     ]
     return result
+
+
+def _split_reading(reading: Reading, size: int) -> list[Reading]:
+    """Split a reading into readings of at most ``size`` failures, each of which counts only its own failures.
+
+    A last reading gets the remaining counts and the latencies, so that nothing is counted twice.
+    """
+    pieces = []
+    rest = dict(reading.counts)
+    for start in range(0, len(reading.failures), size):
+        failures = reading.failures[start : start + size]
+        outcomes = [failure.outcome for failure in failures]
+        counts = {outcome: outcomes.count(outcome) for outcome in set(outcomes)}
+        for outcome, count in counts.items():
+            rest[outcome] -= count
+        pieces.append(replace(reading, counts=counts, latency=(), failures=failures))
+    left = {outcome: count for outcome, count in rest.items() if count}
+    if left:
+        pieces.append(replace(reading, counts=left, failures=()))
+    return pieces
 
 
 def _pack_readings(readings: list[Reading], size: int) -> list[BatchContent]:

@@ -43,13 +43,16 @@ def bucket_of(total_ms: float) -> int:
 
 
 class SeriesCounter:
-    """The counts of one series. Callers keep it between probes, because looking it up costs more than counting."""
+    """The counts of one series. Callers keep it between probes, because looking it up costs more than counting.
 
-    __slots__ = ("_opened", "_seconds", "series")
+    ``on_new_second`` is called whenever it begins to count another second, so that the next flush includes it.
+    """
 
-    def __init__(self, series: Series, opened: "Callable[[SeriesCounter], None]") -> None:
+    __slots__ = ("_on_new_second", "_seconds", "series")
+
+    def __init__(self, series: Series, on_new_second: "Callable[[SeriesCounter], None]") -> None:
         self.series = series
-        self._opened = opened
+        self._on_new_second = on_new_second
         self._seconds: dict[int, _SecondCounts] = {}
 
     def success(self, at: float, bucket: int) -> None:
@@ -72,7 +75,7 @@ class SeriesCounter:
         self._seconds[int(observation.at)].observations.append(observation)
 
     def _open(self, at: int) -> _SecondCounts:
-        self._opened(self)
+        self._on_new_second(self)
         second = self._seconds[at] = _SecondCounts()
         return second
 
@@ -87,6 +90,7 @@ class ResultCounts:
 
     def __init__(self) -> None:
         self._active_counters: list[SeriesCounter] = []
+        """The counters to flush. Each is listed once per second that it holds, which is once per reading."""
         self._counter_by_series: dict[Series, SeriesCounter] = {}
         self._unobserved: dict[tuple[str, Connection, OperationClass, int, str], int] = {}
 

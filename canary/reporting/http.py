@@ -46,6 +46,7 @@ class HttpTransport:
         self.name = without_secrets(url)
         self._link = CollectorLink(url, token, dial or dial_directly(url, tls, CONNECT_TIMEOUT_SECONDS))
         self._refused_at: dict[str, float] = {}
+        """For each field of a batch that this collector is too old to know, the monotonic time of its last refusal."""
         self._last_status = 200
 
     async def offer(self, bound: BoundBatch) -> SendResult:

@@ -1,6 +1,6 @@
 """The Prometheus metrics of a canary process (shell)."""
 
-from collections import Counter as Sum
+import collections
 from collections.abc import Callable, Container, Iterator, Mapping, Sequence
 
 from prometheus_client import CollectorRegistry, Counter, Gauge, generate_latest
@@ -30,6 +30,7 @@ class _ProbeCollector(Collector):
         self.calls: dict[Cell, ProbeStats] = {}
         self.confirmations: dict[Cell, ProbeStats] = {}
         self.request_counts: Sequence[Mapping[str, int]] = ()
+        """For each host, the number of confirmation requests that it has received, by result."""
         self.lateness = DurationHistogram(_LATENESS_SECONDS)
 
     def collect(self) -> Iterator[Metric]:
@@ -73,7 +74,7 @@ class _ProbeCollector(Collector):
         requests = CounterMetricFamily(
             "canary_confirm_asks", "Requests received to confirm a failure, by result", labels=("result",)
         )
-        total = Sum[str]()
+        total = collections.Counter[str]()
         for counts in self.request_counts:
             total.update(counts)
         for result, count in total.items():
